@@ -48,6 +48,7 @@ pub(crate) struct GroupParts {
     pub(crate) counters: Arc<GroupCounters>,
     pub(crate) commit_wanted: CommitWanted,
     pub(crate) room: Arc<SharedRoom>,
+    pub(crate) abstains_until: Instant,
 }
 
 pub(crate) struct GroupInner {
@@ -59,6 +60,8 @@ pub(crate) struct GroupInner {
     pub(crate) transfer: TransferOptions,
     pub(crate) receiver: SnapshotReceiver,
     pub(crate) room: Arc<SharedRoom>,
+    /// Until then a leader may rely on what this replica answered before it was started again.
+    pub(crate) abstains_until: Instant,
     proposer: Proposer,
     reads: ReadIndex,
     leadership: watch::Receiver<Leadership>,
@@ -76,6 +79,7 @@ impl Group {
             counters,
             commit_wanted,
             room,
+            abstains_until,
         } = parts;
         let transfer = peers.transfer.clone();
         let proposer = Proposer::new(raft.clone(), proposals, counters.clone(), runtime.clone());
@@ -97,6 +101,7 @@ impl Group {
             transfer,
             receiver,
             room,
+            abstains_until,
             proposer,
             reads,
             leadership,

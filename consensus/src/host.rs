@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use openraft::RaftLogReader;
 use parking_lot::{Mutex, RwLock};
 use tokio::runtime::{Handle, Runtime};
 use tokio::time::Instant;
@@ -261,7 +262,11 @@ impl HostInner {
     async fn open(&self, id: GroupId, state: Arc<dyn StateMachine>) -> Result<Group, HostError> {
         let options = &self.options;
         let config = raft::config(id, &options.raft, &options.compaction)?;
-        let log = self.log.group(id);
+        let mut log = self.log.group(id);
+        let mut abstains_until = Instant::now();
+        if log.read_vote().await?.is_some() {
+            abstains_until += options.raft.read_lease();
+        }
         let opening = {
             let (log, apply, snapshots) = (
                 log.clone(),
@@ -295,6 +300,7 @@ impl HostInner {
             counters,
             commit_wanted,
             room: self.room.clone(),
+            abstains_until,
         };
         Ok(Group::start(
             parts,

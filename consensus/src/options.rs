@@ -34,6 +34,17 @@ pub struct RaftOptions {
     pub append_pipeline: usize,
 }
 
+impl RaftOptions {
+    /// How long after a quorum's answer a leader may read without asking again.
+    ///
+    /// The answer is a promise to elect nobody else for a while, and a restart forgets it. So a member that has just
+    /// started gives no vote for this long (Ongaro's dissertation, 6.4.1). It is less than the leader's lease so that
+    /// this delays no election: members that start together do not stand for one any sooner.
+    pub(crate) fn read_lease(&self) -> Duration {
+        self.election_min
+    }
+}
+
 impl Default for RaftOptions {
     fn default() -> Self {
         Self {

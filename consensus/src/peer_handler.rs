@@ -1,6 +1,7 @@
 //! What a group answers to its peers.
 
 use openraft::errors::RaftError;
+use tokio::time::Instant;
 
 use crate::disk_room::DiskRoom;
 use crate::group::Group;
@@ -79,6 +80,14 @@ fn no_room() -> Refusal {
 
 async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
     let request = wire::vote_request_from_wire(vote)?;
+    // A leader that hands over has given up its lease.
+    if !request.leadership_transfer && Instant::now() < group.inner.abstains_until {
+        return Err(Refusal {
+            reason: Reason::Busy,
+            detail: "this node has just started, and its last leader may still have a lease"
+                .to_owned(),
+        });
+    }
     let response = if only_asking {
         group.inner.raft.pre_vote(request).await?
     } else {

@@ -9,9 +9,9 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use openraft::LinearizerOption;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ForwardReason, LinearizableReadError, RaftError};
-use openraft::{LinearizerOption, ReadPolicy};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
@@ -219,11 +219,13 @@ impl Round {
             let applied = metrics.borrow_watched().last_applied;
             return Ok(applied.map_or(0, |applied| applied.index));
         }
-        let option: LinearizerOption = if self.lease {
-            ReadPolicy::LeaseRead.into()
+        let answer_age_max = if self.lease {
+            self.peers.raft.read_lease()
         } else {
-            LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(ROUND_TIMEOUT)
+            Duration::ZERO
         };
+        let option =
+            LinearizerOption::new(Some(answer_age_max), true).with_wait_timeout(ROUND_TIMEOUT);
         match self.raft.get_read_linearizer(option).await {
             Ok(linearizer) => Ok(linearizer.read_log_id().index()),
             Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {

@@ -12,7 +12,7 @@ use yunbase_consensus::{
     RaftOptions, RaftRuntime, SimFaults, SimNetwork,
 };
 
-use crate::cluster::{CLUSTER, test_raft};
+use crate::cluster::{CLUSTER, soon, test_raft};
 use crate::kv::Kv;
 
 const GROUP: GroupId = GroupId(0);
@@ -21,7 +21,7 @@ struct Sim {
     network: SimNetwork,
     groups: BTreeMap<NodeId, Group>,
     states: BTreeMap<NodeId, Arc<Kv>>,
-    _hosts: Vec<Host>,
+    hosts: BTreeMap<NodeId, Host>,
 }
 
 impl Sim {
@@ -31,12 +31,13 @@ impl Sim {
             append_timeout: Duration::from_millis(200),
             ..test_raft()
         };
-        Self::start_with(seed, dir, raft).await
+        Self::start_with(seed, dir, |options| options.raft = raft.clone()).await
     }
 
-    async fn start_with(seed: u64, dir: &Path, raft: RaftOptions) -> Self {
+    async fn start_with(seed: u64, dir: &Path, tune: impl Fn(&mut HostOptions)) -> Self {
         let network = SimNetwork::new(seed, SimFaults::default());
-        let (mut groups, mut states, mut hosts) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let (mut groups, mut states, mut hosts) =
+            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for node in 1..=3 {
             let log = LogEngine::in_memory(Arc::default(), &LogOptions::default()).unwrap();
             let folder = dir.join(node.to_string());
@@ -47,13 +48,13 @@ impl Sim {
                 folder.join("snapshots"),
             );
             options.runtime = RaftRuntime::Current;
-            options.raft = raft.clone();
+            tune(&mut options);
             let host = Host::start(options, log).unwrap();
             network.attach(node, host.peer_handler());
             let state = Arc::new(Kv::open(&folder.join("state")));
             groups.insert(node, host.open_group(GROUP, state.clone()).await.unwrap());
             states.insert(node, state);
-            hosts.push(host);
+            hosts.insert(node, host);
         }
         groups[&1]
             .bootstrap((1..=3).map(|node| (node, Peer::default())).collect())
@@ -63,7 +64,7 @@ impl Sim {
             network,
             groups,
             states,
-            _hosts: hosts,
+            hosts,
         }
     }
 
@@ -156,12 +157,46 @@ async fn a_leader_that_is_cut_off_neither_commits_nor_reads() {
     futures::future::join_all(cases).await;
 }
 
+/// A member that is started again does not help to elect another leader while the last one may still read by its lease.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restart_does_not_shorten_the_lease_of_a_leader() {
+    let (old, restarted, impatient) = (1, 2, 3);
+    let lease = Duration::from_secs(3);
+    let dir = tempfile::tempdir().unwrap();
+    let mut sim = Sim::start_with(1, dir.path(), |options| {
+        options.raft = test_raft();
+        if options.node_id != impatient {
+            options.raft.election_min = lease;
+            options.raft.election_max = lease + Duration::from_millis(100);
+        }
+    })
+    .await;
+    assert_eq!(sim.leader(&[1, 2, 3]).await, old);
+    sim.propose(old, "a=1", lease).await.unwrap();
+    for group in sim.groups.values() {
+        group.read_barrier(soon()).await.unwrap();
+    }
+
+    sim.network.partition(&BTreeSet::from([old]));
+    let host = &sim.hosts[&restarted];
+    host.close_group(GROUP).await;
+    let group = host.open_group(GROUP, sim.states[&restarted].clone()).await;
+    sim.groups.insert(restarted, group.unwrap());
+    sim.leader(&[restarted, impatient]).await;
+
+    let deadline = Instant::now() + Duration::from_millis(200);
+    let stale = sim.groups[&old]
+        .read_barrier_by(Barrier::Lease, deadline)
+        .await;
+    assert!(stale.is_err(), "{stale:?}");
+}
+
 /// Members 320 ms apart, there and back, keep their leader, and a group that has long been idle still reads and writes: a
 /// leader that never hears an answer in time would lose its lease, while its followers hear it and elect nobody else.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn distant_members_serve_after_a_rest() {
     let dir = tempfile::tempdir().unwrap();
-    let sim = Sim::start_with(1, dir.path(), RaftOptions::default()).await;
+    let sim = Sim::start_with(1, dir.path(), |_| {}).await;
     let leader = sim.leader(&[1, 2, 3]).await;
     let one_way = Duration::from_millis(160);
     sim.network.set_faults(SimFaults {
