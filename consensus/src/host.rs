@@ -284,6 +284,7 @@ impl HostInner {
             id,
             counters.clone(),
             commit_wanted.clone(),
+            state.snapshots().clone(),
         );
         let raft = RaftHandle::new(options.node_id, config, network, log.clone(), state.clone())
             .await

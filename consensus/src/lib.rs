@@ -13,7 +13,7 @@
 //!   transport, `sim_network` replaces both; `wire` converts and checks messages; `raft_network` is
 //!   what openraft calls, `commit_hold` spares messages, `peer_handler` answers.
 //! * **Long run**: `membership` changes members, `compaction` flushes, takes snapshots and shortens
-//!   logs, `snapshot` keeps them as files, `snapshot_transfer` carries them.
+//!   logs, `snapshot` keeps them as files, `snapshot_transfer` carries them, `straggler` says who needs one.
 //! * **Simulation**: `determinism` makes a thread repeatable; `executor` and `watch_channel` are what
 //!   openraft runs on, so that it is repeatable too.
 //! * `mutant` has deliberate bugs that no release has; `raft` configures openraft, `types` names its types, `codec` and
@@ -66,6 +66,7 @@ mod snapshot_transfer;
 mod state_machine;
 mod state_machine_store;
 mod status;
+mod straggler;
 mod types;
 mod watch_channel;
 mod wire;

@@ -24,8 +24,9 @@ use parking_lot::RwLock;
 use crate::commit_hold::{CommitWanted, hold_commits};
 use crate::metrics::GroupCounters;
 use crate::peer_network::{ClusterId, Lane, Parties, PeerError, PeerNetwork, PeerRequest};
-use crate::snapshot::SnapshotData;
+use crate::snapshot::{SnapshotData, SnapshotStore};
 use crate::snapshot_transfer;
+use crate::straggler::Straggler;
 use crate::types::{GroupId, NodeId, Peer, TypeConfig};
 use crate::wire::{self, Malformed, RequestBody, ResponseBody, proto};
 use crate::{RaftOptions, TransferOptions};
@@ -185,6 +186,7 @@ pub(crate) struct NetworkFactory {
     group: GroupId,
     counters: Arc<GroupCounters>,
     commit_wanted: CommitWanted,
+    snapshots: Arc<SnapshotStore>,
 }
 
 impl NetworkFactory {
@@ -193,12 +195,14 @@ impl NetworkFactory {
         group: GroupId,
         counters: Arc<GroupCounters>,
         commit_wanted: CommitWanted,
+        snapshots: Arc<SnapshotStore>,
     ) -> Self {
         Self {
             context,
             group,
             counters,
             commit_wanted,
+            snapshots,
         }
     }
 
@@ -214,6 +218,7 @@ impl NetworkFactory {
             peer,
             append_lane,
             commit_wanted: self.commit_wanted.clone(),
+            snapshots: self.snapshots.clone(),
         }
     }
 }
@@ -235,6 +240,7 @@ pub(crate) struct GroupNetwork {
     peer: GroupPeer,
     append_lane: Lane,
     commit_wanted: CommitWanted,
+    snapshots: Arc<SnapshotStore>,
 }
 
 impl GroupNetwork {
@@ -285,11 +291,22 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
         let peer = self.peer.clone();
         let lane = self.append_lane;
         let depth = self.peer.context.raft.append_pipeline;
+        let (snapshots, mut straggler) = (self.snapshots.clone(), Straggler::default());
         // `buffered` calls the closure, and thereby sends, as it takes requests from the input, and
         // yields the answers in that order.
         let answers = hold_commits(input, self.commit_wanted.clone())
             .map(move |request| peer.append(lane, &request, timeout))
-            .buffered(depth);
+            .buffered(depth)
+            .map(move |answer| match answer {
+                Ok((Ok(matched), _))
+                    if straggler
+                        .is_lapped(matched.map(|id| id.index), snapshots.current_index()) =>
+                {
+                    let reason = Unreachable::from_string("the follower is two snapshots behind");
+                    Err(RPCError::Unreachable(reason))
+                }
+                answer => answer,
+            });
         let until_failure =
             futures::stream::unfold(Some(Box::pin(answers)), |answers| async move {
                 let mut answers = answers?;

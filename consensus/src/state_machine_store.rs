@@ -63,7 +63,7 @@ struct Shared {
     /// Held for writing while the state is replaced: a flush or checkpoint then would meet half of each.
     replacing: RwLock<()>,
     log: GroupLog,
-    snapshots: SnapshotStore,
+    snapshots: Arc<SnapshotStore>,
     thread: BlockingThread,
 }
 
@@ -96,14 +96,14 @@ impl StateMachineStore {
                 applied_bytes: AtomicU64::new(0),
                 replacing: RwLock::new(()),
                 log,
-                snapshots,
+                snapshots: Arc::new(snapshots),
                 thread,
             }),
         })
     }
 
     /// The group's snapshots: to send the current one, to receive one.
-    pub(crate) fn snapshots(&self) -> &SnapshotStore {
+    pub(crate) fn snapshots(&self) -> &Arc<SnapshotStore> {
         &self.shared.snapshots
     }
 

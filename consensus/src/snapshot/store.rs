@@ -79,6 +79,11 @@ impl SnapshotStore {
         self.current.lock().clone()
     }
 
+    /// The index of its last entry.
+    pub(crate) fn current_index(&self) -> Option<u64> {
+        Some(self.current.lock().as_ref()?.last_log_id()?.index)
+    }
+
     /// Whether a build would not have to wait for another group's.
     pub(crate) fn can_build_now(&self) -> bool {
         self.options.builds().available_permits() > 0

@@ -34,6 +34,14 @@ pub fn soon() -> Instant {
     Instant::now() + Duration::from_secs(10)
 }
 
+pub async fn until(mut reached: impl FnMut() -> bool) {
+    let deadline = soon();
+    while !reached() {
+        assert!(Instant::now() < deadline, "not reached in time");
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+}
+
 pub struct Node {
     pub host: Host,
     pub log: LogEngine,

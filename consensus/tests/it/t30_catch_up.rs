@@ -2,7 +2,7 @@
 
 use yunbase_consensus::GroupId;
 
-use crate::cluster::{Cluster, soon};
+use crate::cluster::{Cluster, soon, until};
 
 /// What was written while a follower was dead reaches it from the log.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -119,16 +119,5 @@ async fn a_whole_cluster_comes_back_from_its_logs() {
     }
     for group in cluster.groups.clone() {
         assert_eq!(cluster.converge(group).await.len(), 20);
-    }
-}
-
-async fn until(mut reached: impl FnMut() -> bool) {
-    let deadline = soon();
-    while !reached() {
-        assert!(
-            tokio::time::Instant::now() < deadline,
-            "not reached in time"
-        );
-        tokio::time::sleep(std::time::Duration::from_millis(10)).await;
     }
 }

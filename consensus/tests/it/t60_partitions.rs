@@ -6,13 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use tokio::time::Instant;
 use yunbase_consensus::{
-    Barrier, Group, GroupId, Host, HostOptions, LogEngine, LogOptions, NodeId, Peer, ProposeError,
-    RaftOptions, RaftRuntime, SimFaults, SimNetwork,
+    Barrier, Group, GroupId, Host, HostOptions, LogEngine, LogOptions, NodeId, Parties, Peer,
+    PeerHandler, PeerRequest, PeerResponse, ProposeError, RaftOptions, RaftRuntime, SimFaults,
+    SimNetwork,
 };
 
-use crate::cluster::{CLUSTER, soon, test_raft};
+use crate::cluster::{CLUSTER, soon, test_raft, until};
 use crate::kv::Kv;
 
 const GROUP: GroupId = GroupId(0);
@@ -212,6 +214,65 @@ async fn distant_members_serve_after_a_rest() {
     sim.propose(leader, "a=1", Duration::from_secs(3))
         .await
         .unwrap();
+}
+
+/// A follower that takes entries steadily, but would need a minute for all of them, does not keep its leader from
+/// shortening the log: it gets a snapshot.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slow_follower_does_not_hold_the_log_of_its_leader() {
+    let (leader, slow) = (1, 3);
+    let dir = tempfile::tempdir().unwrap();
+    let sim = Sim::start_with(1, dir.path(), |options| {
+        options.raft.election_min = Duration::from_secs(20);
+        options.raft.election_max = Duration::from_secs(30);
+        options.raft.append_max_entries = 1;
+        options.raft.append_pipeline = 1;
+        options.compaction.keep_entries = 0;
+        options.compaction.purge_entries = 1;
+    })
+    .await;
+    assert_eq!(sim.leader(&[1, 2, 3]).await, leader);
+    sim.groups[&slow].read_barrier(soon()).await.unwrap();
+    let handler = Slow(sim.hosts[&slow].peer_handler());
+    sim.network.attach(slow, Arc::new(handler));
+
+    let leading = &sim.groups[&leader];
+    let matched = || leading.status().followers[&slow].matched;
+    for _ in 0..2 {
+        for _ in 0..120 {
+            sim.propose(leader, "a=1", Duration::from_secs(5))
+                .await
+                .unwrap();
+        }
+        let applied = leading.read_barrier(soon()).await.unwrap();
+        leading.trigger_snapshot().await.unwrap();
+        until(|| leading.status().snapshot == Some(applied)).await;
+        let before = matched();
+        until(|| matched() > before).await;
+    }
+    until(|| leading.status().purged == leading.status().snapshot).await;
+    until(|| sim.states[&slow].content().applied.len() == 240).await;
+}
+
+/// A node that answers each request a quarter of a second late.
+struct Slow(Arc<dyn PeerHandler>);
+
+impl PeerHandler for Slow {
+    fn admit(&self, parties: Parties) -> Result<(), String> {
+        self.0.admit(parties)
+    }
+
+    fn connected(&self, peer: NodeId) {
+        self.0.connected(peer);
+    }
+
+    fn handle(&self, from: NodeId, request: PeerRequest) -> BoxFuture<'static, PeerResponse> {
+        let answer = self.0.handle(from, request);
+        Box::pin(async {
+            tokio::time::sleep(Duration::from_millis(250)).await;
+            answer.await
+        })
+    }
 }
 
 /// A network that loses, repeats and reorders messages slows the group down but loses nothing.
