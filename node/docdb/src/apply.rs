@@ -133,7 +133,7 @@ fn execute(
         Ok::<_, Error>(collection)
     };
     match op {
-        WriteOp::OpenSession => open_session(state, draft),
+        WriteOp::OpenSession => open_session(state, draft, &place),
         WriteOp::CreateCollection { collection } => {
             create_collection(state, draft, &place, env, collection)
         }
@@ -285,9 +285,13 @@ fn set_access(
     Ok(OpReply::Done.into())
 }
 
-fn open_session(state: &mut State, draft: &mut Draft<'_>) -> Result<Executed, Failure> {
+fn open_session(
+    state: &mut State,
+    draft: &mut Draft<'_>,
+    place: &Place,
+) -> Result<Executed, Failure> {
     let clock_ms = state.clock_ms();
-    state.sessions.check_open(clock_ms)?;
+    state.sessions.check_open(clock_ms, place.now_ms)?;
     let session = state.new_id();
     state.sessions.open(draft, session, clock_ms)?;
     let reply = CommandReply::SessionOpened {

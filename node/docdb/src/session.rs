@@ -94,9 +94,15 @@ impl Sessions {
         self.by_id.len()
     }
 
-    /// Whether one more session may be opened at `now_ms`.
-    pub(crate) fn check_open(&self, now_ms: i64) -> Result<()> {
-        if self.len() >= SESSIONS_MAX && self.evictable(now_ms).is_none() {
+    /// Whether one more session may be opened when the group's clock says `now_ms`, and the leader's `stamped_ms`.
+    pub(crate) fn check_open(&self, now_ms: i64, stamped_ms: i64) -> Result<()> {
+        // The group's clock never goes back. After a leader whose own was far ahead it stands still, and no session would
+        // ever look idle: then the oldest makes room, rather than that all new clients are shut out.
+        let stands_still = now_ms.saturating_sub(stamped_ms) > SESSION_IDLE_WHEN_FULL_MS_MAX;
+        let has_room = self.len() < SESSIONS_MAX
+            || stands_still
+            || self.has_idle(now_ms, SESSION_IDLE_WHEN_FULL_MS_MAX);
+        if !has_room {
             return Err(Error::new(
                 ErrorCode::RequestFailed,
                 format!("{SESSIONS_MAX} sessions are in use; try again later"),
@@ -113,10 +119,12 @@ impl Sessions {
         now_ms: i64,
     ) -> StorageResult<()> {
         for _ in 0..SESSION_EVICTIONS_PER_OPEN_MAX {
-            let Some((used, idle)) = self.evictable(now_ms) else {
+            if self.len() < SESSIONS_MAX && !self.has_idle(now_ms, SESSION_IDLE_MS_MAX) {
+                break;
+            }
+            let Some((_, idle)) = self.by_last_use.pop_first() else {
                 break;
             };
-            self.by_last_use.remove(&(used, idle));
             self.by_id.remove(&idle);
             draft.delete(Family::Meta, keys::session(idle));
             draft.delete_range(Family::Meta, keys::outcomes(idle));
@@ -160,15 +168,10 @@ impl Sessions {
         self.touch(draft, request.session, now_ms, newest)
     }
 
-    /// The session that has been idle longest, if that is long enough to evict it.
-    fn evictable(&self, now_ms: i64) -> Option<(i64, u64)> {
-        let idle_ms_max = if self.len() >= SESSIONS_MAX {
-            SESSION_IDLE_WHEN_FULL_MS_MAX
-        } else {
-            SESSION_IDLE_MS_MAX
-        };
-        let &(used, session) = self.by_last_use.first()?;
-        (now_ms.saturating_sub(used) > idle_ms_max).then_some((used, session))
+    /// Whether a session has been idle for longer than `idle_ms`.
+    fn has_idle(&self, now_ms: i64, idle_ms: i64) -> bool {
+        let oldest = self.by_last_use.first();
+        oldest.is_some_and(|(used, _)| now_ms.saturating_sub(*used) > idle_ms)
     }
 
     fn touch(

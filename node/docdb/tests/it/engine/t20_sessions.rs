@@ -126,6 +126,20 @@ fn while_there_is_no_place_the_longest_idle_session_makes_room_after_minutes() {
 }
 
 #[test]
+fn a_leader_that_was_years_ahead_shuts_nobody_out() {
+    const YEARS_MS: i64 = 100_000_000_000;
+    let (db, _) = counter();
+    db.advance_ms(YEARS_MS);
+    let oldest = db.open_session();
+    db.advance_ms(-YEARS_MS);
+    let opened: Vec<_> = (0..SESSIONS_MAX).map(|_| db.open_session()).collect();
+    assert_eq!(db.database.stats().unwrap().sessions, SESSIONS_MAX as u64);
+    let gone = count_up(&db, request(oldest, 1)).unwrap_err();
+    assert_eq!(gone.code, ErrorCode::SessionExpired);
+    count_up(&db, request(opened[0], 1)).unwrap();
+}
+
+#[test]
 fn a_long_write_resumes_where_a_lost_leader_stopped() {
     let (db, session) = counter();
     let size = 2 * STEP_DOCUMENTS_MAX as i32 + 100;
