@@ -32,6 +32,8 @@ pub struct Command {
 ///   `progress` are applied again from the Raft log.
 /// * After a crash the state is one that some prefix of the `apply` calls left behind, and
 ///   [`progress`](Self::progress) says which.
+/// * It may store the effects of whole commands ahead of their `progress`, if it passes over these commands when it
+///   is given them again.
 pub trait StateMachine: Send + Sync + 'static {
     /// The `progress` of the last `apply` (or `restore`) that the state reflects; `None` when empty.
     fn progress(&self) -> io::Result<Option<Vec<u8>>>;

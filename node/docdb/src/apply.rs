@@ -103,13 +103,22 @@ pub(crate) fn command(
 
 /// A reply too large to encode is itself answered by an error, which always fits.
 fn encode_reply(reply: &Result<CommandReply>) -> Vec<u8> {
-    command::encode_reply(reply).unwrap_or_else(|problem| {
-        let error = Error::new(
-            ErrorCode::ExceedSize,
-            format!("the write was carried out, but its reply is too large: {problem}"),
-        );
-        command::encode_reply(&Err(error)).unwrap_or_default()
-    })
+    command::encode_reply(reply).unwrap_or_else(reply_too_large)
+}
+
+/// What stands for a reply that there is no room for.
+pub(crate) fn reply_too_large(problem: impl std::fmt::Display) -> Vec<u8> {
+    let error = Error::new(
+        ErrorCode::ExceedSize,
+        format!("the write was carried out, but its reply is too large: {problem}"),
+    );
+    command::encode_reply(&Err(error)).unwrap_or_default()
+}
+
+/// What stands for the reply to a command that an earlier process, or another replica, has applied to this store.
+pub(crate) fn reply_lost() -> Vec<u8> {
+    let message = "the outcome of the write is not known on this node; read the documents";
+    encode_reply(&Err(Error::internal(message)))
 }
 
 fn execute(

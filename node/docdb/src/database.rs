@@ -16,13 +16,12 @@ use crate::command::{Command, WriteOp};
 use crate::draft::Draft;
 use crate::error::Result;
 use crate::expiry;
+use crate::head_start::HeadStart;
 use crate::keys::{self, IndexId, Position};
-use crate::kv::{
-    Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View, WriteBatch,
-};
+use crate::kv::{Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View};
 use crate::limits::{
-    CHANGE_LOG_AGE_MS_MAX, CHANGE_LOG_BYTES_MAX, CHANGE_SEGMENT_BYTES, EXPIRY_STEPS_MAX,
-    INDEX_STEP_DOCUMENTS_MAX,
+    APPLY_BATCH_BYTES_MAX, APPLY_REPLY_BYTES_MAX, CHANGE_LOG_AGE_MS_MAX, CHANGE_LOG_BYTES_MAX,
+    CHANGE_SEGMENT_BYTES, EXPIRY_STEPS_MAX, INDEX_STEP_DOCUMENTS_MAX, OUTCOME_BYTES_MAX,
 };
 use crate::mutant;
 use crate::op::{Op, OpReply};
@@ -139,7 +138,8 @@ impl Database {
         self.store.get(Family::Meta, &keys::progress())
     }
 
-    /// Applies commands in order and stores `progress` with their effects, atomically.
+    /// Applies commands in order and stores `progress` with their effects, or with the last of them where they are
+    /// more than [`APPLY_BATCH_BYTES_MAX`].
     ///
     /// Returns one reply a command. A command that is refused is a reply; an error here means that the
     /// store failed, after which the database refuses everything.
@@ -163,24 +163,42 @@ impl Database {
         let is_doubled =
             mutant::has("apply-twice-after-restart") && entries.len() >= CATCHING_UP_MIN;
         let mut replies = Vec::with_capacity(entries.len());
+        let mut reply_bytes = 0;
         for entry in entries {
-            replies.push(apply::command(
-                state,
-                &mut draft,
-                entry.log_index,
-                entry.payload,
-            )?);
+            let reached = HeadStart::up_to(entry);
+            if state.head_start >= Some(reached) {
+                replies.push(apply::reply_lost());
+                continue;
+            }
+            let mut reply = apply::command(state, &mut draft, entry.log_index, entry.payload)?;
+            reply_bytes += reply.len();
+            if reply_bytes > APPLY_REPLY_BYTES_MAX && reply.len() > OUTCOME_BYTES_MAX {
+                reply = apply::reply_too_large("many others were asked for at the same time");
+            }
+            replies.push(reply);
             if is_doubled && let Some(again) = without_session(entry.payload) {
                 apply::command(state, &mut draft, entry.log_index, &again)?;
             }
+            if draft.bytes() >= APPLY_BATCH_BYTES_MAX {
+                reached.save(&mut draft)?;
+                state.head_start = Some(reached);
+                self.write(state, draft)?;
+                draft = Draft::new(&*self.store);
+            }
         }
-        state.save(&mut draft)?;
+        let reached = entries.last().map(HeadStart::up_to);
+        if state.head_start.is_some() && state.head_start <= reached {
+            state.head_start = None;
+            draft.delete(Family::Meta, keys::head_start());
+        }
         draft.put(Family::Meta, keys::progress(), progress.to_vec());
-        self.write(state, &draft.into_batch())?;
+        self.write(state, draft)?;
         Ok(replies)
     }
 
-    fn write(&self, state: &mut State, batch: &WriteBatch) -> StorageResult<()> {
+    fn write(&self, state: &mut State, mut draft: Draft<'_>) -> StorageResult<()> {
+        state.save(&mut draft)?;
+        let batch = &draft.into_batch();
         let builds_moved = std::mem::take(&mut state.builds_moved);
         if !std::mem::take(&mut state.catalog_changed) {
             self.store.write(batch)?;
@@ -375,7 +393,8 @@ impl Database {
         digest.map_or(Err(StorageError::Poisoned), |(digest, _)| Ok(digest))
     }
 
-    /// The same, with the `progress` that it belongs to; `None` when `goes_on`, which is asked now and then, says no.
+    /// The same, with the `progress` that it belongs to; `None` when `goes_on`, which is asked now and then, says no,
+    /// and when the store is in the middle of a large apply, so that its content belongs to no `progress`.
     ///
     /// Reads everything once, in bounded memory, from one view: a restore waits for it, and nothing else does.
     pub fn digest_while(
@@ -461,6 +480,9 @@ fn digest_of(
     view: &dyn View,
     goes_on: &mut dyn FnMut() -> bool,
 ) -> StorageResult<Option<ContentAt>> {
+    if HeadStart::load(view)?.is_some() {
+        return Ok(None);
+    }
     let mut hasher = blake3::Hasher::new();
     // No key of ours begins with 0xff: ids and log indexes count from zero, meta kinds are letters.
     let everything = KeyRange {

@@ -16,6 +16,7 @@ type Earlier = Option<Option<Vec<u8>>>;
 pub(crate) struct Draft<'s> {
     store: &'s dyn Store,
     batch: WriteBatch,
+    bytes: usize,
     /// Each change since the savepoint; its key is a part of `undo_keys`, which spares an allocation each.
     undo: Vec<(Family, Range<usize>, Earlier)>,
     undo_keys: Vec<u8>,
@@ -28,6 +29,7 @@ impl<'s> Draft<'s> {
         Self {
             store,
             batch: WriteBatch::default(),
+            bytes: 0,
             undo: Vec::new(),
             undo_keys: Vec::new(),
             absent: Default::default(),
@@ -63,6 +65,7 @@ impl<'s> Draft<'s> {
     }
 
     fn change(&mut self, family: Family, key: Vec<u8>, value: Option<Vec<u8>>) {
+        self.bytes += key.len() + value.as_ref().map_or(0, Vec::len);
         let start = self.undo_keys.len();
         self.undo_keys.extend_from_slice(&key);
         let earlier = self.batch.changes[family as usize].insert(key, value);
@@ -150,6 +153,11 @@ impl<'s> Draft<'s> {
             })();
         })?;
         outcome.map(|()| entries)
+    }
+
+    /// Bytes of all keys and values that were put here, also of those that were replaced or rolled back since.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
     }
 
     /// The finished batch.

@@ -59,6 +59,8 @@ impl Position {
 enum MetaKind {
     /// A collection with its indexes.
     Collection = b'c',
+    /// How far the store is ahead of its progress.
+    HeadStart = b'h',
     /// Counters of the whole store.
     Counters = b'n',
     /// Outcome slot of a session.
@@ -138,6 +140,11 @@ pub(crate) fn change_position(key: &[u8]) -> Option<Position> {
 /// The one progress record.
 pub(crate) fn progress() -> Vec<u8> {
     vec![MetaKind::Progress as u8]
+}
+
+/// The one record of a head start, if there is any.
+pub(crate) fn head_start() -> Vec<u8> {
+    vec![MetaKind::HeadStart as u8]
 }
 
 /// The one counters record.

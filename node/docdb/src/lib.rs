@@ -19,7 +19,7 @@
 //! |---|---|
 //! | the seam to callers | `op`, `error`, `limits`, `raw_bson` |
 //! | opening, applying, reading | `database`, `point_read`, `read`, `statistics`, `total` |
-//! | writes: on the leader, in the log, on every replica | `write_plan`, `rehearsal`, `command`, `apply`, `change`, `write`, `validator`, `draft` |
+//! | writes: on the leader, in the log, on every replica | `write_plan`, `rehearsal`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `head_start` |
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
 //! | indexes | `index_options`, `index_entries`, `index_build`, `expiry` |
@@ -33,8 +33,9 @@
 //! # Promises
 //!
 //! * Replicas that applied the same commands hold the same bytes ([`Database::digest`]) and gave the
-//!   same replies, however the log was cut into calls and whichever store is below.
-//! * A batch is visible, and after a crash present, as a whole or not at all, with its `progress`.
+//!   same replies (within [`limits::APPLY_REPLY_BYTES_MAX`]), however the log was cut into calls and whichever store is below.
+//! * A command is visible, and after a crash present, as a whole or not at all. Applying what follows the stored
+//!   `progress` carries out each command once.
 //! * A request retried under its [`SessionSequence`] takes effect once and returns its first outcome.
 //! * A query gives the same result whatever plan is chosen, from one consistent view.
 //! * A guarded operation touches and shows only what its [`Guard`] allows, and nothing at all once the access document
@@ -62,6 +63,7 @@ pub mod expr;
 pub mod filter;
 mod geo;
 mod guard;
+mod head_start;
 mod index_build;
 mod index_entries;
 mod index_options;

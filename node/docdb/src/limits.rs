@@ -1,7 +1,7 @@
 //! Every bound on what one request may ask of the document database, in one place.
 //!
 //! A limit is part of the behaviour that replicas must agree on: changing one here changes what an
-//! apply accepts, so it goes behind the cluster's feature level.
+//! apply accepts, so nodes from before and after such a change must not run in one cluster.
 
 /// Deepest nesting of documents and arrays, as MongoDB allows. Bounds every recursion over BSON.
 pub const NESTING_DEPTH_MAX: usize = 100;
@@ -121,6 +121,13 @@ pub const STEP_WRITTEN_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The most bytes of changes and index entries that one command may make: all of them are in memory until they are
 /// written.
 pub const COMMAND_WRITTEN_BYTES_MAX: usize = 256 * 1024 * 1024;
+
+/// Bytes that the commands of one apply gather before they are written, however many are still to come.
+pub const APPLY_BATCH_BYTES_MAX: usize = 32 * 1024 * 1024;
+
+/// Bytes of replies that one apply holds; beyond them a reply larger than [`OUTCOME_BYTES_MAX`] only says that its write
+/// was carried out.
+pub const APPLY_REPLY_BYTES_MAX: usize = 128 * 1024 * 1024;
 
 /// Most steps that one look for expired documents proposes, over all time-to-live indexes of a group.
 pub const EXPIRY_STEPS_MAX: usize = 16;

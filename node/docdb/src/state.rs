@@ -14,6 +14,7 @@ use crate::change_log::{ChangeLog, ChangeRef, Retention};
 use crate::codec::{self, Magic};
 use crate::database::AppliedEffects;
 use crate::draft::Draft;
+use crate::head_start::HeadStart;
 use crate::keys::{self, CollectionId, Position};
 use crate::kv::{Direction, Family, StorageError, StorageResult, View};
 use crate::session::Sessions;
@@ -102,6 +103,7 @@ pub(crate) struct State {
     pub(crate) sessions: Sessions,
     pub(crate) log: ChangeLog,
     pub(crate) retention: Retention,
+    pub(crate) head_start: Option<HeadStart>,
     /// For operators; not in the store.
     pub(crate) effects: AppliedEffects,
     counters: Counters,
@@ -127,6 +129,7 @@ impl State {
             sessions: Sessions::load(view)?,
             log: ChangeLog::load(view)?,
             retention,
+            head_start: HeadStart::load(view)?,
             effects: AppliedEffects::default(),
             saved_counters: counters.clone(),
             counters,

@@ -29,8 +29,8 @@ pub enum DigestError {
     /// The group has no replica here.
     #[error("the group has no replica on this node")]
     NoReplica,
-    /// It took too long, or the node stops.
-    #[error("the digest was not done in {} s", DIGEST_TIMEOUT.as_secs())]
+    /// It took too long, met a large write half done, or the node stops.
+    #[error("the digest was not done in {} s, or met a large write half done; ask again", DIGEST_TIMEOUT.as_secs())]
     Late,
     /// No thread, or it broke.
     #[error(transparent)]

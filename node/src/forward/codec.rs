@@ -1,5 +1,5 @@
-//! The versioned bytes of a forwarded call. Not public: both ends are nodes of one cluster, which agree on
-//! a feature level before a new version may be sent.
+//! The versioned bytes of a forwarded call. Not public: both ends are nodes of one cluster, which run the same
+//! release.
 
 use bincode::Options as _;
 use bson::RawDocumentBuf;

@@ -270,7 +270,7 @@ impl Reader {
     /// Blocking. Reads on, and adds what is complete to `steps`. `true`: there is more to read.
     fn advance(&mut self, steps: &mut Vec<Step>) -> Result<bool, Failure> {
         let has_more = self.read(steps)?;
-        // An entry is applied as a whole, so where nothing more is, nothing of it is missing.
+        // A command is applied as a whole, so where nothing more is, nothing of it is missing.
         if !has_more {
             self.close(steps);
         }

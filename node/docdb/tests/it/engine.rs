@@ -16,6 +16,7 @@ mod t36_geo_near;
 mod t36_patterns;
 mod t37_totals;
 mod t38_bounds;
+mod t39_large_applies;
 mod t40_changes;
 mod t50_stores;
 mod t60_replicas;

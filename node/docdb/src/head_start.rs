@@ -1,0 +1,41 @@
+//! How far the store is ahead of its `progress`.
+//!
+//! A few bytes of commands can change gigabytes of documents, so an apply writes what it has whenever that is much, before
+//! it may store its `progress`. Such a part names its last command. A replica that goes on from there, after a crash or
+//! from a snapshot, is given the same commands again and passes over those that it has.
+
+use serde::{Deserialize, Serialize};
+
+use crate::codec::{self, Magic};
+use crate::database::Entry;
+use crate::draft::Draft;
+use crate::keys;
+use crate::kv::{Family, StorageResult, View};
+
+/// The last command whose effects are in the store. There is none while `progress` covers them all.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct HeadStart {
+    log_index: u64,
+    position: u32,
+}
+
+impl HeadStart {
+    pub(crate) fn up_to(entry: &Entry<'_>) -> Self {
+        Self {
+            log_index: entry.log_index,
+            position: entry.position,
+        }
+    }
+
+    pub(crate) fn load(view: &dyn View) -> StorageResult<Option<Self>> {
+        view.get(Family::Meta, &keys::head_start())?
+            .map(|record| codec::decode_record(Magic::HeadStart, &record))
+            .transpose()
+    }
+
+    pub(crate) fn save(self, draft: &mut Draft<'_>) -> StorageResult<()> {
+        let record = codec::encode_record(Magic::HeadStart, &self)?;
+        draft.put(Family::Meta, keys::head_start(), record);
+        Ok(())
+    }
+}
