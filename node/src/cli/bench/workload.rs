@@ -39,8 +39,6 @@ pub enum Workload {
     Txn,
 }
 
-const LATER: [&str; 1] = ["invoke"];
-
 impl Workload {
     const ALL: [(&'static str, Self); 8] = [
         ("insert", Self::Insert),
@@ -59,14 +57,12 @@ impl Workload {
             return Ok(*workload);
         }
         let mut names: Vec<&str> = Self::ALL.iter().map(|(name, _)| *name).collect();
-        names.push(super::watch::NAME);
+        names.extend([super::watch::NAME, super::invoke::NAME]);
         names.extend(super::files::Kind::ALL.iter().map(|(name, _)| *name));
         let names = names.join(", ");
-        Err(CliError::usage(if LATER.contains(&name) {
-            format!("workload {name} is not in this version; there are {names}")
-        } else {
-            format!("there is no workload {name:?}; there are {names}")
-        }))
+        Err(CliError::usage(format!(
+            "there is no workload {name:?}; there are {names}"
+        )))
     }
 
     /// Its name.
@@ -295,17 +291,9 @@ mod tests {
                 (workload, name)
             );
         }
-        for name in LATER {
-            let error = Workload::of_name(name).unwrap_err();
-            assert_eq!(error.exit, Exit::Usage);
-            assert!(error.message.contains("not in this version"));
-        }
-        assert!(
-            Workload::of_name("nonsense")
-                .unwrap_err()
-                .message
-                .contains("no workload")
-        );
+        let error = Workload::of_name("nonsense").unwrap_err();
+        assert_eq!(error.exit, Exit::Usage);
+        assert!(error.message.contains("no workload") && error.message.contains("invoke"));
     }
 
     #[test]
