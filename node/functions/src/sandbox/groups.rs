@@ -2,6 +2,9 @@
 //!
 //! Below the group that this process is in there is one for all workers, and below it one for each. In the new layout a group with
 //! groups below it may hold no processes itself, so that this process moves into one beside them; systemd allows it with `Delegate=yes`.
+//!
+//! Making and removing a group blocks: the kernel has one lock for all of them, and holds it for many milliseconds while any process
+//! enters one.
 
 use std::fs;
 use std::io;
@@ -34,14 +37,14 @@ impl Controller {
 }
 
 /// Where groups of workers are made.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Default)]
 pub(super) struct Groups {
     /// One folder a controller in the old layout, the same one in the new.
     folders: Vec<(Controller, PathBuf)>,
     is_unified: bool,
-    made: Arc<AtomicU64>,
+    made: AtomicU64,
     /// Folders of workers that have ended. One can be removed only when the kernel has forgotten its last process, a little later.
-    left: Arc<Mutex<Vec<PathBuf>>>,
+    left: Mutex<Vec<PathBuf>>,
 }
 
 /// One worker's groups. Dropping it removes them, as soon as they are empty.
@@ -49,7 +52,7 @@ pub(super) struct Groups {
 pub(super) struct Group {
     folders: Vec<(Controller, PathBuf)>,
     is_unified: bool,
-    left: Arc<Mutex<Vec<PathBuf>>>,
+    parent: Arc<Groups>,
 }
 
 impl Groups {
@@ -94,13 +97,13 @@ impl Groups {
     }
 
     /// Makes the groups of one worker, with all limits but that of memory, which its function decides.
-    pub(super) fn create(&self) -> io::Result<Group> {
+    pub(super) fn create(self: &Arc<Self>) -> io::Result<Group> {
         self.sweep();
         let name = self.made.fetch_add(1, Ordering::Relaxed).to_string();
         let mut group = Group {
             folders: Vec::new(),
             is_unified: self.is_unified,
-            left: Arc::clone(&self.left),
+            parent: Arc::clone(self),
         };
         for (controller, folder) in &self.folders {
             let folder = folder.join(&name);
@@ -220,7 +223,7 @@ impl Drop for Group {
     fn drop(&mut self) {
         let folders = self.folders.drain(..).map(|(_, folder)| folder);
         let left: Vec<_> = folders.filter(|folder| !is_removed(folder)).collect();
-        self.left.lock().extend(left);
+        self.parent.left.lock().extend(left);
     }
 }
 

@@ -15,6 +15,7 @@ use tempfile::TempDir;
 use tokio::io::Interest;
 use tokio::net::{TcpListener, UnixStream};
 use tokio::process::{Child, Command};
+use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use super::groups::{Controller, Group, Groups};
@@ -65,7 +66,7 @@ struct Watched {
 /// Starts a worker; tells also what the machine could not do for it.
 pub(super) async fn launch(
     options: &SandboxOptions,
-    groups: &Groups,
+    groups: &Arc<Groups>,
     namespaces: bool,
 ) -> Result<(Sandbox, Found), SandboxError> {
     let start = start(options, groups, namespaces);
@@ -77,7 +78,7 @@ pub(super) async fn launch(
 
 async fn start(
     options: &SandboxOptions,
-    groups: &Groups,
+    groups: &Arc<Groups>,
     namespaces: bool,
 ) -> Result<(Sandbox, Found), SandboxError> {
     let socket = io_error("make a socket");
@@ -85,7 +86,8 @@ async fn start(
     let (channel, input) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
     let control = into_tokio(control).map_err(socket)?;
     let refuse = |error: io::Error| SandboxError::Refused(format!("make a control group: {error}"));
-    let group = groups.create().map_err(refuse)?;
+    let parent = Arc::clone(groups);
+    let group = blocking(move || parent.create()).await.map_err(refuse)?;
     let tmp = if namespaces {
         None
     } else {
@@ -106,15 +108,17 @@ async fn start(
     let (program, arguments) = options.launcher.split_first().ok_or_else(|| {
         io_error("start a sandbox")(io::Error::other("no program is given as its launcher"))
     })?;
-    let child = Command::new(program)
+    let mut launcher = Command::new(program);
+    launcher
         .args(arguments)
         .env_clear()
         .stdin(Stdio::from(OwnedFd::from(inside)))
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .process_group(0)
-        .kill_on_drop(true)
-        .spawn()
+        .kill_on_drop(true);
+    let child = blocking(move || launcher.spawn())
+        .await
         .map_err(io_error("start the sandbox's launcher"))?;
     let number = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
     let keeper = number.ok_or_else(|| io_error("start a sandbox")(ErrorKind::NotFound.into()))?;
@@ -166,6 +170,13 @@ async fn start(
         inner: Inner::Locked(Box::new(locked)),
     };
     Ok((sandbox, found))
+}
+
+/// Keeps what takes the kernel milliseconds off the threads that serve calls of other functions.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    tokio::task::spawn_blocking(work).await?
 }
 
 fn into_tokio(socket: std::os::unix::net::UnixStream) -> io::Result<UnixStream> {
@@ -317,6 +328,9 @@ impl Drop for Locked {
         self.kill();
         if let Some(watch) = &self.watch {
             watch.abort();
+        }
+        if let (Some(group), Ok(runtime)) = (self.group.take(), Handle::try_current()) {
+            runtime.spawn_blocking(move || drop(group));
         }
     }
 }
