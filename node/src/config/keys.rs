@@ -257,7 +257,7 @@ pub const KEYS: &[Key] = &[
     key(
         "raft_election_min_ms",
         "550",
-        "shortest wait before an election, from the end of the leader's lease",
+        "shortest wait before an election, from the end of the leader's lease; `lease` reads need it equal on all nodes",
     ),
     key(
         "raft_election_max_ms",
