@@ -108,6 +108,14 @@ fn a_crash_between_the_parts_of_an_apply_repeats_nothing() {
         assert_eq!(crashed.count("c", doc! { "n": { "$gt": 0, "$lt": 12 } }), 1);
         assert_eq!(crashed.database.digest_while(&mut || true).unwrap(), None);
 
+        let (snapshot, restored) = (tempfile::tempdir().unwrap(), memory());
+        crashed.database.checkpoint(snapshot.path()).unwrap();
+        restored.database.restore(snapshot.path()).unwrap();
+        let replies = restored.database.apply(&entries, &progress).unwrap();
+        let passed_over = command::decode_reply(&replies[0]).unwrap_err();
+        assert_eq!(passed_over.code, ErrorCode::Internal);
+        assert_eq!(restored.count("c", doc! { "n": 12 }), 1);
+
         // The log comes again in other pieces, with a restart after each.
         for _ in 0..6 {
             start(usize::MAX).apply(&pair);
