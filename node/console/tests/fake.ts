@@ -103,6 +103,16 @@ export async function fake(page: Page, answers: Answers = {}): Promise<void> {
   await page.route('**/yunbase.v1.*/*', (route) => answer(route, all));
 }
 
+/** Has the answers of a method wait until what is returned is called. Call it after `fake`. */
+export async function holdBack(page: Page, method: keyof Answers): Promise<() => void> {
+  let letGo: () => void;
+  const held = new Promise<void>((resolve) => {
+    letGo = resolve;
+  });
+  await page.route(`**/yunbase.v1.${method}`, (route) => held.then(() => route.fallback()));
+  return () => letGo();
+}
+
 /** Is signed in from the start, as an operator with this role. */
 export async function asOperator(page: Page, role = 'owner', env = ''): Promise<void> {
   const { name, roles, accessToken, refreshToken } = signedIn(role, env);

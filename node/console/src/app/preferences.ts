@@ -39,8 +39,9 @@ export function isDark(): boolean {
 async function apply(): Promise<void> {
   document.documentElement.dataset.theme = isDark() ? 'dark' : 'light';
   document.documentElement.dataset.density = current.density;
-  await loadLanguage(language());
+  // Before anything is waited for: React takes back the tick of a field whose value has not changed by the end of the press.
   for (const listener of listeners) listener();
+  await loadLanguage(language());
 }
 
 export function preferences(): Preferences {

@@ -1,5 +1,5 @@
 import { expect, expectAccessible, expectFits, test } from '../console.ts';
-import { asOperator, fake } from '../fake.ts';
+import { asOperator, fake, holdBack } from '../fake.ts';
 
 test('an environment is made, and says how apps reach it', async ({ page }) => {
   const environments = [{ name: 'demo', group: 1 }];
@@ -33,12 +33,37 @@ test('what people choose is in force at once and stays', async ({ page }) => {
   await page.goto('demo/settings');
   await page.getByRole('radio', { name: 'Compact' }).check();
   await page.getByRole('radio', { name: 'Dark' }).check();
-  // Its words are loaded first.
-  await page.getByRole('radio', { name: '中文' }).click();
+  await page.getByRole('radio', { name: '中文' }).check();
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('设置');
   await expectFits(page);
   await page.reload();
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('设置');
   await expect(page.locator('html[data-theme=dark][data-density=compact]')).toHaveCount(1);
   await expectAccessible(page);
+});
+
+test('a choice is ticked by the end of the press', async ({ page }) => {
+  await fake(page);
+  await asOperator(page);
+  await page.goto('demo/settings');
+  const isTicked = await page.getByRole('radio', { name: 'UTC', exact: true }).evaluate((radio: HTMLInputElement) => {
+    radio.click();
+    return radio.checked;
+  });
+  expect(isTicked).toBe(true);
+});
+
+test('a press is not lost when the environments come in the middle of it', async ({ page }) => {
+  await fake(page);
+  const letGo = await holdBack(page, 'Cluster/ListEnvironments');
+  await asOperator(page);
+  await page.setViewportSize({ width: 360, height: 740 });
+  await page.goto('demo/settings');
+  const utc = page.getByRole('radio', { name: 'UTC', exact: true });
+  await utc.hover();
+  await page.mouse.down();
+  letGo();
+  await expect(page.getByRole('link', { name: 'staging' })).toBeVisible();
+  await page.mouse.up();
+  await expect(utc).toBeChecked();
 });

@@ -15,8 +15,9 @@ export default function SettingsPage() {
   } = usePlace();
   return (
     <Page title={t('title')}>
-      <Environments openName={part === 'connect' ? name : undefined} />
+      {/* First: below the list they would move away under a finger when that comes. */}
       <Preferences />
+      <Environments openName={part === 'connect' ? name : undefined} />
       <About />
       {part === 'new' && <CreateEnvironment />}
       {part === 'connect' && name !== undefined && <Connect key={name} env={name} onClose={() => go(['settings'])} />}
