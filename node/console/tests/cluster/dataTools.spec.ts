@@ -147,7 +147,8 @@ test('a pipeline is put together, run, weighed and exported', async ({ page }) =
   await page.getByRole('button', { name: 'Run', exact: true }).click();
   const result = page.locator('section', { has: page.getByRole('heading', { name: 'Result for all documents' }) });
   await expect(result).toContainText('10 documents');
-  await page.getByRole('radio', { name: 'Cost' }).check();
+  // By key: the previews above it may yet change their heights.
+  await page.getByRole('radio', { name: 'Cost' }).press('Space');
   await expect(result).toContainText('Examined 300 documents to return 10');
   await expect(result.getByRole('list', { name: 'Plan' })).toContainText('$group');
 

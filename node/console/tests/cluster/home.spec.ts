@@ -85,7 +85,8 @@ test('a failing function leads to its logs', async ({ page }) => {
 test('the cards and lists lead to their pages', async ({ page }) => {
   await signIn(page);
   await page.goto(`${cluster?.env}/home`);
-  await page.getByRole('radio', { name: 'Last 24 hours' }).check();
+  // By key: in an empty environment the first steps may yet come above it.
+  await page.getByRole('radio', { name: 'Last 24 hours' }).press('Space');
   await expect(page).toHaveURL(/home\?range=day$/);
   for (const [link, place] of [
     [/^Latency/, /\/metrics\?range=day$/],

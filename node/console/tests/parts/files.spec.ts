@@ -1,5 +1,5 @@
 import { expect, expectAccessible, expectFits, prefer, test } from '../console.ts';
-import { asOperator, fake } from '../fake.ts';
+import { asOperator, fake, holdBack } from '../fake.ts';
 import { answers } from '../views/files.ts';
 
 const TABS = ['/photos', '/photos?find=jpg', '/photos?open=photos%2Fcover.svg', '?tab=deleted', '?tab=rules', '?tab=storage'];
@@ -94,4 +94,16 @@ test('deleting says what is lost, asks for the name, and can be undone', async (
   await page.getByRole('button', { name: 'Undo' }).click();
   await expect(page.getByText('1 file restored')).toBeVisible();
   expect(done).toEqual(['deleted photos/settings.json', 'restored']);
+});
+
+test('the check of files stays in its place when the figures above it come', async ({ page }) => {
+  await fake(page, answers);
+  const letGo = await holdBack(page, 'Storage/Usage');
+  await asOperator(page);
+  await page.goto('demo/files?tab=storage');
+  const deep = page.getByLabel('Also read every copy');
+  const before = await deep.boundingBox();
+  letGo();
+  await expect(page.getByRole('definition').last()).toContainText('%');
+  expect(await deep.boundingBox()).toEqual(before);
 });

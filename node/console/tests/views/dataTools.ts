@@ -28,7 +28,7 @@ export const views: View[] = [
   view('aggregation-empty', 'aggregation'),
   view('aggregation', `aggregation?${pipeline}`),
   view('aggregation-cost', `aggregation?${pipeline}`, async (page) => {
-    await page.getByRole('radio', { name: /^(Cost|开销)$/ }).check();
+    await page.getByRole('radio', { name: /^(Cost|开销)$/ }).press('Space');
     await press(/^(Run|运行)$/)(page);
     await page.getByRole('button', { name: /^(Run|运行)$/ }).scrollIntoViewIfNeeded();
     await page.mouse.wheel(0, 2000);

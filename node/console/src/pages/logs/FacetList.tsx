@@ -12,6 +12,13 @@ import { LEVELS, SOURCES } from './records';
 /** Values of a facet that are shown at first. */
 const SHOWN = 8;
 
+/** All of `values` in their order: by their counts they would change places under the pointer while records come. */
+function inOrder(values: readonly string[], counts: readonly Count[]): Count[] {
+  const all = new Map(values.map((value) => [value, { value, count: 0 }]));
+  for (const count of counts) all.set(count.value, count);
+  return [...all.values()];
+}
+
 export interface FacetListProps {
   counts: Record<Facet, Count[]>;
   choices: Choices;
@@ -23,13 +30,14 @@ export interface FacetListProps {
 /** What there is of each kind; ticking some leaves the others out. */
 export function FacetList({ counts, choices, onChoose, isOpen }: FacetListProps) {
   const { t } = useTranslation('logs');
+  const listed = { ...counts, source: inOrder(SOURCES, counts.source), level: inOrder(LEVELS, counts.level) };
   return (
     <section className={classes(styles.facets, isOpen && styles.open)} aria-label={t('filters')}>
-      {FACETS.filter((facet) => counts[facet].length).map((facet) => (
+      {FACETS.filter((facet) => listed[facet].length).map((facet) => (
         <FacetGroup
           key={facet}
           facet={facet}
-          counts={counts[facet]}
+          counts={listed[facet]}
           chosen={choices[facet]}
           onChoose={(values) => onChoose({ [facet]: values })}
         />

@@ -7,9 +7,11 @@ import { CopyAs } from '@/ui/Copy';
 import { Facts } from '@/ui/Facts';
 import { useFormat } from '@/ui/format';
 import { ErrorNote } from '@/ui/notes';
-import { Skeleton } from '@/ui/Progress';
 import { CheckFiles } from './CheckFiles';
 import styles from './check.module.css';
+
+/** All lines are there before their figures, so that what is below does not move away under a finger. */
+const UNKNOWN = '–';
 
 /** How much there is, what sharing saves, and whether all of it is intact. */
 export function StorageTab() {
@@ -23,20 +25,21 @@ export function StorageTab() {
     <div className={styles.tab}>
       <Section title={t('usage')} actions={<CopyAs of={{ method: 'Storage/Usage', request: { env } }} />}>
         {error && <ErrorNote error={error} onRetry={refetch} />}
-        {!usage && !error && <Skeleton />}
-        {usage && (
+        {(usage || !error) && (
           <Facts
             facts={[
-              { label: t('tabs.files'), value: amount(usage.files, usage.bytes) },
-              { label: t('tabs.deleted'), value: amount(usage.deletedFiles, usage.deletedBytes) },
-              { label: t('unfinished'), value: amount(usage.unfinishedParts, usage.unfinishedBytes) },
+              { label: t('tabs.files'), value: usage ? amount(usage.files, usage.bytes) : UNKNOWN },
+              { label: t('tabs.deleted'), value: usage ? amount(usage.deletedFiles, usage.deletedBytes) : UNKNOWN },
+              { label: t('unfinished'), value: usage ? amount(usage.unfinishedParts, usage.unfinishedBytes) : UNKNOWN },
               {
                 label: t('savedBySharing'),
-                value: saving && (
+                value: saving ? (
                   <>
                     <strong>{format.percent(saving.share)}</strong>{' '}
                     {t('savedText', { stored: format.bytes(saving.stored), plain: format.bytes(saving.plain) })}
                   </>
+                ) : (
+                  UNKNOWN
                 ),
               },
             ]}
