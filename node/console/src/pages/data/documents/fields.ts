@@ -8,6 +8,8 @@ export interface Field {
   path: string;
   /** What was found there, the most frequent type first. */
   types: readonly ValueType[];
+  /** Characters of the longest text that was found there; infinite for what is no text in ASCII. */
+  longest: number;
 }
 
 /** Columns are made of fields up to this depth, and of so many at most. */
@@ -16,23 +18,26 @@ const FIELDS_MAX = 200;
 
 /** The fields of these documents in the order in which they appear. */
 export function fieldsOf(documents: readonly Value[]): Field[] {
-  const found = new Map<string, { steps: readonly string[]; counts: Map<ValueType, number> }>();
+  const found = new Map<string, { steps: readonly string[]; counts: Map<ValueType, number>; longest: number }>();
   const walk = (value: Value, steps: readonly string[]) => {
     if (value.type !== 'object' || steps.length >= DEPTH_MAX) return;
     for (const [name, inner] of value.fields) {
       const own = [...steps, name];
       const path = own.join('.');
-      const field = found.get(path) ?? { steps: own, counts: new Map<ValueType, number>() };
+      const field = found.get(path) ?? { steps: own, counts: new Map<ValueType, number>(), longest: 0 };
       if (!found.has(path) && found.size >= FIELDS_MAX) return;
       found.set(path, field);
       field.counts.set(inner.type, (field.counts.get(inner.type) ?? 0) + 1);
+      const isPlain = inner.type === 'string' && /^[ -~]*$/.test(inner.text);
+      field.longest = Math.max(field.longest, isPlain ? inner.text.length : Number.POSITIVE_INFINITY);
       walk(inner, own);
     }
   };
   for (const document of documents) walk(document, []);
-  return [...found].map(([path, { steps, counts }]) => ({
+  return [...found].map(([path, { steps, counts, longest }]) => ({
     steps,
     path,
+    longest,
     types: [...counts].sort(([, a], [, b]) => b - a).map(([type]) => type),
   }));
 }

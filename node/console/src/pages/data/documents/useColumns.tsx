@@ -15,15 +15,28 @@ import type { Edit } from './useSave';
 
 const NUMBERS: ReadonlySet<ValueType> = new Set<ValueType>(['int', 'long', 'double', 'decimal']);
 const WIDTHS: Partial<Record<ValueType, number>> = {
-  bool: 120,
+  bool: 100,
   int: 140,
   long: 140,
-  double: 150,
-  date: 210,
+  double: 140,
+  date: 200,
   string: 200,
   object: 260,
   array: 200,
 };
+const WIDTH_USUAL = 180;
+const ID_WIDTH_MAX = 160;
+const HEAD_WIDTH_MAX = 260;
+/** Pixels of a character, and of all that stands around the text. */
+const HEAD = { character: 6.5, around: 54 };
+const CELL = { character: 9, around: 20 };
+
+/** Room for the head and for what is usual for the type. Short ids leave theirs to the other columns. */
+function widthOf({ path, types: [type = 'null'], longest }: Field, tag: string): number {
+  const head = Math.min(HEAD.around + (path.length + tag.length) * HEAD.character, HEAD_WIDTH_MAX);
+  const cell = path === '_id' ? Math.min(CELL.around + longest * CELL.character, ID_WIDTH_MAX) : (WIDTHS[type] ?? WIDTH_USUAL);
+  return Math.floor(Math.max(head, cell));
+}
 
 export interface ColumnsOptions {
   collection: string;
@@ -43,6 +56,7 @@ export function useColumns({ collection, fields, sort, onSort, save }: ColumnsOp
       fields.map((field): Column<Value> => {
         const { steps, path, types } = field;
         const [type = 'null'] = types;
+        const tag = types.length > 1 ? `${type} +${types.length - 1}` : type;
         const isNamed = canBeNamed(steps);
         const key = sort.find((one) => one.path === path);
         const column: Column<Value> = {
@@ -50,10 +64,10 @@ export function useColumns({ collection, fields, sort, onSort, save }: ColumnsOp
           title: path,
           detail: (
             <span title={types.join(', ')}>
-              <TypeTag type={types.length > 1 ? `${type} +${types.length - 1}` : type} />
+              <TypeTag type={tag} />
             </span>
           ),
-          width: path === '_id' ? 160 : (WIDTHS[type] ?? 180),
+          width: widthOf(field, tag),
           isNumber: NUMBERS.has(type),
           isHidden: steps.length > 1,
           render: (row) => <Cell value={valueAt(row, steps)} usual={type} />,
