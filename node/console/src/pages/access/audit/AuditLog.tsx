@@ -29,7 +29,7 @@ import { commandOf, useAuditView, useFilter, useLogOwner } from './view';
 
 const read: ReadAudit = (request, signal) => call('Audit/ReadAudit', request, { signal });
 const idOf = ({ id }: AuditEntry) => id;
-/** There a column less wide leaves room for what was done. */
+/** There two columns have room: when, and what was done. */
 const isPhone = innerWidth < 560;
 
 /** Who did what, when, from where, and what came of it. */
@@ -91,8 +91,10 @@ function Entries({ label, openId }: { label: string; openId: string | undefined 
 function useColumns(): Column<AuditEntry>[] {
   const { t } = useTranslation('access');
   const actText = useActText();
-  return useMemo(
-    () => [
+  return useMemo(() => {
+    const who: Column<AuditEntry> = { id: 'by', title: t('audit.who'), width: 130, render: ({ by }) => <Person by={by} /> };
+    const what: Column<AuditEntry> = { id: 'action', title: t('audit.what'), width: isPhone ? 208 : 180, render: actText };
+    return [
       {
         id: 'at',
         title: t('audit.when'),
@@ -103,8 +105,7 @@ function useColumns(): Column<AuditEntry>[] {
           </Link>
         ),
       },
-      { id: 'by', title: t('audit.who'), width: isPhone ? 98 : 130, render: ({ by }) => <Person by={by} /> },
-      { id: 'action', title: t('audit.what'), width: 180, render: actText },
+      ...(isPhone ? [what, who] : [who, what]),
       { id: 'target', title: t('audit.target'), width: 190, render: ({ target }) => <Text>{target}</Text> },
       { id: 'outcome', title: t('audit.outcome'), width: 180, render: ({ outcome }) => <Outcome of={outcome} /> },
       { id: 'from', title: t('audit.from'), width: 115, render: ({ from }) => <Text>{from}</Text> },
@@ -116,9 +117,8 @@ function useColumns(): Column<AuditEntry>[] {
         isHidden: true,
         render: ({ requestId }) => <Text code>{requestId}</Text>,
       },
-    ],
-    [t, actText],
-  );
+    ];
+  }, [t, actText]);
 }
 
 /** Whether it was done, or why not. */

@@ -76,7 +76,7 @@ export function TestTab({ env, info, versions }: TestTabProps) {
             onPreset={(preset) => write(eventText(presetEvent(preset, { ...place, nowMs: Date.now() })))}
             onOwn={(event) => write(event.text)}
           >
-            <Button small icon={Braces}>
+            <Button small shrinks icon={Braces}>
               {t('test.events')}
             </Button>
           </EventMenu>
