@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-Bt7iSbk3.js";
