@@ -1,9 +1,11 @@
 //! Orderly disturbance: leadership handed over, and nodes restarted one after the other, under load.
 
+use std::os::unix::process::ExitStatusExt as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
+use nix::sys::signal::Signal;
 use rand::Rng as _;
 use rand::rngs::StdRng;
 use rand::seq::{IteratorRandom as _, SliceRandom as _};
@@ -20,6 +22,8 @@ const RESTARTS_MAX: Duration = Duration::from_secs(40);
 /// How long a node that another fault has taken is waited for.
 const FREE_MAX: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(50);
+/// Signals that no fault sends.
+const CRASHES: [Signal; 2] = [Signal::SIGABRT, Signal::SIGSEGV];
 
 /// Hands over the leadership of the environment's group.
 #[derive(Default)]
@@ -189,6 +193,14 @@ async fn restart(
         // Whatever came of it, the node must run again.
         let left = given_up.saturating_duration_since(Instant::now());
         let runs = cluster.start_node(k).is_ok() && cluster.wait_ready(k, left).await.is_ok();
+        if let Ok(Some(status)) = &ended
+            && CRASHES
+                .iter()
+                .any(|crash| status.signal() == Some(*crash as i32))
+        {
+            let what = format!("node {k} crashed while it stopped ({status})");
+            return Err(ClusterError::Cluster(what));
+        }
         if let (Ok(Some(status)), true) = (ended, runs) {
             facts.push(format!(
                 "node {k}: process {old} ended ({status}), {} runs",

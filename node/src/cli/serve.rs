@@ -1,11 +1,9 @@
 //! `yunbase serve`: runs one node until it is told to stop.
 
 use std::io::{ErrorKind, IsTerminal as _};
-use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 use yunbase_consensus::LogError;
@@ -20,9 +18,6 @@ use crate::node::Node;
 use crate::threads;
 use crate::tls::TlsError;
 
-/// How long the end of the process may wait for threads of RocksDB, which may wait for a disk that does not answer.
-const EXIT_MAX: Duration = Duration::from_millis(500);
-
 /// The `serve` command.
 pub fn command() -> Command {
     config::with_flags(Command::new("serve").about("Run one node")).arg(
@@ -34,7 +29,7 @@ pub fn command() -> Command {
     )
 }
 
-/// Runs the node.
+/// Runs the node, and ends the process with it. Returns only when it does not get that far.
 pub fn run(matches: &ArgMatches) -> Exit {
     let config = match config::layers(matches).and_then(|layers| Config::from_layers(&layers)) {
         Ok(config) => config,
@@ -62,7 +57,7 @@ pub fn run(matches: &ArgMatches) -> Exit {
             return Exit::Failed;
         }
     };
-    runtime.block_on(async {
+    let exit = runtime.block_on(async {
         match serve(config).await {
             Ok(()) => Exit::Ok,
             Err(error) => {
@@ -70,7 +65,10 @@ pub fn run(matches: &ArgMatches) -> Exit {
                 exit_of(&error)
             }
         }
-    })
+    });
+    // Its tasks own the workers of functions and temporary files.
+    drop(runtime);
+    end_as_it_is(exit)
 }
 
 /// Tells supervisors what a restart will not mend.
@@ -119,7 +117,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
         _ = terminate.recv() => "terminate",
         failure = node.failed() => {
             tracing::error!(failure, "the node ends: its storage has failed; what it has acknowledged is in the logs of a majority");
-            end_as_it_is();
+            end_as_it_is(Exit::Failed);
         }
     };
     tracing::info!(reason, "stopping");
@@ -128,15 +126,14 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Ends the process without closing anything: a database that is closed flushes what it holds, and on a disk that has
-/// failed RocksDB tries that again every second. Nothing is lost with it that the logs do not have.
-fn end_as_it_is() -> ! {
-    std::thread::spawn(|| {
-        std::thread::sleep(EXIT_MAX);
-        // Nothing is left to do if even that fails.
-        let _ = kill(Pid::this(), Signal::SIGKILL);
-    });
-    std::process::exit(Exit::Failed as i32)
+/// Ends the process without closing anything; nothing is lost with it that the logs do not have.
+///
+/// An ordinary exit destroys the globals of RocksDB, on which a thread that still closes a database aborts, and waits for
+/// its threads, which may wait for a disk that does not answer.
+#[allow(unsafe_code)]
+fn end_as_it_is(exit: Exit) -> ! {
+    // SAFETY: it takes any number and runs no code of this process.
+    unsafe { libc::_exit(exit as i32) }
 }
 
 /// To `s3s` every request that is refused is an error, and at `debug` it writes down signatures. The S3 port says itself
