@@ -1,6 +1,7 @@
 //! Memory pressure: what a node may have shrinks to little more than what it has.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
@@ -16,11 +17,13 @@ const LIMIT_BYTES: u64 = 512 << 10;
 const LONGER_MAX: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(100);
 
+/// Tells groups apart: each fault has a nemesis of its own, and its group stays until the run is over.
+static GROUPS_MADE: AtomicU64 = AtomicU64::new(0);
+
 /// Bounds the memory of the leader, which needs most.
 #[derive(Default)]
 struct MemoryPressure {
     pressed: Option<(usize, MemoryGroup)>,
-    count: u64,
 }
 
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
@@ -53,12 +56,11 @@ impl Nemesis for MemoryPressure {
             let process = cluster
                 .process(target)
                 .ok_or_else(|| NemesisError::NotAvailable(format!("node {target} does not run")))?;
-            self.count += 1;
             let name = format!(
                 "yunbase-{}-{}-{target}-{}",
                 cluster.options().run_id,
                 std::process::id(),
-                self.count
+                GROUPS_MADE.fetch_add(1, Ordering::Relaxed)
             );
             let group = MemoryGroup::create(&name, process, cluster.undo())?;
             let (_, group) = self.pressed.insert((target, group));
