@@ -16,6 +16,9 @@ use parking_lot::Mutex;
 
 use super::bounds;
 
+/// Of the names of groups; the process id of their node follows.
+const PREFIX: &str = "yunbase-";
+
 /// What can be limited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Controller {
@@ -70,7 +73,8 @@ impl Groups {
             let Some(folder) = own_folder(&mounts, &own, Some(controller.name())) else {
                 continue;
             };
-            let folder = folder.join(format!("yunbase-{}", std::process::id()));
+            remove_orphans(&folder);
+            let folder = folder.join(format!("{PREFIX}{}", std::process::id()));
             match fs::create_dir_all(&folder) {
                 Ok(()) => groups.folders.push((controller, folder)),
                 Err(error) => why = Some(format!("{}: {error}", folder.display())),
@@ -79,6 +83,7 @@ impl Groups {
         if groups.folders.is_empty()
             && let Some(folder) = own_folder(&mounts, &own, None)
         {
+            remove_orphans(&folder);
             match delegate(&folder) {
                 Ok(folders) => {
                     groups.folders = folders;
@@ -140,6 +145,26 @@ impl Drop for Groups {
         self.sweep();
         // Fails as long as there is another launcher or a worker.
         for (_, folder) in &self.folders {
+            let _ = fs::remove_dir(folder);
+        }
+    }
+}
+
+/// Removes the groups that nodes have left in `own` when they were killed. The kernel keeps those that still have a process.
+fn remove_orphans(own: &Path) {
+    let below = |folder: &Path| {
+        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+        entries
+            .map(|entry| entry.path())
+            .filter(|path| path.is_dir())
+    };
+    let is_orphan = |group: &PathBuf| {
+        let name = group.file_stem().and_then(|name| name.to_str());
+        let node = name.and_then(|name| name.strip_prefix(PREFIX)?.parse::<u32>().ok());
+        node.is_some_and(|node| !Path::new(&format!("/proc/{node}")).exists())
+    };
+    for group in below(own).filter(is_orphan) {
+        for folder in below(&group).chain([group]) {
             let _ = fs::remove_dir(folder);
         }
     }
@@ -272,7 +297,7 @@ fn delegate(own: &Path) -> io::Result<Vec<(Controller, PathBuf)>> {
         .collect();
     let names = names.join(" ");
     let hand_down = |folder: &Path| fs::write(folder.join("cgroup.subtree_control"), &names);
-    let workers = own.join(format!("yunbase-{}", std::process::id()));
+    let workers = own.join(format!("{PREFIX}{}", std::process::id()));
     fs::create_dir_all(&workers)?;
     if hand_down(own).is_err() {
         let node = own.join("node");
@@ -296,6 +321,23 @@ fn delegate(own: &Path) -> io::Result<Vec<(Controller, PathBuf)>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_groups_of_dead_nodes_are_removed() {
+        let own = tempfile::tempdir().unwrap();
+        let (living, dead) = (std::process::id(), u32::MAX);
+        let groups = [
+            format!("{PREFIX}{living}"),
+            format!("{PREFIX}{dead}"),
+            format!("{PREFIX}of-somebody"),
+        ];
+        let groups = groups.map(|name| own.path().join(name));
+        for group in &groups {
+            fs::create_dir_all(group.join("0")).unwrap();
+        }
+        remove_orphans(own.path());
+        assert_eq!(groups.map(|group| group.exists()), [true, false, true]);
+    }
 
     #[test]
     fn a_group_is_found_in_both_layouts_and_in_containers() {

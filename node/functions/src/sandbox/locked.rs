@@ -173,7 +173,7 @@ async fn start(
 }
 
 /// Keeps what takes the kernel milliseconds off the threads that serve calls of other functions.
-async fn blocking<T: Send + 'static>(
+pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     tokio::task::spawn_blocking(work).await?

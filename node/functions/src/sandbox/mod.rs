@@ -182,7 +182,9 @@ impl Launcher {
         }
 
         let (groups, no_group) = match options.isolation {
-            Isolation::Full => Groups::find(),
+            Isolation::Full => locked::blocking(|| Ok(Groups::find()))
+                .await
+                .map_err(io_error("find control groups"))?,
             _ => (Groups::default(), None),
         };
         let mut launcher = Self {
