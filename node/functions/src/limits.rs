@@ -75,6 +75,14 @@ pub(crate) const FAIR_AFTER: Duration = Duration::from_millis(50);
 pub(crate) const LOAD_FAILURES_MAX: u32 = 5;
 /// How long a version is not loaded then.
 pub(crate) const LOAD_PAUSE: Duration = Duration::from_secs(10);
+/// A version is in a crash loop when so many of its workers in a row have died of their first call.
+pub(crate) const CRASHES_MAX: u32 = 2;
+/// Before each further worker of such a version: a start costs the kernel time that no priority keeps from others.
+pub(crate) const CRASH_PAUSE: Duration = Duration::from_millis(250);
+/// So long after the last one, crashes are forgotten.
+pub(crate) const CRASHES_COUNT_FOR: Duration = Duration::from_secs(60);
+/// Longest that a worker may take to start on processor time that nobody else wants. Then there is none, and its call would starve.
+pub(crate) const IDLE_START_MAX: Duration = Duration::from_secs(1);
 /// Prewarmed workers that turned out to have ended, before a call is given up.
 pub(crate) const GONE_MAX: u32 = 3;
 /// Between two attempts to start a worker when Node.js does not start at all.

@@ -3,6 +3,7 @@
 //! A call goes to a free worker of its version. Is none free, it waits; is none there at all or none free soon, another is taken from
 //! the prewarmed ones, which costs milliseconds. `pool` decides this and is plain data behind a lock; each worker is a task.
 
+mod crashes;
 #[cfg(test)]
 mod functions_test;
 mod gateway;

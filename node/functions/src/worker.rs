@@ -295,8 +295,11 @@ impl Worker {
             }
         };
 
-        place.close();
         let is_asked = !matches!(over, Over::Gone(_));
+        match is_asked {
+            true => place.close(),
+            false => place.crashed(),
+        }
         let how = self.end(&mut calls, is_asked).await;
         if let Over::Gone(Closed::Gone { is_unread: true }) = over {
             // It never saw the last call that was sent to it.
@@ -352,7 +355,7 @@ impl Worker {
     fn hear(&mut self, id: u32, message: Message, calls: &mut Calls, place: &Place) -> Option<Job> {
         let result = match message {
             Message::Spoiled => {
-                place.close();
+                place.crashed();
                 return None;
             }
             Message::Result(json) if json.len() > self.limits.result_bytes_max => {

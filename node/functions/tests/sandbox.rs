@@ -12,7 +12,9 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use yunbase_functions::probes;
-use yunbase_functions::sandbox::{Isolation, Launcher, ProtectionState, Sandbox, SandboxOptions};
+use yunbase_functions::sandbox::{
+    Isolation, Launcher, Priority, ProtectionState, Sandbox, SandboxOptions,
+};
 
 /// Where a test that runs as another user finds the launcher.
 const LAUNCHER: &str = "YUNBASE_TEST_LAUNCHER";
@@ -269,4 +271,12 @@ async fn what_is_missing_is_said() {
     let protections = machine.launcher.protections();
     let network = protections.iter().find(|it| it.name == "network").unwrap();
     assert!(matches!(network.state, ProtectionState::Absent { .. }));
+}
+
+#[tokio::test]
+async fn an_idle_worker_gives_way_without_control_groups_too() {
+    let machine = machine(Isolation::Namespaces).await;
+    let mut worker = machine.launcher.launch_with(Priority::Idle).await.unwrap();
+    worker.assign("one", 256).await.unwrap();
+    assert_eq!(ask(&mut worker, "require('os').getPriority()").await, "19");
 }

@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
 use super::RunnerFacts;
+use super::crashes::Crashes;
 use super::prewarm::Prewarmed;
 use crate::call::{CallError, Completion, Invocation, Reason, Version};
 use crate::limits::{
@@ -93,6 +94,7 @@ struct Group {
     /// Loads that failed, in a row; the last one's reason, and until when none is tried.
     failures: u32,
     failure: Option<(Reason, Instant)>,
+    crashes: Crashes,
     is_retired: bool,
 }
 
@@ -121,6 +123,8 @@ pub(crate) struct Place {
     id: u64,
     /// Whether its function is still to be loaded.
     is_starting: AtomicBool,
+    /// Whether its version was in a crash loop: it gives way to everybody, and so is replaced when it has survived a call.
+    is_on_probation: bool,
 }
 
 impl Group {
@@ -132,6 +136,7 @@ impl Group {
             waiting: VecDeque::new(),
             failures: 0,
             failure: None,
+            crashes: Crashes::default(),
             is_retired: false,
         }
     }
@@ -355,6 +360,7 @@ impl Pool {
                 version: group.version.clone(),
                 id: state.last_number,
                 is_starting: AtomicBool::new(true),
+                is_on_probation: group.crashes.are_a_loop(now),
             };
             state.tasks.spawn(place.employ());
         }
@@ -386,7 +392,10 @@ impl Pool {
                 .failure
                 .as_ref()
                 .is_some_and(|(_, until)| *until > now);
-            group.workers() > 0 || !group.waiting.is_empty() || is_paused
+            group.workers() > 0
+                || !group.waiting.is_empty()
+                || is_paused
+                || group.crashes.are_recent(now)
         });
         self.feed(&mut state);
     }
@@ -463,7 +472,11 @@ impl Place {
     async fn employ(self) {
         let mut attempts = 0;
         let worker = loop {
-            let taken = self.pool.prewarmed.take(&self.version).await;
+            let prewarmed = &self.pool.prewarmed;
+            let taken = match self.is_on_probation {
+                true => prewarmed.start_on_probation(&self.version).await,
+                false => prewarmed.take(&self.version).await,
+            };
             let mut worker = match taken {
                 Ok(worker) => worker,
                 Err(error) => {
@@ -502,7 +515,9 @@ impl Place {
         group.starting = group.starting.saturating_sub(1);
         group.failures = 0;
         group.failure = None;
-        if group.is_retired && group.waiting.is_empty() {
+        // One on probation is not left lying for a later call, which may have done nothing to deserve it.
+        if (group.is_retired || self.is_on_probation) && group.waiting.is_empty() {
+            self.pool.feed(&mut state);
             return;
         }
         group.slots.push(Slot {
@@ -552,8 +567,9 @@ impl Place {
         let slot = group.slots.get_mut(at)?;
         slot.running = slot.running.saturating_sub(1);
         slot.calls += 1;
+        group.crashes = Crashes::default();
         slot.used = now;
-        let is_over = slot.is_worn(&self.pool.limits, now) || is_unfair;
+        let is_over = slot.is_worn(&self.pool.limits, now) || is_unfair || self.is_on_probation;
         if is_over || (group.is_retired && group.waiting.is_empty()) {
             group.slots.remove(at);
             // First those that have waited for room, then the calls that this worker does not take.
@@ -571,6 +587,18 @@ impl Place {
             self.pool.feed(&mut state);
         }
         next
+    }
+
+    /// The worker has died, or is of no use any more, by what its function did.
+    pub(crate) fn crashed(&self) {
+        if let Some(group) = self.pool.state.lock().groups.get_mut(&self.version.id)
+            && let Some(slot) = group.slots.iter().find(|slot| slot.id == self.id)
+            && slot.calls == 0
+            && slot.running > 0
+        {
+            group.crashes.add(Instant::now());
+        }
+        self.close();
     }
 
     /// The worker takes no more calls.

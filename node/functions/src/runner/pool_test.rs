@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::kit_test::{Kit, LONG, invocation};
 use crate::call::{CallError, Reason, Version};
+use crate::limits::{CRASH_PAUSE, CRASHES_MAX};
 
 /// Takes as many milliseconds as it is told, and tells its process.
 const SLEEPS: &str = "exports.main = async (ms) => {
@@ -199,4 +200,21 @@ async fn a_call_that_a_stop_cuts_off_is_told_from_one_that_has_not_begun() {
     let error = answer.unwrap_err();
     assert_eq!(error.reason, Reason::CutOff);
     assert!(error.ended.is_some(), "it may have had its effect");
+}
+
+#[tokio::test]
+async fn a_crash_loop_is_slowed_down_until_a_call_is_survived() {
+    let kit = Kit::new(|_| ()).await;
+    let text = "exports.main = async (dies) => dies ? process.exit() : process.pid";
+    let function = kit.function("dies", text);
+    for _ in 0..=CRASHES_MAX {
+        let error = kit.call(&function, json!(true)).await.unwrap_err();
+        assert!(matches!(error.reason, Reason::Exited(_)), "{error:?}");
+    }
+    let began = Instant::now();
+    let on_probation = kit.value(&function, json!(false)).await;
+    assert!(began.elapsed() >= CRASH_PAUSE);
+    let usual = kit.value(&function, json!(false)).await;
+    assert_ne!(usual, on_probation);
+    assert_eq!(kit.value(&function, json!(false)).await, usual);
 }

@@ -16,8 +16,8 @@ use super::preload::Preload;
 use super::{Gateway, RunnerOptions, gateway};
 use crate::call::Version;
 use crate::egress::Policy;
-use crate::limits::{RunnerLimits, START_PAUSE};
-use crate::sandbox::{Launcher, SandboxError};
+use crate::limits::{CRASH_PAUSE, IDLE_START_MAX, RunnerLimits, START_PAUSE};
+use crate::sandbox::{Launcher, Priority, SandboxError};
 use crate::worker::{Proxy, Start, StartPreload, Worker, scripts};
 
 /// Where a worker in a network of its own finds the way out.
@@ -65,7 +65,11 @@ fn io(what: &'static str) -> impl FnOnce(std::io::Error) -> SandboxError {
 impl Maker {
     async fn make(&self, is_ahead: bool) -> Ready {
         let _start = self.starts.acquire().await;
-        let sandbox = self.launcher.launch().await?;
+        self.start(is_ahead, Priority::Normal).await
+    }
+
+    async fn start(&self, is_ahead: bool, priority: Priority) -> Ready {
+        let sandbox = self.launcher.launch_with(priority).await?;
         let port = match sandbox.gateway {
             Some(_) => gateway::PORT,
             None => self.gateway_port,
@@ -206,20 +210,32 @@ impl Prewarmed {
 
     /// A worker that suits a version, started if none is ready.
     pub(super) async fn take(&self, version: &Arc<Version>) -> Ready {
-        let Some(laden) = &self.laden else {
-            return self.plain.take().await;
-        };
+        match &self.laden {
+            Some(laden) if self.wants_packages(version).await => laden.take().await,
+            _ => self.plain.take().await,
+        }
+    }
+
+    /// A worker for a version in a crash loop: see `crashes`.
+    pub(super) async fn start_on_probation(&self, version: &Arc<Version>) -> Ready {
+        tokio::time::sleep(CRASH_PAUSE).await;
+        let is_ahead = self.wants_packages(version).await;
+        let start = self.maker.start(is_ahead, Priority::Idle);
+        match tokio::time::timeout(IDLE_START_MAX, start).await {
+            Ok(started) => started,
+            Err(_) => self.take(version).await,
+        }
+    }
+
+    /// Whether it uses packages that are loaded ahead.
+    async fn wants_packages(&self, version: &Arc<Version>) -> bool {
         let (maker, version) = (self.maker.clone(), version.clone());
         let is_wanted = tokio::task::spawn_blocking(move || {
             let package = maker.launcher.options().packages.join(&version.package);
             let preload = maker.preload.as_ref();
             preload.is_some_and(|preload| preload.is_wanted(&package, &version.module))
         });
-        if is_wanted.await.unwrap_or(false) {
-            laden.take().await
-        } else {
-            self.plain.take().await
-        }
+        is_wanted.await.unwrap_or(false)
     }
 
     pub(super) fn policy(&self) -> &Arc<Policy> {

@@ -14,12 +14,14 @@ pub(super) const TMP: &str = "size=64m,nr_inodes=16k,mode=1777";
 pub(super) const PROCESSOR_US: u64 = 100_000;
 /// See [`PROCESSOR_US`].
 pub(super) const PROCESSOR_PERIOD_US: u64 = 100_000;
-/// Its weight against other processes, of 1024: the database goes first. (10 of 100 in control groups of version 2.)
+/// Its weight against other workers, of 1024. (10 of 100 in control groups of version 2.)
 pub(super) const PROCESSOR_SHARES: u64 = 102;
 /// Its weight while it stands back for others.
 pub(super) const PROCESSOR_SHARES_BACK: u64 = 10;
 /// Its priority where there is no control group for the processor.
 pub(super) const NICE: i32 = 5;
+/// The same for one that gives way to everybody.
+pub(super) const NICE_IDLE: i32 = 19;
 /// From the start of the launcher to the start of Node.js. Some 2 ms on an idle machine.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// Shortest time between two looks at a worker's memory, where no control group bounds it.

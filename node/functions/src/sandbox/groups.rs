@@ -3,6 +3,9 @@
 //! Below the group that this process is in there is one for all workers, and below it one for each. In the new layout a group with
 //! groups below it may hold no processes itself, so that this process moves into one beside them; systemd allows it with `Delegate=yes`.
 //!
+//! A worker of [`Priority::Idle`] has its group beside that of all others instead: the scheduler compares siblings only, and this
+//! one is to give way to the node, too.
+//!
 //! Making and removing a group blocks: the kernel has one lock for all of them, and holds it for many milliseconds while any process
 //! enters one.
 
@@ -14,7 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
-use super::bounds;
+use super::{Priority, bounds};
 
 /// Of the names of groups; the process id of their node follows.
 const PREFIX: &str = "yunbase-";
@@ -55,6 +58,7 @@ pub(super) struct Groups {
 pub(super) struct Group {
     folders: Vec<(Controller, PathBuf)>,
     is_unified: bool,
+    priority: Priority,
     parent: Arc<Groups>,
 }
 
@@ -102,16 +106,20 @@ impl Groups {
     }
 
     /// Makes the groups of one worker, with all limits but that of memory, which its function decides.
-    pub(super) fn create(self: &Arc<Self>) -> io::Result<Group> {
+    pub(super) fn create(self: &Arc<Self>, priority: Priority) -> io::Result<Group> {
         self.sweep();
         let name = self.made.fetch_add(1, Ordering::Relaxed).to_string();
         let mut group = Group {
             folders: Vec::new(),
             is_unified: self.is_unified,
+            priority,
             parent: Arc::clone(self),
         };
         for (controller, folder) in &self.folders {
-            let folder = folder.join(&name);
+            let folder = match priority {
+                Priority::Normal => folder.join(&name),
+                Priority::Idle => folder.with_extension(&name),
+            };
             fs::create_dir_all(&folder)?;
             group.folders.push((*controller, folder));
         }
@@ -131,7 +139,13 @@ impl Groups {
         for (controller, file, value) in settings {
             group.write(controller, file, &value)?;
         }
-        group.weigh(bounds::PROCESSOR_SHARES)?;
+        match priority {
+            Priority::Normal => group.weigh(bounds::PROCESSOR_SHARES)?,
+            // Linux has the file from 5.15 on.
+            Priority::Idle => group
+                .write(Controller::Cpu, "cpu.idle", "1")
+                .or_else(|_| group.weigh(bounds::PROCESSOR_SHARES_BACK))?,
+        }
         Ok(group)
     }
 
@@ -186,8 +200,17 @@ impl Group {
         folders.into_iter().map(entrance).collect()
     }
 
-    /// Sets its weight against other processes, of 1024.
-    pub(super) fn weigh(&self, shares: u64) -> io::Result<()> {
+    /// Leaves the processor to other workers, or not any more.
+    pub(super) fn stand_back(&self, stands_back: bool) -> io::Result<()> {
+        match (self.priority, stands_back) {
+            (Priority::Idle, _) => Ok(()),
+            (Priority::Normal, true) => self.weigh(bounds::PROCESSOR_SHARES_BACK),
+            (Priority::Normal, false) => self.weigh(bounds::PROCESSOR_SHARES),
+        }
+    }
+
+    /// Sets its weight against its siblings, of 1024.
+    fn weigh(&self, shares: u64) -> io::Result<()> {
         match self.is_unified {
             true => self.write(Controller::Cpu, "cpu.weight", &(shares / 10).to_string()),
             false => self.write(Controller::Cpu, "cpu.shares", &shares.to_string()),

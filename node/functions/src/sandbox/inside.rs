@@ -26,8 +26,8 @@ use rustix::process::{
     set_dumpable_behavior, set_parent_process_death_signal,
 };
 
+use super::WORKER_SCRIPT;
 use super::wire::{Assign, Found, Inbox, Said, Setup, send};
-use super::{WORKER_SCRIPT, bounds};
 
 /// Whom workers run as where this process is root: `nobody`, who owns nothing.
 const NOBODY: u32 = 65534;
@@ -301,9 +301,9 @@ fn start(setup: Setup, worker: Worker) -> Result<Found, Refusal> {
     let (sender, receiver) = mpsc::sync_channel(1);
     let run = move || {
         let started = confine::give_up_rights(worker.user).and_then(|()| {
-            if setup.nice {
+            if let Some(nice) = setup.nice {
                 // Without it the worker only competes harder.
-                let _ = rustix::process::nice(bounds::NICE);
+                let _ = rustix::process::nice(nice);
             }
             let found = confine::restrict(&setup);
             let node = worker.node.display().to_string();

@@ -21,7 +21,7 @@ use tokio::task::JoinHandle;
 use super::groups::{Controller, Group, Groups};
 use super::inside::root::PACKAGE;
 use super::wire::{Assign, Found, Inbox, Said, Setup, send};
-use super::{Inner, Sandbox, SandboxError, SandboxOptions, bounds, io_error, tree};
+use super::{Inner, Priority, Sandbox, SandboxError, SandboxOptions, bounds, io_error, tree};
 
 #[derive(Debug)]
 pub(super) struct Locked {
@@ -68,8 +68,9 @@ pub(super) async fn launch(
     options: &SandboxOptions,
     groups: &Arc<Groups>,
     namespaces: bool,
+    priority: Priority,
 ) -> Result<(Sandbox, Found), SandboxError> {
-    let start = start(options, groups, namespaces);
+    let start = start(options, groups, namespaces, priority);
     match tokio::time::timeout(bounds::START_TIMEOUT, start).await {
         Ok(started) => started,
         Err(_) => Err(io_error("start a sandbox")(ErrorKind::TimedOut.into())),
@@ -80,6 +81,7 @@ async fn start(
     options: &SandboxOptions,
     groups: &Arc<Groups>,
     namespaces: bool,
+    priority: Priority,
 ) -> Result<(Sandbox, Found), SandboxError> {
     let socket = io_error("make a socket");
     let (control, inside) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
@@ -87,7 +89,9 @@ async fn start(
     let control = into_tokio(control).map_err(socket)?;
     let refuse = |error: io::Error| SandboxError::Refused(format!("make a control group: {error}"));
     let parent = Arc::clone(groups);
-    let group = blocking(move || parent.create()).await.map_err(refuse)?;
+    let group = blocking(move || parent.create(priority))
+        .await
+        .map_err(refuse)?;
     let tmp = if namespaces {
         None
     } else {
@@ -103,7 +107,10 @@ async fn start(
         groups: group.entrances(),
         processes: (namespaces && super::protections::counts_processes_by_namespace())
             .then_some(bounds::PROCESSES),
-        nice: !groups.has(Controller::Cpu),
+        nice: (!groups.has(Controller::Cpu)).then_some(match priority {
+            Priority::Normal => bounds::NICE,
+            Priority::Idle => bounds::NICE_IDLE,
+        }),
     };
     let (program, arguments) = options.launcher.split_first().ok_or_else(|| {
         io_error("start a sandbox")(io::Error::other("no program is given as its launcher"))
@@ -275,11 +282,10 @@ impl Locked {
     }
 
     pub(super) fn stand_back(&self, stands_back: bool) {
-        let shares = match stands_back {
-            true => bounds::PROCESSOR_SHARES_BACK,
-            false => bounds::PROCESSOR_SHARES,
-        };
-        let weighed = self.group.as_ref().map(|group| group.weigh(shares));
+        let weighed = self
+            .group
+            .as_ref()
+            .map(|group| group.stand_back(stands_back));
         if let Some(Err(error)) = weighed {
             tracing::debug!(%error, "weigh a worker");
         }

@@ -53,6 +53,15 @@ pub enum Isolation {
     Full,
 }
 
+/// When a worker gets the processor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Priority {
+    /// In its turn.
+    Normal,
+    /// When nobody else wants it.
+    Idle,
+}
+
 /// What is known of one protection on this machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Protection {
@@ -219,7 +228,7 @@ impl Launcher {
         for level in levels {
             let namespaces = *level == Isolation::Namespaces;
             for groups in [Arc::clone(&self.groups), Arc::default()] {
-                match locked::launch(&self.options, &groups, namespaces).await {
+                match locked::launch(&self.options, &groups, namespaces, Priority::Normal).await {
                     Ok((_, found)) => {
                         let is_full = namespaces && groups.has(Controller::Memory);
                         self.isolation = if is_full { Isolation::Full } else { *level };
@@ -260,11 +269,17 @@ impl Launcher {
 
     /// Starts a worker that has no package yet.
     pub async fn launch(&self) -> Result<Sandbox, SandboxError> {
+        self.launch_with(Priority::Normal).await
+    }
+
+    /// The same with a priority, which the worker keeps for life. [`Isolation::None`] knows none.
+    pub async fn launch_with(&self, priority: Priority) -> Result<Sandbox, SandboxError> {
         if self.isolation == Isolation::None {
             return open::launch(&self.options);
         }
         let namespaces = self.isolation >= Isolation::Namespaces;
-        let (sandbox, _) = locked::launch(&self.options, &self.groups, namespaces).await?;
+        let (sandbox, _) =
+            locked::launch(&self.options, &self.groups, namespaces, priority).await?;
         Ok(sandbox)
     }
 

@@ -30,8 +30,8 @@ pub(super) struct Setup {
     pub(super) groups: Vec<PathBuf>,
     /// Most processes; `None` = this kernel would count those of others too.
     pub(super) processes: Option<u64>,
-    /// Whether a priority has to do what no control group does.
-    pub(super) nice: bool,
+    /// Its nice value, where no control group weighs it.
+    pub(super) nice: Option<i32>,
 }
 
 /// Shows the worker one package.
