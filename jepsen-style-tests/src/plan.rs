@@ -177,8 +177,6 @@ pub const MUTANTS: &[Mutant] = &[
 const APART: &[(&str, &[&str])] = &[
     // Documents expire by the wall clock: on a node whose clock is wrong by an hour they rightly go an hour early.
     ("ttl", &["clock-skew", "clock-jump"]),
-    // Likewise functions run when a leader's clock says so, and what it took for past does not come again.
-    ("timers", &["clock-skew", "clock-jump"]),
 ];
 
 /// Faults of what only one workload uses.

@@ -484,7 +484,7 @@ mod tests {
     #[test]
     fn a_run_that_would_say_nothing_is_refused() {
         let options = RunOptions {
-            workload: "timers".to_owned(),
+            workload: "ttl".to_owned(),
             nemeses: vec!["clock-skew".to_owned()],
             nodes: 3,
             clients: 1,
@@ -497,7 +497,7 @@ mod tests {
         };
         let refused = options.needs().map(drop).unwrap_err().to_string();
         assert!(
-            refused.contains("`timers`") && refused.contains("clock-skew"),
+            refused.contains("`ttl`") && refused.contains("clock-skew"),
             "{refused}"
         );
     }

@@ -52,6 +52,10 @@ pub const LOOK_PAUSE: Duration = Duration::from_secs(1);
 pub const BACKGROUND_CALL_TIME: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 60);
 /// A due time that begins later than this was missed.
 pub const LATE: Duration = Duration::from_secs(60);
+/// A clock that is set by less is followed at once. NTP's step threshold.
+pub const CLOCK_STEP_MIN_MS: u64 = 128;
+/// How long a larger step must last to be believed. Well below [`LATE`], so that the wait alone makes no timer miss its time.
+pub const CLOCK_STEPOUT: Duration = Duration::from_secs(30);
 /// Timers of one environment that run at once; more wait for a place.
 pub const TIMERS_AT_ONCE: usize = 64;
 /// Bytes of a timer's text of times.

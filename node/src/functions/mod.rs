@@ -19,6 +19,7 @@
 //! | `others` | the functions of other nodes |
 //! | `background` | what runs by itself needs of the node, and one task for each thing that does |
 //! | `timers`, `changes` | due times and changed documents that call functions |
+//! | `clock_steps` | what time it is for timers and keys while a clock jumps |
 //! | `logs` | what calls have printed and come to |
 //! | `metrics` | how many there were, and how long they took |
 //! | `service` | the door for gRPC: administrators and operators |
@@ -34,6 +35,7 @@ mod background;
 pub mod call;
 mod calls;
 mod changes;
+mod clock_steps;
 mod config;
 mod deploy;
 mod engine;

@@ -12,6 +12,7 @@ use yunbase_functions::Gateway;
 
 use super::background::{Background, Here};
 use super::calls::{self, Calls};
+use super::clock_steps::{ClockSteps, Earliest, Latest};
 use super::deploy::{self, Deployer};
 use super::engine::{Engine, EngineOptions};
 use super::identity::Identities;
@@ -101,6 +102,7 @@ impl NodeFunctions {
             .with_context(|| format!("open the packages in {}", options.packages().display()))?;
         let engine = Engine::new(options, map.clone(), gateway);
         let keys = FunctionKeys::of_cluster(map.clone());
+        let steps = ClockSteps::of(clock.clone());
         let log = CallLog::new(store.clone(), clock.clone(), node);
         let paths = Paths::new(store.clone());
         let others = Arc::new(Others::new(node, map.clone(), endpoints));
@@ -108,7 +110,7 @@ impl NodeFunctions {
             registry: registry.clone(),
             packages: packages.clone(),
             engine: engine.clone(),
-            identities: Identities::new(keys.clone(), Some(auth), clock.clone()),
+            identities: Identities::new(keys.clone(), Some(auth), Arc::new(Latest(steps.clone()))),
             runs: Runs::new(store.clone(), clock.clone(), node),
             log: log.clone(),
             metrics: CallMetrics::default(),
@@ -124,7 +126,7 @@ impl NodeFunctions {
                 router: router.clone(),
                 map: map.clone(),
             }),
-            clock: clock.clone(),
+            clock: Arc::new(Earliest(steps)),
         });
         let position = {
             let router = router.clone();
