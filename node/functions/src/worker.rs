@@ -268,7 +268,7 @@ impl Worker {
                 () = &mut alarm, if calls.len() > 0 => {
                     let late = calls.next_late().filter(|(_, until)| *until <= Instant::now());
                     if let Some((id, _)) = late {
-                        place.close();
+                        place.crashed();
                         if calls.len() == 1 {
                             break Over::Late;
                         }

@@ -11,7 +11,8 @@ const { BOMB, TIMEOUT_S, deployHostile, functions, names, neighbour } = require(
 const GRACE_MS = 5000;
 /** How much slower the slowest of a hundred calls of another function may be. */
 const SLOWDOWN = 2;
-/** Below this it says more of the machine, which three nodes, their attackers and this test may have to share two cores of. */
+/** Below this it says more of the machine, which three nodes, their attackers and this test may have to share two cores of:
+ * the bare ratio is checked by `deploy/bench-functions`, on a machine that does nothing else. */
 const P99_MS_MIN = 100;
 /** A percentile of a second is a matter of luck too: something else on the machine may fall into it. */
 const LOOKS_MAX = 4;
@@ -77,7 +78,7 @@ const rounds = [
 ];
 
 for (const titles of rounds) {
-  test(`another function is at most ${SLOWDOWN} times as slow while one ${titles.join(', and one ')}`, async () => {
+  test(`another function is still answered promptly while one ${titles.join(', and one ')}`, async () => {
     const looks = [];
     const isWithin = ({ usual, seen }) => seen <= SLOWDOWN * Math.max(usual, P99_MS_MIN);
     while (looks.length < LOOKS_MAX && !looks.some(isWithin)) {

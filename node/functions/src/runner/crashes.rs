@@ -1,8 +1,9 @@
-//! Crash loops: a function that dies of each call costs a whole process for each, and would use up the processor and the prewarmed
+//! Crash loops: a function that dies or hangs in each call costs a whole process for each, and would use up the processor and the prewarmed
 //! workers of all others.
 //!
 //! Such a version is put on probation. Its calls are still served, but by workers that are started for them, after a pause, on
-//! processor time that nobody else wants. The first call that a worker survives ends that.
+//! processor time that nobody else wants. The first call that a worker survives ends that. So does time, for deaths on probation
+//! do not count: a call may have been late only because it had to give way.
 
 use std::time::Instant;
 

@@ -589,9 +589,10 @@ impl Place {
         next
     }
 
-    /// The worker has died, or is of no use any more, by what its function did.
+    /// The worker has died, hangs or is of no use any more, by what its function did.
     pub(crate) fn crashed(&self) {
-        if let Some(group) = self.pool.state.lock().groups.get_mut(&self.version.id)
+        if !self.is_on_probation
+            && let Some(group) = self.pool.state.lock().groups.get_mut(&self.version.id)
             && let Some(slot) = group.slots.iter().find(|slot| slot.id == self.id)
             && slot.calls == 0
             && slot.running > 0
