@@ -152,8 +152,8 @@ test('a pipeline is put together, run, weighed and exported', async ({ page }) =
   await expect(result).toContainText('Examined 300 documents to return 10');
   await expect(result.getByRole('list', { name: 'Plan' })).toContainText('$group');
 
-  // A link shows the same.
-  await expect(page).toHaveURL(/%24sort/);
+  // A link shows the same, once the address has followed the last change: the first stage is off.
+  await expect(page).toHaveURL((url) => /",1],\["\$group".*"\$sort"/.test(url.searchParams.get('pipeline') ?? ''));
   await page.reload();
   await expect(stage(3)).toContainText('10 documents');
   await page.getByRole('button', { name: 'Export code' }).click();
