@@ -19,7 +19,7 @@
 //! * **One function a process.** A worker serves one version and is never given to another.
 //! * **One identity at a time.** A worker has one call at a time unless its version asks for more.
 //! * **Harm stays inside.** A worker that hangs, crashes, floods or leaks costs its own call; its whole process tree is killed.
-//!   A function that dies of each call gets only processor time that nobody else wants.
+//!   A function that dies of each call is slowed down, and gets spare processor time where there is some.
 //! * **Bounded.** Workers, queues, frames, results and what is printed have limits (`limits.rs`).
 //! * **Honest.** What the sandbox cannot enforce on this machine is said, with what to do about it.
 
