@@ -215,11 +215,12 @@ impl Host {
         self.inner.stopped.store(true, Ordering::Release);
         let groups = self.groups();
         futures::future::join_all(groups.iter().map(hand_over)).await;
+        // First, so that peers are refused at the door: a stopped Raft logs an error for each message that still reaches it.
+        self.inner.groups.write().clear();
         for group in &groups {
             drop(group.inner.raft.shutdown().await);
             group.inner.state.flush().await?;
         }
-        self.inner.groups.write().clear();
         self.inner.log.close().await?;
         Ok(())
     }
