@@ -56,6 +56,14 @@ pub const LATE: Duration = Duration::from_secs(60);
 pub const CLOCK_STEP_MIN_MS: u64 = 128;
 /// How long a larger step must last to be believed. Well below [`LATE`], so that the wait alone makes no timer miss its time.
 pub const CLOCK_STEPOUT: Duration = Duration::from_secs(30);
+/// How often a node asks the others for the time.
+pub const CLOCK_POLL: Duration = Duration::from_secs(2);
+/// How long it waits for an answer, and so by how much that can be out of date.
+pub const CLOCK_ANSWER_TIME: Duration = Duration::from_secs(1);
+/// How long the last answer of a silent node counts: longer than a machine takes to start again.
+pub const CLOCK_ANSWER_LIFE: Duration = Duration::from_secs(600);
+/// A clock that differs from the others by more is named in the log.
+pub const CLOCK_WARNING_MS: u64 = 5_000;
 /// Timers of one environment that run at once; more wait for a place.
 pub const TIMERS_AT_ONCE: usize = 64;
 /// Bytes of a timer's text of times.

@@ -20,6 +20,7 @@
 //! | `background` | what runs by itself needs of the node, and one task for each thing that does |
 //! | `timers`, `changes` | due times and changed documents that call functions |
 //! | `clock_steps` | what time it is for timers and keys while a clock jumps |
+//! | `cluster_clock` | what time it is for timers while the clocks of nodes differ |
 //! | `logs` | what calls have printed and come to |
 //! | `metrics` | how many there were, and how long they took |
 //! | `service` | the door for gRPC: administrators and operators |
@@ -36,6 +37,7 @@ pub mod call;
 mod calls;
 mod changes;
 mod clock_steps;
+mod cluster_clock;
 mod config;
 mod deploy;
 mod engine;

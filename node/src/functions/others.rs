@@ -1,10 +1,11 @@
-//! The functions of other nodes: asked to run what this one cannot, and to be ready for what is about to become live.
+//! The functions of other nodes: asked to run what this one cannot, to be ready for what is about to become live, and for the time.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tonic::transport::Channel;
@@ -12,17 +13,19 @@ use tonic::{Request, Response, Status};
 
 use super::call::{FunctionAnswer, FunctionCall, Source};
 use super::calls::Calls;
+use super::cluster_clock::Witnesses;
 use super::deploy::Deployer;
 use super::limits::BACKGROUND_CALL_TIME;
 use super::record::{FunctionRecord, VersionRecord};
 use crate::call::{Caller, Failure, Retry};
 use crate::cluster::map::SharedMap;
 use crate::forward::EndpointFactory;
+use crate::gateway::Clock;
 use crate::peer_proto::functions_client::FunctionsClient;
 use crate::peer_proto::functions_server::Functions;
 use crate::peer_proto::{
-    PrepareFunctionsRequest, PrepareFunctionsResponse, RunFunctionRequest, RunFunctionResponse,
-    SettleFunctionsRequest, SettleFunctionsResponse,
+    PrepareFunctionsRequest, PrepareFunctionsResponse, ReadClockRequest, ReadClockResponse,
+    RunFunctionRequest, RunFunctionResponse, SettleFunctionsRequest, SettleFunctionsResponse,
 };
 use crate::surface::lanes;
 
@@ -204,6 +207,25 @@ impl Others {
     }
 }
 
+impl Witnesses for Others {
+    fn witnesses(&self) -> Option<Vec<u64>> {
+        let is_known = self.map.get().nodes.contains_key(&self.node);
+        is_known.then(|| self.nodes())
+    }
+
+    fn time_of(&self, node: u64) -> BoxFuture<'_, Option<i64>> {
+        Box::pin(async move {
+            let mut client = self.client(node).ok()?;
+            let answer = client.read_clock(ReadClockRequest {}).await;
+            if answer.as_ref().is_err_and(is_unsent) {
+                // It may be somewhere else by now.
+                self.channels.lock().remove(&node);
+            }
+            Some(answer.ok()?.into_inner().unix_ms)
+        })
+    }
+}
+
 fn warning(text: String) -> PrepareFunctionsResponse {
     PrepareFunctionsResponse {
         refusals: Vec::new(),
@@ -328,12 +350,17 @@ fn told(ran: Ran) -> RunFunctionResponse {
 pub struct PeerFunctions {
     calls: Calls,
     deployer: Deployer,
+    clock: Arc<dyn Clock>,
 }
 
 impl PeerFunctions {
-    /// Answers with this node's calls and packages.
-    pub fn new(calls: Calls, deployer: Deployer) -> Self {
-        Self { calls, deployer }
+    /// Answers with this node's calls, packages and clock.
+    pub fn new(calls: Calls, deployer: Deployer, clock: Arc<dyn Clock>) -> Self {
+        Self {
+            calls,
+            deployer,
+            clock,
+        }
     }
 }
 
@@ -371,6 +398,14 @@ impl Functions for PeerFunctions {
         let settled = settled.await;
         settled.map_err(|failure| Status::unavailable(failure.message))?;
         Ok(Response::new(SettleFunctionsResponse {}))
+    }
+
+    async fn read_clock(
+        &self,
+        _: Request<ReadClockRequest>,
+    ) -> Result<Response<ReadClockResponse>, Status> {
+        let unix_ms = self.clock.now_unix_ms();
+        Ok(Response::new(ReadClockResponse { unix_ms }))
     }
 }
 

@@ -13,6 +13,7 @@ use yunbase_functions::Gateway;
 use super::background::{Background, Here};
 use super::calls::{self, Calls};
 use super::clock_steps::{ClockSteps, Earliest, Latest};
+use super::cluster_clock::ClusterClock;
 use super::deploy::{self, Deployer};
 use super::engine::{Engine, EngineOptions};
 use super::identity::Identities;
@@ -73,6 +74,7 @@ pub struct NodeFunctions {
     keys: FunctionKeys,
     paths: Paths,
     background: Arc<Background>,
+    cluster_clock: Arc<ClusterClock>,
 }
 
 impl NodeFunctions {
@@ -116,9 +118,10 @@ impl NodeFunctions {
             metrics: CallMetrics::default(),
             recorder: router.recorder().clone(),
             others: others.clone(),
-            clock: clock.clone(),
+            clock,
             node,
         });
+        let cluster_clock = ClusterClock::new(Arc::new(Earliest(steps)), others.clone());
         let background = Arc::new(Background {
             store: store.clone(),
             functions: Arc::new(calls.clone()),
@@ -126,7 +129,7 @@ impl NodeFunctions {
                 router: router.clone(),
                 map: map.clone(),
             }),
-            clock: Arc::new(Earliest(steps)),
+            clock: cluster_clock.clone(),
         });
         let position = {
             let router = router.clone();
@@ -146,7 +149,7 @@ impl NodeFunctions {
             secrets,
             others,
             position,
-            clock,
+            clock: cluster_clock.clone(),
         });
         Ok(Self {
             calls,
@@ -157,6 +160,7 @@ impl NodeFunctions {
             keys,
             paths,
             background,
+            cluster_clock,
         })
     }
 
@@ -165,9 +169,19 @@ impl NodeFunctions {
         vec![
             tokio::spawn(self.log.clone().run(stopping.clone())),
             tokio::spawn(self.packages.clone().run(stopping.clone())),
-            tokio::spawn(timers::run(self.background.clone(), stopping.clone())),
+            tokio::spawn(self.cluster_clock.clone().run(stopping.clone())),
+            tokio::spawn(self.clone().run_timers(stopping.clone())),
             tokio::spawn(changes::run(self.background.clone(), stopping.clone())),
         ]
+    }
+
+    /// Not by a clock that nobody has checked: what it takes for past does not come again.
+    async fn run_timers(self, mut stopping: watch::Receiver<bool>) {
+        tokio::select! {
+            () = self.cluster_clock.compared() => {}
+            _ = stopping.wait_for(|stopping| *stopping) => return,
+        }
+        timers::run(self.background, stopping).await;
     }
 
     /// What doors call functions by.
@@ -191,7 +205,11 @@ impl NodeFunctions {
 
     /// What other nodes ask.
     pub fn peer_service(&self) -> PeerFunctions {
-        PeerFunctions::new(self.calls.clone(), self.deployer.clone())
+        PeerFunctions::new(
+            self.calls.clone(),
+            self.deployer.clone(),
+            self.cluster_clock.own(),
+        )
     }
 
     /// How functions run here.

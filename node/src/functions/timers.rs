@@ -9,7 +9,8 @@
 //! * A timer never overlaps itself. Times that come while it runs wait, and are missed once they are late.
 //! * A time is late after a minute. Late times are passed over, or have one run together, which is told the first of them.
 //! * A function that fails has run. When nobody could run it, for want of a leader or a worker, it is tried again.
-//! * A clock that is put back makes a timer wait, and never run a time again. One that is put forward is followed after half a minute.
+//! * The time is what most nodes say. Clocks that are put back make a timer wait, and never run a time again. Those that are put
+//!   forward are followed after half a minute.
 //!
 //! | file | idea |
 //! |---|---|
@@ -89,8 +90,6 @@ pub(crate) async fn run(background: Arc<Background>, mut stopping: watch::Receiv
     let mut tasks = Tasks::default();
     loop {
         tasks.sweep();
-        // Also where nothing is led: a step of the clock counts from when it is first seen.
-        background.clock.now_unix_ms();
         for led in background.lead.led() {
             let env = led.env.clone();
             tasks.start(env, || environment::follow(background.clone(), led));
