@@ -4,6 +4,7 @@
 
 mod runs;
 mod simulate;
+mod subject;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

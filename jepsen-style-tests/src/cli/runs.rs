@@ -13,7 +13,7 @@ use jepsen_style_tests::report::summary::{self, Line};
 use jepsen_style_tests::run::{RunOptions, judge_again, run};
 use jepsen_style_tests::{nemesis, workload};
 
-use super::{Common, RunArguments, simulate};
+use super::{Common, RunArguments, simulate, subject};
 
 /// How often a run of the short suite may be late before it counts as failed.
 const LOOKS_MAX: usize = 3;
@@ -210,6 +210,9 @@ pub(super) fn soak(
         .filter(|name| is_possible(name, common.mode()))
         .collect();
     std::fs::create_dir_all(&common.out)?;
+    let binary = common.binary()?;
+    let digest = subject::claim(&common.out, &binary)?;
+    println!("soaking {}, BLAKE3 {digest}", binary.display());
     let kept = common.out.join("lines.json");
     let mut lines = kept_lines(&kept)?;
     // Seeds that the folder has seen would only repeat what is known.
@@ -237,6 +240,8 @@ pub(super) fn soak(
         let mut options = common.options(&pair, seed, common.out.join(&name))?;
         options.workload = workload.to_owned();
         options.nemeses = chosen;
+        // Within an hour somebody may well build anew.
+        subject::claim(&common.out, &binary)?;
         let run = carry_out(&options)?;
         tell(&run, &options.out);
         all_valid &= run.verdict.validity == Validity::Valid;
