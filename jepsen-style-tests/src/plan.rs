@@ -39,7 +39,7 @@ pub const SUITE: &[Pair] = &[
     pair("dedup", &["partition-flapping", "kill-leader"], 3, 30),
     pair("index", &["kill-all"], 3, 25),
     pair("files", &["kill-one", "bit-rot"], 3, 30),
-    pair("timers", &["kill-leader"], 3, 25),
+    pair("timers", &["kill-leader", "clock-at-boot"], 3, 25),
     pair("triggers", &["kill-leader", "pause"], 3, 25),
 ];
 
@@ -176,7 +176,7 @@ pub const MUTANTS: &[Mutant] = &[
 /// Workloads and the faults that they are never under, because what they promise rests on what the fault takes away.
 const APART: &[(&str, &[&str])] = &[
     // Documents expire by the wall clock: on a node whose clock is wrong by an hour they rightly go an hour early.
-    ("ttl", &["clock-skew", "clock-jump"]),
+    ("ttl", &["clock-skew", "clock-jump", "clock-at-boot"]),
 ];
 
 /// Faults of what only one workload uses.

@@ -10,13 +10,17 @@ use rand::rngs::StdRng;
 use tokio::task::JoinHandle;
 
 use super::targets::{self, named};
-use super::{Fault, Needs, Nemesis, NemesisError, Proof, not_started, prove};
+use super::{Fault, Needs, Nemesis, NemesisError, Proof, leadership, not_started, prove};
 use crate::cluster::Cluster;
 
 /// Farthest a clock is wrong, either way: an hour is what a wrong time zone makes of it.
 const OFFSET_MAX_MS: i64 = 3_600_000;
 /// Time between two jumps of `clock-jump`.
 const JUMP_MS: std::ops::Range<u64> = 100..1000;
+/// What the clock of `clock-at-boot` is ahead: less than signatures allow, so that the node still takes commands and clients.
+const AT_BOOT_MS: std::ops::Range<i64> = 30_000..240_000;
+/// How long that node may take to be ready.
+const BOOT_MAX: Duration = Duration::from_secs(30);
 
 fn needs() -> Needs {
     Needs {
@@ -38,8 +42,20 @@ struct Jump {
     jumping: Option<(usize, u64, JoinHandle<()>)>,
 }
 
+/// A node comes up with a clock that is ahead, so that it sees no step, and then leads.
+#[derive(Default)]
+struct AtBoot {
+    booted: Option<(usize, u64)>,
+    /// What shows that it has led.
+    led: Option<String>,
+}
+
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
-    vec![Box::new(Skew::default()), Box::new(Jump::default())]
+    vec![
+        Box::new(Skew::default()),
+        Box::new(Jump::default()),
+        Box::new(AtBoot::default()),
+    ]
 }
 
 /// As often a little as a lot: both kinds find bugs.
@@ -156,6 +172,66 @@ impl Nemesis for Jump {
             Ok(Proof::of([format!(
                 "node {target} was told {shifted} shifted times"
             )]))
+        })
+    }
+}
+
+impl Nemesis for AtBoot {
+    fn name(&self) -> &'static str {
+        "clock-at-boot"
+    }
+
+    fn about(&self) -> &'static str {
+        "a follower starts again with a wall clock that is minutes ahead, and is made the leader"
+    }
+
+    fn needs(&self) -> Needs {
+        Needs {
+            shim: true,
+            ..Needs::nodes(3)
+        }
+    }
+
+    fn comes_alone(&self) -> bool {
+        true
+    }
+
+    fn start<'a>(
+        &'a mut self,
+        cluster: &'a Arc<Cluster>,
+        rng: &'a mut StdRng,
+    ) -> BoxFuture<'a, Result<Fault, NemesisError>> {
+        Box::pin(async move {
+            let target = targets::follower(cluster, rng).await?;
+            let offset_ms = rng.random_range(AT_BOOT_MS);
+            let shim = cluster.shim(target)?;
+            self.booted = Some((target, shim.clock_shifted()?));
+            cluster.kill(target)?;
+            shim.set_clock_offset_ns(offset_ms * 1_000_000)?;
+            cluster.start_node(target)?;
+            cluster.wait_ready(target, BOOT_MAX).await?;
+            self.led = match targets::leader(cluster).await? {
+                leader if leader == target => Some(format!("node {target} leads by itself")),
+                leader => leadership::transfer(cluster, leader, target).await?,
+            };
+            let what = format!("node {target} started with its clock {offset_ms:+} ms, and leads");
+            Ok(Fault::new([target], what))
+        })
+    }
+
+    fn stop<'a>(
+        &'a mut self,
+        cluster: &'a Arc<Cluster>,
+    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+        Box::pin(async move {
+            let (target, before) = self.booted.take().ok_or_else(not_started)?;
+            let shifted = end(cluster, target, before)?;
+            // Its start may have broken off in the middle.
+            cluster.start_node(target)?;
+            let told = format!("node {target} was told {shifted} shifted times");
+            prove(shifted > 0, || told.clone())?;
+            prove(self.led.is_some(), || format!("node {target} never led"))?;
+            Ok(Proof::of(self.led.take().into_iter().chain([told])))
         })
     }
 }

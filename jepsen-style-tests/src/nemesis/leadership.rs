@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use nix::sys::signal::Signal;
 use rand::Rng as _;
 use rand::rngs::StdRng;
-use rand::seq::{IteratorRandom as _, SliceRandom as _};
+use rand::seq::SliceRandom as _;
 use tokio::task::JoinHandle;
 
 use super::targets::{self, named};
@@ -65,37 +65,8 @@ impl Nemesis for LeaderTransfer {
         Box::pin(async move {
             self.facts.clear();
             let leader = targets::leader(cluster).await?;
-            let before = cluster.group().await?;
-            let target = cluster
-                .followers()
-                .await?
-                .into_iter()
-                .filter(|k| cluster.is_running(*k))
-                .choose(rng)
-                .ok_or_else(|| NemesisError::NotAvailable("no follower runs".to_owned()))?;
-            let id =
-                cluster.status().await?.id_of(target).ok_or_else(|| {
-                    NemesisError::NotAvailable(format!("node {target} is no member"))
-                })?;
-            let (group, node) = (before.id.to_string(), id.to_string());
-            cluster
-                .operate(leader, &["cluster", "transfer", &group, &node])
-                .await?;
-            let given_up = Instant::now() + SEEN_MAX;
-            loop {
-                let now = cluster.group().await?;
-                if now.leader == Some(target) && now.term > before.term {
-                    self.facts.push(format!(
-                        "node {target} leads group {group} in term {}, node {leader} did in term {}",
-                        now.term, before.term
-                    ));
-                    break;
-                }
-                if Instant::now() > given_up {
-                    break;
-                }
-                tokio::time::sleep(POLL).await;
-            }
+            let target = targets::follower(cluster, rng).await?;
+            self.facts.extend(transfer(cluster, leader, target).await?);
             Ok(Fault::new(
                 [leader, target],
                 format!("leadership handed from node {leader} to node {target}"),
@@ -115,6 +86,33 @@ impl Nemesis for LeaderTransfer {
             Ok(Proof { facts })
         })
     }
+}
+
+/// Has `leader` hand the environment's group to `target`; what shows that it has, unless that is not seen in time.
+pub(super) async fn transfer(
+    cluster: &Cluster,
+    leader: usize,
+    target: usize,
+) -> Result<Option<String>, NemesisError> {
+    let before = cluster.group().await?;
+    let id = cluster.status().await?.id_of(target);
+    let id = id.ok_or_else(|| NemesisError::NotAvailable(format!("node {target} is no member")))?;
+    let (group, node) = (before.id.to_string(), id.to_string());
+    cluster
+        .operate(leader, &["cluster", "transfer", &group, &node])
+        .await?;
+    let given_up = Instant::now() + SEEN_MAX;
+    while Instant::now() <= given_up {
+        let now = cluster.group().await?;
+        if now.leader == Some(target) && now.term > before.term {
+            return Ok(Some(format!(
+                "node {target} leads group {group} in term {}, node {leader} did in term {}",
+                now.term, before.term
+            )));
+        }
+        tokio::time::sleep(POLL).await;
+    }
+    Ok(None)
 }
 
 impl Nemesis for RollingRestart {

@@ -124,7 +124,7 @@ pub trait Nemesis: Send {
         false
     }
 
-    /// Whether no other fault may be in force beside it: together they would take more copies than a cluster promises to do without.
+    /// Whether no other fault may be in force beside it: together they would take more, of copies or of clocks, than a cluster can do without.
     fn comes_alone(&self) -> bool {
         false
     }

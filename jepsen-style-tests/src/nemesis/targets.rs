@@ -35,6 +35,15 @@ pub(super) async fn leader(cluster: &Cluster) -> Result<usize, NemesisError> {
     }
 }
 
+/// A follower of the environment's group that runs.
+pub(super) async fn follower(cluster: &Cluster, rng: &mut StdRng) -> Result<usize, NemesisError> {
+    let followers = cluster.followers().await?.into_iter();
+    followers
+        .filter(|k| cluster.is_running(*k))
+        .choose(rng)
+        .ok_or_else(|| NemesisError::NotAvailable("no follower runs".to_owned()))
+}
+
 /// The leader as often as not: most of what goes wrong goes wrong there.
 pub(super) async fn leader_or_any(
     cluster: &Cluster,
