@@ -16,6 +16,7 @@ use tokio::runtime::{Handle, Runtime};
 use tokio::time::Instant;
 
 use crate::blocking_thread::run_blocking;
+use crate::check_quorum;
 use crate::commit_hold::CommitWanted;
 use crate::compaction;
 use crate::disk_room::{DiskRoom, SharedRoom};
@@ -45,7 +46,7 @@ pub struct Host {
 
 pub(crate) struct HostInner {
     options: HostOptions,
-    peers: Arc<PeerContext>,
+    pub(crate) peers: Arc<PeerContext>,
     log: LogEngine,
     groups: RwLock<BTreeMap<GroupId, Group>>,
     room: Arc<SharedRoom>,
@@ -87,6 +88,7 @@ impl Host {
             node_id: options.node_id,
             network: options.network.clone(),
             addresses: RwLock::default(),
+            silent: RwLock::default(),
             raft: options.raft.clone(),
             transfer: options.transfer.clone(),
         });
@@ -104,6 +106,10 @@ impl Host {
         inner.runtime.spawn(compaction::run(
             Arc::downgrade(&inner),
             inner.options.compaction.clone(),
+        ));
+        inner.runtime.spawn(check_quorum::run(
+            Arc::downgrade(&inner),
+            inner.options.raft.clone(),
         ));
         Ok(Self { inner })
     }

@@ -11,7 +11,8 @@
 //! * **Reading**: `read_index` confirms the leader once for all reads that wait, on any member.
 //! * **Peers**: `peer_network` is the seam; `grpc_network` and `peer_service` are the two halves of the
 //!   transport, `sim_network` replaces both; `wire` converts and checks messages; `raft_network` is
-//!   what openraft calls, `commit_hold` spares messages, `peer_handler` answers.
+//!   what openraft calls, `commit_hold` spares messages, `peer_handler` answers; `check_quorum` silences a leader
+//!   that stands in the way of a majority.
 //! * **Long run**: `membership` changes members, `compaction` flushes, takes snapshots and shortens
 //!   logs, `snapshot` keeps them as files, `snapshot_transfer` carries them, `straggler` says who needs one.
 //! * **Simulation**: `determinism` makes a thread repeatable; `executor` and `watch_channel` are what
@@ -35,6 +36,7 @@
 #![forbid(unsafe_code)]
 
 mod blocking_thread;
+mod check_quorum;
 mod codec;
 mod commit_hold;
 mod compaction;

@@ -4,7 +4,7 @@
 //! given back in order. An error, a conflict or a partial success ends the stream, and openraft
 //! starts another from what it then knows.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,6 +40,8 @@ pub(crate) struct PeerContext {
     pub(crate) network: Arc<dyn PeerNetwork>,
     /// Addresses that override those of the membership: for a node that moved.
     pub(crate) addresses: RwLock<HashMap<NodeId, String>>,
+    /// Groups and terms in which this node sends no heartbeats for now, see `check_quorum`.
+    pub(crate) silent: RwLock<BTreeSet<(GroupId, u64)>>,
     pub(crate) raft: RaftOptions,
     pub(crate) transfer: TransferOptions,
 }
@@ -139,11 +141,19 @@ impl GroupPeer {
             .last()
             .map(|entry| entry.log_id)
             .or(previous);
-        let sent = wire::append_to_wire(request)
-            .map(|append| self.call(lane, RequestBody::Append(append), timeout));
+        let reign = (self.group, request.vote.leader_id.term);
+        let sent = if lane == Lane::Control && self.context.silent.read().contains(&reign) {
+            Err(RPCError::Unreachable(Unreachable::from_string(
+                "this leader has no quorum, and leaves time to elect another",
+            )))
+        } else {
+            wire::append_to_wire(request)
+                .map(|append| self.call(lane, RequestBody::Append(append), timeout))
+                .map_err(malformed)
+        };
         let peer = self.clone();
         async move {
-            let answer = sent.map_err(malformed)?.await;
+            let answer = sent?.await;
             let answer = answer.map_err(|error| peer.failed(RPCTypes::AppendEntries, &error))?;
             let response = match answer {
                 ResponseBody::Append(reply) => {

@@ -37,10 +37,19 @@ impl Sim {
     }
 
     async fn start_with(seed: u64, dir: &Path, tune: impl Fn(&mut HostOptions)) -> Self {
+        Self::start_nodes(3, seed, dir, tune).await
+    }
+
+    async fn start_nodes(
+        nodes: NodeId,
+        seed: u64,
+        dir: &Path,
+        tune: impl Fn(&mut HostOptions),
+    ) -> Self {
         let network = SimNetwork::new(seed, SimFaults::default());
         let (mut groups, mut states, mut hosts) =
             (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        for node in 1..=3 {
+        for node in 1..=nodes {
             let log = LogEngine::in_memory(Arc::default(), &LogOptions::default()).unwrap();
             let folder = dir.join(node.to_string());
             let mut options = HostOptions::new(
@@ -59,7 +68,7 @@ impl Sim {
             hosts.insert(node, host);
         }
         groups[&1]
-            .bootstrap((1..=3).map(|node| (node, Peer::default())).collect())
+            .bootstrap((1..=nodes).map(|node| (node, Peer::default())).collect())
             .await
             .unwrap();
         Self {
@@ -157,6 +166,34 @@ async fn a_leader_that_is_cut_off_neither_commits_nor_reads() {
         }
     });
     futures::future::join_all(cases).await;
+}
+
+/// Five voters, one gone and the others a chain with the leader at its end: its neighbour, whom every majority needs, must be let go.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_reaches_a_minority_lets_the_majority_elect_another() {
+    let dir = tempfile::tempdir().unwrap();
+    let sim = Sim::start_nodes(5, 1, dir.path(), |options| options.raft = test_raft()).await;
+    let mut nodes = [1, 2, 3, 4, 5];
+    let old = sim.leader(&nodes).await;
+    nodes.sort_by_key(|node| *node != old);
+    let [_, second, third, fourth, gone] = nodes;
+    sim.network.partition(&BTreeSet::from([gone]));
+    for (one, other) in [(old, third), (old, fourth), (second, fourth)] {
+        sim.network.cut_one_way(one, other);
+        sim.network.cut_one_way(other, one);
+    }
+
+    // Clients do not rest: writes make the neighbour's log the longest, and each read asks for heartbeats.
+    let (wait, deadline) = (test_raft().election_max, soon());
+    loop {
+        let read = sim.groups[&old].read_barrier(Instant::now() + wait);
+        let writes = [old, second, third].map(|node| sim.propose(node, "a=1", wait));
+        let (_, written) = tokio::join!(read, futures::future::join_all(writes));
+        if written.iter().any(Result::is_ok) {
+            break;
+        }
+        assert!(Instant::now() < deadline, "nobody serves: {written:?}");
+    }
 }
 
 /// A member that is started again does not help to elect another leader while the last one may still read by its lease.
