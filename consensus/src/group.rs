@@ -116,6 +116,11 @@ impl Group {
         self.inner.id
     }
 
+    /// What the disk of this replica has room for.
+    pub fn disk_room(&self) -> DiskRoom {
+        self.inner.room.get()
+    }
+
     /// Has a command committed and applied, and returns the state machine's reply. Only on the leader.
     ///
     /// An error other than [`ProposeError::Unknown`] means that the command has not taken effect and

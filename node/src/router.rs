@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
-use yunbase_consensus::{GroupId, NodeId};
+use yunbase_consensus::{DiskRoom, GroupId, NodeId};
 use yunbase_docdb::op::{Op, OpReply};
 
 use crate::audit::append_only;
@@ -210,7 +210,7 @@ impl Router {
     pub fn has_replica_of(&self, env: &str) -> bool {
         let group = self.map.get().group_of(env);
         let local = group.and_then(|group| self.group(group));
-        local.is_some_and(|local| self.lives_here(&local))
+        local.is_some_and(|local| self.keeps_up(&local))
     }
 
     /// The group on this node, whether or not it has a replica here.
@@ -229,8 +229,8 @@ impl Router {
         let op = Arc::new(call.op);
         let mut pause = Pause::new(call.deadline);
         loop {
-            // A replica that only starts to follow cannot answer; the leader can.
-            let attempt = if self.lives_here(&local) || call.read_level == ReadLevel::Stale {
+            // A replica that only starts to follow, or has no room to, cannot answer; the leader can.
+            let attempt = if self.keeps_up(&local) || call.read_level == ReadLevel::Stale {
                 let (env, request_id) = (&call.env, &call.request_id);
                 local
                     .read(env, op.clone(), call.read_level, call.deadline, request_id)
@@ -293,8 +293,13 @@ impl Router {
 
     /// Whether this node holds a replica that follows the group. One that the group has moved away from may not
     /// have learned of it, and would wait for a leader for ever.
-    pub(crate) fn lives_here(&self, local: &GroupRuntime) -> bool {
+    fn lives_here(&self, local: &GroupRuntime) -> bool {
         local.is_replica() && self.map.get().belongs(local.id(), self.node_id)
+    }
+
+    /// Whether the replica here gets what is written. A follower whose disk is full does not, and a read would wait for it in vain.
+    pub(crate) fn keeps_up(&self, local: &GroupRuntime) -> bool {
+        self.lives_here(local) && (local.group().disk_room() != DiskRoom::Full || local.is_leader())
     }
 
     fn request(

@@ -40,7 +40,7 @@ impl Sources for RouterHandle {
         let router = self.0.clone();
         let id = router.group_of(env)?;
         let group = router.local(id)?;
-        if router.lives_here(&group) {
+        if router.keeps_up(&group) {
             return Ok((id.0, Arc::new(Replica { router, group })));
         }
         let runtime = Handle::current();
@@ -59,7 +59,7 @@ impl ChangeSource for Remote {
     fn serves(&self) -> bool {
         self.router
             .local(self.group)
-            .is_ok_and(|local| !self.router.lives_here(&local))
+            .is_ok_and(|local| !self.router.keeps_up(&local))
     }
 
     fn barrier(&self, _deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {

@@ -56,7 +56,7 @@ pub(crate) struct Replica {
 
 impl ChangeSource for Replica {
     fn serves(&self) -> bool {
-        self.router.lives_here(&self.group)
+        self.router.keeps_up(&self.group)
     }
 
     fn barrier(&self, deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {
