@@ -42,6 +42,10 @@ impl Nemesis for DiskFull {
         }
     }
 
+    fn is_masked(&self) -> bool {
+        true
+    }
+
     fn start<'a>(
         &'a mut self,
         cluster: &'a Arc<Cluster>,

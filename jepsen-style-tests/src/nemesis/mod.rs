@@ -129,6 +129,11 @@ pub trait Nemesis: Send {
         false
     }
 
+    /// Whether every node promises to serve while it lasts: it may then cost clients no more than the death of a leader.
+    fn is_masked(&self) -> bool {
+        false
+    }
+
     /// Puts the fault in force. All chance comes from `rng`.
     ///
     /// * When this returns `Ok`, the fault has begun.

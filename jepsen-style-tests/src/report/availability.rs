@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::FaultRecord;
 use crate::history::{Event, History, Kind, OBSERVERS, Operation};
+use crate::nemesis;
 
 /// Service is to be back this long after the end of a single fault.
 pub const RECOVERY_LIMIT_NS: u64 = 5_000_000_000;
@@ -99,6 +100,9 @@ pub struct FaultAvailability {
     pub recovery: Wait,
     /// Whether it killed one leader, and nothing else.
     pub leader_death: bool,
+    /// Whether every node promises to serve while it lasts.
+    #[serde(default)]
+    pub masked: bool,
     /// Whether no other fault was there from its start until service was back, or late: the limits are promises about single
     /// faults.
     pub alone: bool,
@@ -118,9 +122,9 @@ impl FaultAvailability {
         self.alone && self.recovery.is_over(RECOVERY_LIMIT_NS)
     }
 
-    /// Whether a leader's death cost too much.
+    /// Whether a leader's death, or a masked fault, cost too much.
     pub fn fails_over_late(&self) -> bool {
-        self.alone && self.leader_death && self.cost_ns() > FAILOVER_LIMIT_NS
+        self.alone && (self.leader_death || self.masked) && self.cost_ns() > FAILOVER_LIMIT_NS
     }
 }
 
@@ -213,6 +217,7 @@ fn measure_fault(
         failover: wait(operations, fault.start_ns, end_ns),
         recovery,
         leader_death: fault.kills_a_leader(),
+        masked: nemesis::by_name(&fault.name).is_some_and(|nemesis| nemesis.is_masked()),
         alone: faults.iter().enumerate().all(|(other, record)| {
             other == at || record.end_ns < fault.start_ns || record.start_ns > alone_until_ns
         }),

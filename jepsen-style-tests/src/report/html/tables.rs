@@ -48,7 +48,7 @@ pub(super) fn faults(run: &Run) -> Markup {
 }
 
 fn row(number: usize, record: &FaultRecord, fault: &FaultAvailability) -> Markup {
-    let failover = match fault.leader_death {
+    let failover = match fault.leader_death || fault.masked {
         true => judged(fault.fails_over_late(), fault.alone),
         false => "",
     };
