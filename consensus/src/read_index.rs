@@ -252,7 +252,7 @@ impl Round {
                 "this node is about to lead".to_owned(),
             ));
         }
-        let leader = GroupPeer::new(
+        let asked = GroupPeer::new(
             self.peers.clone(),
             self.group,
             self.counters.clone(),
@@ -260,7 +260,16 @@ impl Round {
             peer,
         );
         let request = RequestBody::ReadIndex(proto::ReadIndex { lease: self.lease });
-        match leader.call(Lane::Control, request, ROUND_TIMEOUT).await {
+        // A leader that is paused or cut off answers nobody, and all reads of this node wait behind this round.
+        let mut roles = self.raft.server_metrics();
+        let answer = tokio::select! {
+            biased;
+            answer = asked.call(Lane::Control, request, ROUND_TIMEOUT) => answer,
+            _ = roles.wait_until(|now| now.current_leader.is_some_and(|id| id != leader)) => {
+                return Err(RoundError::Transient("another node leads now".to_owned()));
+            }
+        };
+        match answer {
             Ok(ResponseBody::ReadIndex(reply)) => Ok(reply.index),
             Ok(ResponseBody::Refused(refused)) => Err(RoundError::Transient(refused.detail)),
             Ok(_) => Err(RoundError::Transient(

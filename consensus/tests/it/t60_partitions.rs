@@ -168,6 +168,28 @@ async fn a_leader_that_is_cut_off_neither_commits_nor_reads() {
     futures::future::join_all(cases).await;
 }
 
+/// A follower has asked its leader for a read index just after that was cut off: it does not wait for the answer once another leads.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_read_turns_to_the_new_leader_at_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let sim = Sim::start(1, dir.path()).await;
+    let old = sim.leader(&[1, 2, 3]).await;
+    let others: Vec<NodeId> = (1..=3).filter(|node| *node != old).collect();
+    sim.network.partition(&BTreeSet::from([old]));
+    let read = async {
+        sim.groups[&others[0]].read_barrier(soon()).await.unwrap();
+        Instant::now()
+    };
+    let elected = async {
+        sim.leader(&others).await;
+        Instant::now()
+    };
+    let (read, elected) = tokio::join!(read, elected);
+    // The election is over within two of these, and the unanswered question would be given up after more than three.
+    let waited = read.saturating_duration_since(elected);
+    assert!(waited < test_raft().election_max, "{waited:?}");
+}
+
 /// Five voters, one gone and the others a chain with the leader at its end: its neighbour, whom every majority needs, must be let go.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_reaches_a_minority_lets_the_majority_elect_another() {
