@@ -370,6 +370,7 @@ impl Client {
         Request {
             env: self.scope.env.clone(),
             read_level: self.read_level.into(),
+            has_other_nodes: self.core.endpoints.len() > 1,
             request_id: format!("{:08x}-{number:x}", self.core.request_prefix),
             op: Some(op),
             ..Request::default()

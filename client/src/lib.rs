@@ -36,6 +36,7 @@
 //! * **Honest.** When the outcome stays unknown by the deadline, [`Error::is_unknown`] says so. Any other error
 //!   means that nothing happened.
 //! * **On time.** No call outlives its deadline, and nothing is retried without a bound.
+//! * **Mobile.** Given several endpoints, it leaves one that is dead, silent, or cut off from the other nodes.
 //! * **Bounded.** Requests in flight, frames, answers and pauses have limits (`limits.rs`).
 //! * **No panic** from anything that a node sends.
 //!

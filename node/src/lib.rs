@@ -32,7 +32,8 @@
 //! | `cli` | the `yunbase` command |
 //!
 //! # What it promises
-//! * Any node takes any request. During an election requests wait within their deadline.
+//! * Any node takes any request. During an election requests wait within their deadline. A node that is cut off from the
+//!   majority says so at `/readyz`, and gives requests back to callers that know other nodes.
 //! * Identity is settled at the door: nothing behind `gateway` and `data_service` parses a token.
 //! * What an end user asks for is held to the collection's rules in one place, `rules::enforce`, on its way through
 //!   `router`; the database checks that they are still in force when it acts.

@@ -77,6 +77,10 @@ impl Health for NodeHealth {
             if group.leader().is_none() {
                 return Err(format!("group {id} has no leader"));
             }
+            let contact = self.router.contact(id);
+            if contact.is_some_and(|contact| contact.is_lost()) {
+                return Err(format!("this node is cut off from group {id}"));
+            }
             let members = group.status().members;
             if placement.voters.contains(&self.node_id) && !members.voters.contains(&self.node_id) {
                 return Err(format!("group {id} is still being copied to this node"));

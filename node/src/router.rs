@@ -6,6 +6,7 @@
 //! A call that changes something carries an exactly-once name before its first attempt, the caller's own or
 //! one of this node's session, so every retry here is safe whatever became of the attempt before.
 
+mod contact;
 mod outcome;
 mod transaction;
 mod user;
@@ -24,7 +25,7 @@ use crate::call::{
     check_collection, check_environment,
 };
 use crate::cluster::map::SharedMap;
-use crate::data_service::{NameLeader, OpenSessions, SessionFuture};
+use crate::data_service::{Leaders, OpenSessions, SessionFuture};
 use crate::forward::codec::{
     ForwardBody, ForwardRequest, ForwardResponse, failure, level, level_code,
 };
@@ -39,6 +40,7 @@ use crate::sessions::SessionPool;
 use crate::storage::record::FILES;
 use crate::transactions::{Registry, Transact};
 
+pub use contact::Contact;
 use outcome::{doubt, settle, unknown};
 pub use transaction::TransactionCall;
 
@@ -55,6 +57,7 @@ pub struct Router {
     node_id: NodeId,
     map: SharedMap,
     groups: RwLock<HashMap<GroupId, Arc<GroupRuntime>>>,
+    contacts: RwLock<HashMap<GroupId, Arc<Contact>>>,
     forward: ForwardPool,
     sessions: SessionPool,
     hints: LeaderHints,
@@ -77,6 +80,7 @@ impl Router {
             node_id,
             map,
             groups: RwLock::default(),
+            contacts: RwLock::default(),
             forward,
             sessions: SessionPool::default(),
             hints: LeaderHints::default(),
@@ -89,12 +93,15 @@ impl Router {
     }
 
     /// Makes a group of this node known.
-    pub fn add_group(&self, group: Arc<GroupRuntime>) {
+    pub fn add_group(self: &Arc<Self>, group: Arc<GroupRuntime>) {
+        let contact = Arc::new(Contact::of_group(self, group.id()));
+        self.contacts.write().insert(group.id(), contact);
         self.groups.write().insert(group.id(), group);
     }
 
     /// Lets go of all groups: the node is stopping.
     pub fn close(&self) {
+        self.contacts.write().clear();
         self.groups.write().clear();
     }
 
@@ -108,6 +115,11 @@ impl Router {
     /// One group of this node.
     pub fn group(&self, id: GroupId) -> Option<Arc<GroupRuntime>> {
         self.groups.read().get(&id).cloned()
+    }
+
+    /// Whether this node reaches the majority of a group.
+    pub fn contact(&self, id: GroupId) -> Option<Arc<Contact>> {
+        self.contacts.read().get(&id).cloned()
     }
 
     /// The last refusals by access rules on this node.
@@ -604,7 +616,7 @@ impl Transact for RouterHandle {
     }
 }
 
-impl NameLeader for RouterHandle {
+impl Leaders for RouterHandle {
     fn leader_elsewhere(&self, env: &str) -> Option<String> {
         let router = &self.0;
         let map = router.map.get();
@@ -613,6 +625,10 @@ impl NameLeader for RouterHandle {
             return None;
         }
         map.nodes.get(&leader).map(|node| node.http_address.clone())
+    }
+
+    fn contact(&self, env: &str) -> Option<Arc<Contact>> {
+        self.0.contact(self.0.map.get().group_of(env)?)
     }
 }
 

@@ -21,7 +21,7 @@ pub(crate) use status::status_of;
 pub(crate) use wire::document;
 pub use wire::with_id;
 
-use crate::call::{Call, Execute, Failure, Retry};
+use crate::call::{Call, Execute, Failure, ReadLevel, Retry};
 use crate::identity::random_id;
 use crate::insight::Recorder;
 use crate::multiplex::{StreamLimits, serve};
@@ -29,6 +29,7 @@ use crate::operators::door::Door;
 use crate::operators::gate::Gate;
 use crate::operators::roles::{Action, Place};
 use crate::realtime::Realtime;
+use crate::router::Contact;
 use crate::transactions::Transact;
 
 const CALL: &str = "/yunbase.v1.Data/Call";
@@ -46,9 +47,12 @@ pub trait OpenSessions: Send + Sync + 'static {
 }
 
 /// Knows where writes are decided.
-pub trait NameLeader: Send + Sync + 'static {
+pub trait Leaders: Send + Sync + 'static {
     /// HTTP address of the leader of `env`'s group, when it is known and another node.
     fn leader_elsewhere(&self, env: &str) -> Option<String>;
+
+    /// This node's contact with the group of `env`, if there is such an environment.
+    fn contact(&self, env: &str) -> Option<Arc<Contact>>;
 }
 
 /// The `Data` service.
@@ -56,7 +60,7 @@ pub trait NameLeader: Send + Sync + 'static {
 pub struct DataService {
     execute: Arc<dyn Execute>,
     sessions: Arc<dyn OpenSessions>,
-    leaders: Arc<dyn NameLeader>,
+    leaders: Arc<dyn Leaders>,
     transactions: Arc<dyn Transact>,
     door: Door,
     timeout_max: Duration,
@@ -73,7 +77,7 @@ impl DataService {
     pub fn new(
         execute: Arc<dyn Execute>,
         sessions: Arc<dyn OpenSessions>,
-        leaders: Arc<dyn NameLeader>,
+        leaders: Arc<dyn Leaders>,
         transactions: Arc<dyn Transact>,
         realtime: Realtime,
         recorder: Arc<Recorder>,
@@ -115,13 +119,14 @@ impl DataService {
             request.request_id.clone()
         };
         // Only what changes something is decided by the leader; reads are better spread over all nodes.
-        let leader = (request.sequence != 0)
-            .then(|| self.leaders.leader_elsewhere(&request.env))
-            .flatten()
-            .unwrap_or_default();
+        let written = (request.sequence != 0).then(|| request.env.clone());
         let outcome = self.carry_out(admitted, request, request_id.clone()).await;
         meter.request_ended(began.elapsed(), outcome.is_err());
         let result = outcome.unwrap_or_else(|failure| wire::failed(failure, request_id));
+        // Who leads now: the one that led when a request came may be the very node that it had to wait for.
+        let leader = written
+            .and_then(|env| self.leaders.leader_elsewhere(&env))
+            .unwrap_or_default();
         proto::Response {
             id,
             result: Some(result),
@@ -156,11 +161,19 @@ impl DataService {
                 Retry::Never,
             )
         })?;
+        let contact = match request.has_other_nodes {
+            true => self.leaders.contact(&request.env),
+            false => None,
+        };
         match wire::asked(op)? {
             wire::Asked::OpenSession => {
                 let place = Place::Environment(&request.env);
                 admitted.access.check(Action::SchemaView, place)?;
-                let (session, window) = self.sessions.open_session(request.env, deadline).await?;
+                let open = || self.sessions.open_session(request.env, deadline);
+                let (session, window) = match contact {
+                    Some(contact) => contact.unless_lost(Retry::Safe, open).await?,
+                    None => open().await?,
+                };
                 Ok(proto::response::Result::SessionOpened(
                     proto::SessionOpened { session, window },
                 ))
@@ -170,6 +183,12 @@ impl DataService {
                     session: request.session,
                     sequence: request.sequence,
                 });
+                // Stale reads are for the very time in which a node is on its own.
+                let needs_majority = !op.is_read() || read_level != ReadLevel::Stale;
+                let if_broken_off = match op.is_read() {
+                    true => Retry::Safe,
+                    false => Retry::SameSequence,
+                };
                 let call = Call {
                     caller: admitted.caller,
                     env: request.env,
@@ -186,7 +205,12 @@ impl DataService {
                     admitted.access,
                     admitted.address,
                 );
-                gate.execute(call).await.map(wire::replied)
+                let execute = || gate.execute(call);
+                let reply = match contact.filter(|_| needs_majority) {
+                    Some(contact) => contact.unless_lost(if_broken_off, execute).await?,
+                    None => execute().await?,
+                };
+                Ok(wire::replied(reply))
             }
         }
     }

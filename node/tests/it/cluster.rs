@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use nix::sys::signal::Signal;
 use yunbase_client::Client;
 
 /// A cluster that ends with the test.
@@ -66,10 +67,13 @@ impl Cluster {
         self.dir.path().join(format!("node{k}")).join("node.log")
     }
 
+    pub(crate) fn signal(&self, k: usize, signal: Signal) {
+        nix::sys::signal::kill(nix::unistd::Pid::from_raw(self.pid(k)), signal).unwrap();
+    }
+
     /// SIGKILL: no goodbye, nothing flushed.
     pub(crate) fn kill(&self, k: usize) {
-        let pid = nix::unistd::Pid::from_raw(self.pid(k));
-        nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGKILL).unwrap();
+        self.signal(k, Signal::SIGKILL);
         let gone = Instant::now() + Duration::from_secs(5);
         let stat = format!("/proc/{}/stat", self.pid(k));
         while std::fs::read_to_string(&stat).is_ok_and(|text| !text.contains(") Z "))
@@ -158,7 +162,7 @@ impl Drop for Cluster {
         }
         for node in self.json["nodes"].as_array().into_iter().flatten() {
             let pid = nix::unistd::Pid::from_raw(node["pid"].as_i64().unwrap_or(0) as i32);
-            let _ = nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGKILL);
+            let _ = nix::sys::signal::kill(pid, Signal::SIGKILL);
         }
     }
 }

@@ -13,6 +13,7 @@ mod t35_removal;
 mod t40_files;
 mod t45_departure;
 mod t50_kill;
+mod t55_cut_off;
 mod t60_garbage;
 mod t70_operators;
 mod t70_transactions;

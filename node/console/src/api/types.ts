@@ -1127,6 +1127,11 @@ export interface Request {
   readLevel?: ReadLevel | undefined;
   /** For logs and error reports; made by the node when empty. */
   requestId?: string | undefined;
+  /**
+   * The caller can turn to another node: one that is cut off from the majority gives the request back instead of holding
+   * it until its deadline.
+   */
+  hasOtherNodes?: boolean | undefined;
   openSession?: OpenSession | undefined;
   createCollection?: CreateCollection | undefined;
   dropCollection?: DropCollection | undefined;
