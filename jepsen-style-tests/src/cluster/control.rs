@@ -241,6 +241,8 @@ impl Cluster {
         let _ = freeze.watchdog.kill();
         let _ = freeze.watchdog.wait();
         self.undo.done(freeze.ticket);
+        // A node that was killed while it waited for this disk dies only now. Until it has, it would not be started again.
+        freeze.node.wait_if_unwanted(DEATH_MAX, &self.undo)?;
         if is_late { Ok(()) } else { thawed }
     }
 }

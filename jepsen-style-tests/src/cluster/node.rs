@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
@@ -183,6 +183,23 @@ impl Node {
         life.wanted = false;
         life.ends += 1;
         life.looked_after = None;
+    }
+
+    /// Waits for the end of a process that has been told to end and is still there.
+    pub(super) fn wait_if_unwanted(
+        &self,
+        at_most: Duration,
+        undo: &Undo,
+    ) -> Result<(), ClusterError> {
+        let mut life = self.life.lock();
+        if !life.wanted
+            && let Some(process) = life.process.as_mut()
+        {
+            process
+                .wait(at_most, undo)
+                .during(|| "wait for the end of a node".to_owned())?;
+        }
+        Ok(())
     }
 
     /// Until then its end is not for good.
