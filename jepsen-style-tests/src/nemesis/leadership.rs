@@ -98,9 +98,16 @@ pub(super) async fn transfer(
     let id = cluster.status().await?.id_of(target);
     let id = id.ok_or_else(|| NemesisError::NotAvailable(format!("node {target} is no member")))?;
     let (group, node) = (before.id.to_string(), id.to_string());
-    cluster
-        .operate(leader, &["cluster", "transfer", &group, &node])
-        .await?;
+    let command = ["cluster", "transfer", &group, &node];
+    if let Err(error) = cluster.operate(leader, &command).await {
+        // The cluster spreads its leaders by itself, and may have moved this one since it was looked up.
+        return Err(match cluster.leader().await {
+            Some(now) if now != leader => {
+                NemesisError::NotAvailable(format!("node {now} has taken over meanwhile: {error}"))
+            }
+            _ => error.into(),
+        });
+    }
     let given_up = Instant::now() + SEEN_MAX;
     while Instant::now() <= given_up {
         let now = cluster.group().await?;
