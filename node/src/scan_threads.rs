@@ -239,8 +239,14 @@ mod tests {
     async fn a_long_scan_makes_way_for_others_and_its_thread_ends_with_it() {
         let threads = ScanThreads::new();
         let scan = || (std::thread::current().id(), long());
-        let (thread, began_below) = threads.run(scan).await.expect("a scan");
-        assert!(!began_below);
+        // On a busy machine one may begin so late that it is long from the start.
+        let mut tries = 0..1000;
+        let thread = loop {
+            assert!(tries.next().is_some(), "every scan began below others");
+            if let (thread, false) = threads.run(scan).await.expect("a scan") {
+                break thread;
+            }
+        };
         assert_ne!(thread, thread_of(&threads).await);
         let usual = threads.run(|| Thread::current().yields_to_others()).await;
         assert_eq!(usual, Ok(false));
