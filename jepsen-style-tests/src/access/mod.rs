@@ -3,7 +3,9 @@
 //! Both are what apps ship with. A client of the tests' own would hide what a package makes of a lost answer.
 
 mod http;
+mod relay;
 
+use std::io;
 use std::time::Duration;
 
 use yunbase_client::{Client, Options};
@@ -11,6 +13,7 @@ use yunbase_client::{Client, Options};
 use crate::history::Value;
 
 pub use http::{Failed, Http, Transaction, number};
+pub use relay::Relay;
 
 /// How long a client waits for an answer, all attempts of the SDK together.
 pub const ANSWER_MAX: Duration = Duration::from_secs(6);
@@ -35,6 +38,21 @@ pub struct Session {
     pub client: Client,
     /// HTTP to this session's node, or to the next when it does not answer.
     pub http: Http,
+    access: Access,
+    first: usize,
+}
+
+impl Session {
+    /// Another session that begins with the same node, and reaches all of them through a relay only.
+    pub async fn relayed(&self) -> io::Result<(Self, Relay)> {
+        let relay = Relay::to(&self.access.urls).await?;
+        let through = Access {
+            urls: relay.urls().to_vec(),
+            ..self.access.clone()
+        };
+        let session = through.session(self.first).map_err(io::Error::other)?;
+        Ok((session, relay))
+    }
 }
 
 impl Access {
@@ -54,6 +72,8 @@ impl Access {
         Ok(Session {
             client,
             http: Http::new(self, first),
+            access: self.clone(),
+            first,
         })
     }
 

@@ -2,11 +2,13 @@
 //!
 //! | `f` | value | |
 //! |---|---|---|
-//! | `request` | `id` | several operations may send the same id: these are retries |
+//! | `request` | `id` | no two operations have the same; whether the client had to send it again, nobody knows |
+//! | `repeated-request` | `id` | the same, but its first answer is lost: `ok` is the answer to a later attempt |
 //! | `final-read` | `nil`, ok: `[id ...]` | an id for each time that a request took effect, when all is over |
 //!
 //! Each effect must leave its own mark, so the workload appends the id to a list or inserts a document without a unique
-//! key; an idempotent effect could hide what is looked for.
+//! key; an idempotent effect could hide what is looked for. A history without a `repeated-request` that was acknowledged may
+//! have had no retry at all, and is `unknown`.
 
 use std::collections::HashMap;
 
@@ -21,7 +23,6 @@ pub struct Dedup;
 struct Request {
     invoke: u64,
     outcome: Kind,
-    attempts: usize,
 }
 
 impl Checker for Dedup {
@@ -29,22 +30,19 @@ impl Checker for Dedup {
         let mut findings = Findings::default();
         let mut requests: HashMap<&Value, Request> = HashMap::new();
         let mut reads: Vec<(u64, &[Value])> = Vec::new();
+        let mut repeated = 0;
         for operation in history.operations() {
             let outcome = operation.outcome();
             match operation.invoke.f.as_str() {
-                "request" => {
-                    let request = requests.entry(&operation.invoke.value).or_insert(Request {
+                f @ ("request" | "repeated-request") => {
+                    let request = Request {
                         invoke: operation.invoke.index,
                         outcome,
-                        attempts: 0,
-                    });
-                    request.attempts += 1;
-                    // One success is a success; all must have failed for a failure.
-                    request.outcome = match (request.outcome, outcome) {
-                        (Kind::Ok, _) | (_, Kind::Ok) => Kind::Ok,
-                        (Kind::Fail, Kind::Fail) => Kind::Fail,
-                        _ => Kind::Info,
                     };
+                    if requests.insert(&operation.invoke.value, request).is_some() {
+                        findings.strange(operation.invoke, "a request with an id of its own");
+                    }
+                    repeated += usize::from(f == "repeated-request" && outcome == Kind::Ok);
                 }
                 "final-read" => {
                     let Some(completion) = operation.completion.filter(|_| outcome == Kind::Ok)
@@ -65,12 +63,11 @@ impl Checker for Dedup {
         if reads.is_empty() {
             findings.unknown("dedup: no final read");
         }
-        let retried = requests
-            .values()
-            .filter(|request| request.attempts > 1)
-            .count();
+        if repeated == 0 {
+            findings.unknown("dedup: no request is known to have been sent again");
+        }
         findings.note(format!(
-            "dedup: {} requests, {retried} of them sent again",
+            "dedup: {} requests, {repeated} of them acknowledged after a lost answer",
             requests.len()
         ));
         findings.verdict()
@@ -129,10 +126,8 @@ mod tests {
 
     fn judge(seen: &str) -> Verdict {
         Dedup.check(&history(&format!(
-            "0 invoke request 1
-             0 info request 1
-             1 invoke request 1
-             1 ok request 1
+            "1 invoke repeated-request 1
+             1 ok repeated-request 1
              2 invoke request 2
              2 info request 2
              3 invoke request 3
@@ -154,12 +149,16 @@ mod tests {
     }
 
     #[test]
-    fn without_a_final_read_nothing_is_known() {
-        assert_eq!(
-            Dedup
-                .check(&history("0 invoke request 1\n0 ok request 1"))
-                .validity,
-            Validity::Unknown
-        );
+    fn what_shows_no_retry_or_no_effects_proves_nothing() {
+        let validity = |lines: &[&str]| Dedup.check(&history(&lines.join("\n"))).validity;
+        let plain = "0 invoke request 1\n0 ok request 1";
+        let repeated = "1 invoke repeated-request 1\n1 ok repeated-request 1";
+        let given_up = "1 invoke repeated-request 1\n1 info repeated-request 1";
+        let read = "2 invoke final-read\n2 ok final-read [1]";
+        assert_eq!(validity(&[repeated, read]), Validity::Valid);
+        assert_eq!(validity(&[repeated]), Validity::Unknown);
+        assert_eq!(validity(&[plain, read]), Validity::Unknown);
+        assert_eq!(validity(&[given_up, read]), Validity::Unknown);
+        assert_eq!(validity(&[plain, repeated, read]), Validity::Unknown);
     }
 }
