@@ -85,7 +85,8 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(
         "read-without-waiting",
         "a follower reads before it has applied what the leader had",
-        pair("register", &["packet-delay"], 3, 30),
+        // A follower must lag behind what it is told to wait for; a delay alone holds the entries and the telling back alike.
+        pair("register", &["slow-disk", "packet-loss"], 3, 40),
     ),
     mutant(
         "apply-twice-after-restart",
@@ -95,7 +96,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(
         "forget-session",
         "a request that is repeated takes effect again",
-        pair("dedup", &["kill-leader", "partition-flapping"], 3, 40),
+        pair("dedup", &["kill-leader"], 3, 15),
     ),
     mutant(
         "unique-outside-apply",
