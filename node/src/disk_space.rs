@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::statvfs::statvfs;
 use tokio::sync::watch;
-use yunbase_consensus::{DiskRoom, GroupId, Host};
+use yunbase_consensus::{DiskRoom, Group, GroupId, Host};
 
 use crate::insight::Recorder;
 
@@ -42,6 +42,30 @@ impl Reserve {
         } else {
             DiskRoom::Enough
         }
+    }
+}
+
+/// When each group was last handed over, since space has been short.
+#[derive(Debug, Default)]
+struct HandOvers(HashMap<GroupId, Instant>);
+
+impl HandOvers {
+    /// Which of the groups that are `led` here shall be handed over `now`.
+    fn due(
+        &mut self,
+        room: DiskRoom,
+        led: impl Iterator<Item = GroupId>,
+        now: Instant,
+    ) -> Vec<GroupId> {
+        if room == DiskRoom::Enough {
+            // Leaderships come back with the space, and a disk that has filled up once is apt to do so again soon.
+            self.0.clear();
+            return Vec::new();
+        }
+        self.0.retain(|_, at| now < *at + HAND_OVER_PAUSE);
+        let due: Vec<GroupId> = led.filter(|id| !self.0.contains_key(id)).collect();
+        self.0.extend(due.iter().map(|id| (*id, now)));
+        due
     }
 }
 
@@ -86,12 +110,12 @@ pub async fn run(
     recorder: Arc<Recorder>,
     mut stop: watch::Receiver<bool>,
 ) {
-    let mut handed_over = HashMap::new();
+    let mut hand_overs = HandOvers::default();
     loop {
         match free_bytes(&folder).await {
             Ok(free) => {
                 recorder.set_disk_free(free);
-                look(free, reserve, &host, &mut handed_over).await;
+                look(free, reserve, &host, &mut hand_overs).await;
             }
             Err(error) => tracing::warn!(%error, "look at the free space of the data folder"),
         }
@@ -102,12 +126,7 @@ pub async fn run(
     }
 }
 
-async fn look(
-    free: u64,
-    reserve: Reserve,
-    host: &Host,
-    handed_over: &mut HashMap<GroupId, Instant>,
-) {
+async fn look(free: u64, reserve: Reserve, host: &Host, hand_overs: &mut HandOvers) {
     let before = host.disk_room();
     let room = reserve.judge(before, free);
     if room != before {
@@ -136,19 +155,10 @@ async fn look(
     if room == DiskRoom::Full {
         host.set_disk_room(room);
     }
-    if room != DiskRoom::Enough {
-        let due: Vec<GroupId> = host
-            .groups()
-            .iter()
-            .filter(|group| group.status().leadership.here)
-            .map(yunbase_consensus::Group::id)
-            .filter(|id| {
-                handed_over
-                    .get(id)
-                    .is_none_or(|at: &Instant| at.elapsed() >= HAND_OVER_PAUSE)
-            })
-            .collect();
-        handed_over.extend(due.iter().map(|id| (*id, Instant::now())));
+    let groups = host.groups();
+    let led = groups.iter().filter(|group| group.status().leadership.here);
+    let due = hand_overs.due(room, led.map(Group::id), Instant::now());
+    if !due.is_empty() {
         // Before writes are refused: who writes then hardly notices the change of leader.
         host.hand_over(&due).await;
     }
@@ -179,6 +189,24 @@ mod tests {
             assert_eq!(room, expected, "{free}");
         }
         assert_eq!(Reserve(0).judge(DiskRoom::Full, 0), DiskRoom::Enough);
+    }
+
+    #[test]
+    fn hand_overs_pause_only_while_space_stays_short() {
+        let (began, pause) = (Instant::now(), HAND_OVER_PAUSE.as_secs());
+        let mut hand_overs = HandOvers::default();
+        for (second, room, is_due) in [
+            (0, DiskRoom::Enough, false),
+            (1, DiskRoom::Low, true),
+            (2, DiskRoom::Full, false),
+            (pause + 1, DiskRoom::Full, true),
+            (pause + 2, DiskRoom::Enough, false),
+            (pause + 3, DiskRoom::Full, true),
+        ] {
+            let now = began + Duration::from_secs(second);
+            let due = hand_overs.due(room, [GroupId(1)].into_iter(), now);
+            assert_eq!(!due.is_empty(), is_due, "{room:?} at {second} s");
+        }
     }
 
     #[tokio::test]
