@@ -62,6 +62,18 @@ test('rows are chosen one by one, in ranges, and all', async ({ page }) => {
   await expect(page.getByText('1,000,000 selected')).toBeVisible();
 });
 
+test('suggestions that are left while they open are gone at once', async ({ page }) => {
+  await gallery(page);
+  // Animations nearly stand still, so the list is opening for as long as the test lasts.
+  const devTools = await page.context().newCDPSession(page);
+  await devTools.send('Animation.setPlaybackRate', { playbackRate: 0.001 });
+  const field = page.getByRole('combobox', { name: 'Combo box' });
+  await field.fill('tit');
+  await expect(page.getByRole('listbox')).toHaveCount(1);
+  await field.press('Tab');
+  await expect(page.getByRole('listbox')).toHaveCount(0);
+});
+
 test('what is lost has to be named', async ({ page }) => {
   await gallery(page);
   await page.getByRole('button', { name: 'Confirm by name' }).click();

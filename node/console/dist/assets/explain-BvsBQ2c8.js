@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-Bt7iSbk3.js";
