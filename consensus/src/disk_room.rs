@@ -5,6 +5,8 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
+use tokio::sync::Notify;
+
 /// What the disk has room for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
@@ -20,11 +22,14 @@ pub enum DiskRoom {
 
 /// The room as all groups of a host look at it.
 #[derive(Debug, Default)]
-pub(crate) struct SharedRoom(AtomicU8);
+pub(crate) struct SharedRoom {
+    room: AtomicU8,
+    filled_up: Notify,
+}
 
 impl SharedRoom {
     pub(crate) fn get(&self) -> DiskRoom {
-        match self.0.load(Ordering::Relaxed) {
+        match self.room.load(Ordering::Relaxed) {
             0 => DiskRoom::Enough,
             1 => DiskRoom::Low,
             _ => DiskRoom::Full,
@@ -32,12 +37,26 @@ impl SharedRoom {
     }
 
     pub(crate) fn set(&self, room: DiskRoom) {
-        self.0.store(room as u8, Ordering::Relaxed);
+        self.room.store(room as u8, Ordering::Relaxed);
+        if room == DiskRoom::Full {
+            self.filled_up.notify_waiters();
+        }
+    }
+
+    /// Returns when the disk is full, or becomes so.
+    pub(crate) async fn until_full(&self) {
+        // Made before the look, so that nothing falls between the two.
+        let filled_up = self.filled_up.notified();
+        if self.get() != DiskRoom::Full {
+            filled_up.await;
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+
     use super::*;
 
     #[test]
@@ -48,5 +67,17 @@ mod tests {
             room.set(set);
             assert_eq!(room.get(), set);
         }
+    }
+
+    #[test]
+    fn who_waits_learns_that_the_disk_has_filled_up() {
+        let room = SharedRoom::default();
+        let mut waiting = Box::pin(room.until_full());
+        assert!((&mut waiting).now_or_never().is_none());
+        room.set(DiskRoom::Low);
+        assert!((&mut waiting).now_or_never().is_none());
+        room.set(DiskRoom::Full);
+        assert!(waiting.now_or_never().is_some());
+        assert!(room.until_full().now_or_never().is_some());
     }
 }

@@ -66,8 +66,9 @@ pub enum ProposeError {
 /// A read barrier that could not be established. Reads have no effect, so it may always be retried.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// No leader confirmed by a quorum answered, or the state did not catch up, before the deadline.
-    #[error("no read barrier before the deadline: {reason}")]
+    /// No leader confirmed by a quorum answered, or the state did not catch up, before the deadline;
+    /// or it cannot catch up, as the disk is full.
+    #[error("no read barrier in time: {reason}")]
     Unavailable {
         /// What stood in the way last.
         reason: String,

@@ -83,8 +83,14 @@ impl Group {
         } = parts;
         let transfer = peers.transfer.clone();
         let proposer = Proposer::new(raft.clone(), proposals, counters.clone(), runtime.clone());
-        let (reads, rounds) =
-            ReadIndex::new(id, raft.clone(), &peers, counters.clone(), commit_wanted);
+        let (reads, rounds) = ReadIndex::new(
+            id,
+            raft.clone(),
+            &peers,
+            counters.clone(),
+            commit_wanted,
+            room.clone(),
+        );
         for round in rounds {
             runtime.spawn(round);
         }
@@ -146,7 +152,8 @@ impl Group {
     }
 
     /// Waits until this node's state reflects every command acknowledged anywhere before the call.
-    /// Returns the applied index. On any member; waits through elections until the deadline.
+    /// Returns the applied index. On any member; waits through elections until the deadline. A follower
+    /// that lags and whose disk is full does not wait: ask the leader then.
     pub async fn read_barrier(&self, deadline: Instant) -> Result<u64, ReadError> {
         self.inner.reads.barrier(Barrier::Quorum, deadline).await
     }

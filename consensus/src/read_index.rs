@@ -16,6 +16,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 use crate::commit_hold::CommitWanted;
+use crate::disk_room::SharedRoom;
 use crate::error::ReadError;
 use crate::metrics::GroupCounters;
 use crate::mutant;
@@ -60,6 +61,7 @@ pub(crate) struct ReadIndex {
     counters: Arc<GroupCounters>,
     rounds: BTreeMap<bool, mpsc::Sender<oneshot::Sender<RoundResult>>>,
     commit_wanted: CommitWanted,
+    room: Arc<SharedRoom>,
 }
 
 impl ReadIndex {
@@ -70,6 +72,7 @@ impl ReadIndex {
         peers: &Arc<PeerContext>,
         counters: Arc<GroupCounters>,
         commit_wanted: CommitWanted,
+        room: Arc<SharedRoom>,
     ) -> (Self, Vec<impl Future<Output = ()> + Send + 'static>) {
         let mut rounds = BTreeMap::new();
         let mut tasks = Vec::new();
@@ -91,6 +94,7 @@ impl ReadIndex {
                 counters,
                 rounds,
                 commit_wanted,
+                room,
             },
             tasks,
         )
@@ -165,15 +169,29 @@ impl ReadIndex {
             return Ok(index);
         }
         let mut progress = self.raft.watch_apply_progress();
-        let reached = progress
-            .wait_until(|applied| {
-                applied
-                    .as_ref()
-                    .is_some_and(|applied| applied.index >= index)
-            })
-            .await
-            .map_err(|_| ReadError::Stopped)?;
-        Ok(reached.map_or(0, |applied| applied.index))
+        let reached = progress.wait_until(|applied| {
+            applied
+                .as_ref()
+                .is_some_and(|applied| applied.index >= index)
+        });
+        tokio::select! {
+            biased;
+            reached = reached => {
+                let reached = reached.map_err(|_| ReadError::Stopped)?;
+                Ok(reached.map_or(0, |applied| applied.index))
+            }
+            () = self.until_entries_are_refused() => Err(ReadError::Unavailable {
+                reason: "this node lags behind, and its disk is too full to catch up".to_owned(),
+            }),
+        }
+    }
+
+    /// A follower whose disk is full refuses the entries that a read would wait for. A leader has them.
+    async fn until_entries_are_refused(&self) {
+        self.room.until_full().await;
+        if self.raft.is_leader() {
+            std::future::pending().await
+        }
     }
 
     fn obstacle(&self) -> String {

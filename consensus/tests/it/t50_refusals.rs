@@ -112,6 +112,25 @@ async fn a_follower_whose_disk_is_full_waits_for_room() {
     assert_eq!(leading.status().leadership.term, term);
 }
 
+/// A read that a follower could only serve with entries that it refuses fails at once, so that the leader can be asked.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_whose_disk_is_full_holds_no_read() {
+    let cluster = Cluster::start(3, 1).await;
+    let group = GroupId(0);
+    cluster.put(group, "a=1").await;
+    cluster.converge(group).await;
+    let follower = 1 + cluster.leader(group).await % 3;
+    let following = cluster.group(follower, group);
+    cluster.nodes[&follower].host.set_disk_room(DiskRoom::Full);
+    // It lacks nothing yet.
+    following.read_barrier(soon()).await.unwrap();
+    cluster.put(group, "b=1").await;
+    let deadline = soon();
+    let refused = following.read_barrier(deadline).await.unwrap_err();
+    assert!(refused.to_string().contains("disk"), "{refused}");
+    assert!(Instant::now() < deadline);
+}
+
 /// Waits until nothing is under way: a proposal's place is given back a moment after its answer.
 async fn settled(group: &Group) {
     let given_up = soon();
