@@ -20,8 +20,10 @@ use crate::insight::Recorder;
 
 /// Between two looks. A disk that takes 100 MB a second loses that much before it is noticed: the reserve must exceed it.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Least time between two attempts to hand over one group: when all nodes lack space, it must not go round for ever.
-const HAND_OVER_PAUSE: Duration = Duration::from_secs(30);
+/// Between the first two attempts to hand over one group: one may fail, or the group come back.
+const HAND_OVER_PAUSE_MIN: Duration = Duration::from_secs(2);
+/// The pause doubles up to this: when all nodes lack space, each attempt only holds reads up.
+const HAND_OVER_PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Between two lines that say that a start waits.
 const REMINDER: Duration = Duration::from_secs(60);
 
@@ -45,9 +47,16 @@ impl Reserve {
     }
 }
 
-/// When each group was last handed over, since space has been short.
+/// The last attempt to hand over each group, since space has been short.
 #[derive(Debug, Default)]
-struct HandOvers(HashMap<GroupId, Instant>);
+struct HandOvers(HashMap<GroupId, Attempt>);
+
+#[derive(Debug)]
+struct Attempt {
+    at: Instant,
+    /// Until the next one.
+    pause: Duration,
+}
 
 impl HandOvers {
     /// Which of the groups that are `led` here shall be handed over `now`.
@@ -62,9 +71,16 @@ impl HandOvers {
             self.0.clear();
             return Vec::new();
         }
-        self.0.retain(|_, at| now < *at + HAND_OVER_PAUSE);
-        let due: Vec<GroupId> = led.filter(|id| !self.0.contains_key(id)).collect();
-        self.0.extend(due.iter().map(|id| (*id, now)));
+        let mut due = Vec::new();
+        for id in led {
+            let pause = match self.0.get(&id) {
+                None => HAND_OVER_PAUSE_MIN,
+                Some(last) if now < last.at + last.pause => continue,
+                Some(last) => (last.pause * 2).min(HAND_OVER_PAUSE_MAX),
+            };
+            self.0.insert(id, Attempt { at: now, pause });
+            due.push(id);
+        }
         due
     }
 }
@@ -191,22 +207,29 @@ mod tests {
         assert_eq!(Reserve(0).judge(DiskRoom::Full, 0), DiskRoom::Enough);
     }
 
+    /// The seconds of two minutes at which a group that stays here is handed over.
+    fn attempts(room_at: impl Fn(u64) -> DiskRoom) -> Vec<u64> {
+        let began = Instant::now();
+        let mut hand_overs = HandOvers::default();
+        let is_due = |second: &u64| {
+            let (led, now) = ([GroupId(1)], began + Duration::from_secs(*second));
+            hand_overs.due(room_at(*second), led.into_iter(), now) == led
+        };
+        (0..120).filter(is_due).collect()
+    }
+
+    #[test]
+    fn a_hand_over_that_did_not_help_is_tried_again_soon_and_then_seldom() {
+        assert_eq!(attempts(|_| DiskRoom::Low), [0, 2, 6, 14, 30, 60, 90]);
+    }
+
     #[test]
     fn hand_overs_pause_only_while_space_stays_short() {
-        let (began, pause) = (Instant::now(), HAND_OVER_PAUSE.as_secs());
-        let mut hand_overs = HandOvers::default();
-        for (second, room, is_due) in [
-            (0, DiskRoom::Enough, false),
-            (1, DiskRoom::Low, true),
-            (2, DiskRoom::Full, false),
-            (pause + 1, DiskRoom::Full, true),
-            (pause + 2, DiskRoom::Enough, false),
-            (pause + 3, DiskRoom::Full, true),
-        ] {
-            let now = began + Duration::from_secs(second);
-            let due = hand_overs.due(room, [GroupId(1)].into_iter(), now);
-            assert_eq!(!due.is_empty(), is_due, "{room:?} at {second} s");
-        }
+        let twice = attempts(|second| match second {
+            1..=8 | 10..=12 => DiskRoom::Full,
+            _ => DiskRoom::Enough,
+        });
+        assert_eq!(twice, [1, 3, 7, 10, 12]);
     }
 
     #[tokio::test]
