@@ -190,7 +190,7 @@ impl ReadIndex {
     async fn until_entries_are_refused(&self) {
         self.room.until_full().await;
         if self.raft.is_leader() {
-            std::future::pending().await
+            std::future::pending::<()>().await;
         }
     }
 
