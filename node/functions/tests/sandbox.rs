@@ -186,10 +186,10 @@ fn runs(argument: &str) -> bool {
     lines.any(|line| line.split('\0').any(|part| part == argument))
 }
 
-async fn until_gone(argument: &str) {
+async fn until(what: &str, is_so: impl Fn() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(10);
-    while runs(argument) {
-        assert!(Instant::now() < deadline, "{argument} still runs");
+    while !is_so() {
+        assert!(Instant::now() < deadline, "waited in vain until {what}");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }
@@ -207,10 +207,11 @@ async fn a_killed_worker_leaves_no_process_behind() {
         let question =
             format!("child_process.spawn('sleep', ['{time}'], {{ stdio: 'ignore' }}).pid > 0");
         assert_eq!(ask(&mut worker, &question).await, "true");
-        assert!(runs(time));
+        // `spawn` returns in the middle of the child's `execve`, a moment before /proc has its arguments.
+        until("it runs", || runs(time)).await;
         worker.kill();
         assert_eq!(worker.ended().await, "killed by SIGKILL");
-        until_gone(time).await;
+        until("it is gone", || !runs(time)).await;
     }
 }
 
@@ -258,10 +259,10 @@ async fn workers_die_with_a_killed_host() {
     let mut folder = String::new();
     let stderr = std::io::BufReader::new(host.stderr.take().unwrap());
     std::io::BufRead::read_line(&mut { stderr }, &mut folder).unwrap();
-    assert!(runs("7003.5"));
+    until("it runs", || runs("7003.5")).await;
     host.kill().unwrap();
     host.wait().unwrap();
-    until_gone("7003.5").await;
+    until("it is gone", || !runs("7003.5")).await;
     fs::remove_dir_all(folder.trim()).unwrap();
 }
 
