@@ -15,16 +15,20 @@ fn copy(from: &Path, to: &Path) {
     for item in fs::read_dir(from).unwrap() {
         let item = item.unwrap();
         if item.file_name() != "LOCK" {
-            fs::copy(item.path(), to.join(item.file_name())).unwrap();
+            match fs::copy(item.path(), to.join(item.file_name())) {
+                // RocksDB deletes what it needs no more in the background.
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+                copied => drop(copied.unwrap()),
+            }
         }
     }
 }
 
+/// The one that is written to, by its number. That of an earlier start is deleted in the background, and may still be there.
 fn write_ahead_log(dir: &Path) -> PathBuf {
     let files = fs::read_dir(dir).unwrap().map(|item| item.unwrap().path());
     let logs = files.filter(|path| path.extension().is_some_and(|extension| extension == "log"));
-    logs.max_by_key(|path| fs::metadata(path).unwrap().len())
-        .unwrap()
+    logs.max().unwrap()
 }
 
 /// Twenty appends of one entry each, with a vote in front, and the database as a crash leaves it.
