@@ -195,11 +195,9 @@ pub async fn remove(
     entry: Option<Entry>,
 ) -> Result<Removal, RemovalError> {
     let id = i64::try_from(node).map_err(|_| RemovalError::Unknown { node })?;
-    let gone = store.kept::<RemovedNode>(REMOVED_NODES, bson::doc! { "_id": id });
-    if !gone.await?.is_empty() {
+    let Some(records) = nodes_unless_removed(store, id).await? else {
         return Ok(Removal::Removed);
-    }
-    let records: Vec<Kept<NodeRecord>> = store.kept(NODES, bson::doc! {}).await?;
+    };
     let nodes: BTreeMap<NodeId, NodeRecord> = records
         .iter()
         .filter_map(|kept| Some((u64::try_from(kept.record.id).ok()?, kept.record.clone())))
@@ -230,6 +228,17 @@ pub async fn remove(
     }
     tracing::info!(node, "a node is being removed from the cluster");
     Ok(how_far(map, &statements, node))
+}
+
+/// The records of all nodes; `None` when node `id` has been removed.
+async fn nodes_unless_removed(
+    store: &ClusterStore,
+    id: i64,
+) -> Result<Option<Vec<Kept<NodeRecord>>>, Failure> {
+    // In the order in which a record moves: the other way round, one that moves between the two reads is in neither.
+    let records = store.kept(NODES, bson::doc! {}).await?;
+    let gone = store.kept::<RemovedNode>(REMOVED_NODES, bson::doc! { "_id": id });
+    Ok(gone.await?.is_empty().then_some(records))
 }
 
 fn how_far(map: &ClusterMap, statements: &Statements, node: NodeId) -> Removal {

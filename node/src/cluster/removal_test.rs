@@ -1,7 +1,12 @@
 //! When a node may be taken out, and when not.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use yunbase_docdb::op::{Op, OpReply};
+
 use super::super::records::SettingsRecord;
 use super::*;
+use crate::call::{Call, CallFuture, Execute};
 use crate::peer_proto::{ChunksReport, GroupFiles, InspectResponse, Replica};
 
 /// Nodes 1 to `count`, one data group beside group 0, three copies; all members of all groups up to the fifth.
@@ -190,4 +195,39 @@ fn a_living_node_stays_while_its_files_have_no_room_elsewhere() {
         "{refused:?}"
     );
     assert!(picture.without(&[4]).check(4).is_ok(), "dead");
+}
+
+/// The documents of a cluster in which the removal of node 2 ends right after the first read.
+#[derive(Default)]
+struct EndsAfterOneRead(AtomicBool);
+
+impl Execute for EndsAfterOneRead {
+    fn execute(&self, call: Call) -> CallFuture {
+        let has_ended = self.0.swap(true, Ordering::Relaxed);
+        let Op::Find { collection, .. } = call.op else {
+            panic!("only reads are expected");
+        };
+        let document = match (collection.as_str(), has_ended) {
+            (NODES, false) => Some(bson::serialize_to_raw_document_buf(
+                &picture(3, &[1, 2, 3]).map.nodes[&2],
+            )),
+            (REMOVED_NODES, true) => Some(bson::serialize_to_raw_document_buf(&RemovedNode {
+                id: 2,
+                disk_id: String::new(),
+                removed_at_ms: 0,
+            })),
+            _ => None,
+        };
+        Box::pin(std::future::ready(Ok(OpReply::Found {
+            documents: document.into_iter().map(Result::unwrap).collect(),
+            next: Vec::new(),
+        })))
+    }
+}
+
+#[tokio::test]
+async fn a_removal_that_ends_while_it_is_asked_for_is_done() {
+    let execute = Arc::new(EndsAfterOneRead::default());
+    let store = ClusterStore::new(execute, Duration::from_secs(5));
+    assert!(nodes_unless_removed(&store, 2).await.unwrap().is_none());
 }
