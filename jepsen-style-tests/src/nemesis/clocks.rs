@@ -64,6 +64,14 @@ fn offset_ms(rng: &mut StdRng) -> i64 {
     rng.random_range(-magnitude..=magnitude)
 }
 
+/// An offset that lasts for a whole fault. Never 0: a clock that is right cannot show that it was wrong.
+fn skew_ms(rng: &mut StdRng) -> i64 {
+    match offset_ms(rng) {
+        0 => 1,
+        offset_ms => offset_ms,
+    }
+}
+
 /// What shows that the node was told shifted times; resets its clock.
 fn end(cluster: &Cluster, k: usize, before: u64) -> Result<u64, NemesisError> {
     let shim = cluster.shim(k)?;
@@ -94,7 +102,7 @@ impl Nemesis for Skew {
             let mut words = Vec::new();
             for k in &targets {
                 let shim = cluster.shim(*k)?;
-                let offset_ms = offset_ms(rng);
+                let offset_ms = skew_ms(rng);
                 self.skewed.push((*k, shim.clock_shifted()?));
                 shim.set_clock_offset_ns(offset_ms * 1_000_000)?;
                 words.push(format!("node {k} {offset_ms:+} ms"));
@@ -246,5 +254,20 @@ async fn jump(cluster: Arc<Cluster>, target: usize, mut rng: StdRng) {
             return;
         }
         tokio::time::sleep(Duration::from_millis(rng.random_range(JUMP_MS))).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_skewed_clock_is_never_right() {
+        let drawn = |draw: fn(&mut StdRng) -> i64| {
+            let mut rng = StdRng::seed_from_u64(1);
+            (0..20_000).map(move |_| draw(&mut rng))
+        };
+        assert!(drawn(offset_ms).any(|ms| ms == 0), "the case was not met");
+        assert!(drawn(skew_ms).all(|ms| ms != 0));
     }
 }
