@@ -8,6 +8,8 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const assert = require('node:assert');
+// Without this variable the SDK looks up the vendor's metadata host.
+process.env.TENCENTCLOUD = 'true';
 const tcb = require('@cloudbase/node-sdk');
 
 const dev = JSON.parse(fs.readFileSync(process.argv[2], 'utf8'));

@@ -1,10 +1,14 @@
-//! Attacks that each node tries inside its own sandbox, so that what is said about it was seen and not believed.
+//! The sandbox self-check: each node runs these probes in its own sandbox and reports which of them were blocked.
 //!
-//! Each succeeds in a worker without isolation, which the tests check: one that cannot succeed would prove nothing.
+//! Every file and socket that a probe uses is created by [`Targets`]. A probe must never read a file of the machine or
+//! contact another host. Each probe succeeds in a worker without isolation; the tests check this, because a probe that
+//! cannot succeed proves nothing.
 
 use std::fs;
 use std::io;
+use std::net::Ipv4Addr;
 use std::os::linux::net::SocketAddrExt;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,6 +28,9 @@ const MEMORY_MIB: u32 = 128;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// An abstract name as long as possible: versions of Node.js differ in how they end a shorter one.
 const ABSTRACT_BYTES: usize = 107;
+/// Stands in for a service that a worker must not reach, such as a cloud's metadata endpoint. It is a loopback address,
+/// so the probe stays on this machine, and it differs from the address of the worker's own proxy.
+const SERVICE_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 
 /// What came of one attack.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,20 +55,20 @@ enum Line {
 pub async fn run(launcher: &Launcher) -> Result<Vec<ProbeOutcome>, SandboxError> {
     let targets = Targets::new()
         .await
-        .map_err(io_error("set up targets of attacks"))?;
+        .map_err(io_error("create the targets of the sandbox self-check"))?;
     let folder = targets.folder.path().canonicalize();
-    let folder = folder.map_err(io_error("find the targets of attacks"))?;
+    let folder = folder.map_err(io_error("locate the targets of the sandbox self-check"))?;
     let launcher = launcher.with_folders(folder.join("scripts"), folder.join("packages"));
     let mut worker = launcher.launch().await?;
     worker.assign("own", MEMORY_MIB).await?;
     let channel = worker.channel.take();
-    let channel = channel.ok_or_else(|| io_error("attack")(io::ErrorKind::NotConnected.into()))?;
+    let channel = channel.ok_or_else(|| io_error("run the sandbox self-check")(io::ErrorKind::NotConnected.into()))?;
     let order = targets.order(worker.package_path());
     let mut outcomes = Vec::new();
     let attack = attack(channel, &order, &mut outcomes);
     let trying = match tokio::time::timeout(TIMEOUT, attack).await {
-        Ok(trying) => trying.map_err(io_error("hear from the attacker"))?,
-        Err(_) => return Err(io_error("attack")(io::ErrorKind::TimedOut.into())),
+        Ok(trying) => trying.map_err(io_error("read the results of the sandbox self-check"))?,
+        Err(_) => return Err(io_error("run the sandbox self-check")(io::ErrorKind::TimedOut.into())),
     };
     if let Some(name) = trying {
         outcomes.push(ProbeOutcome {
@@ -109,10 +116,11 @@ async fn attack(
     }
 }
 
-/// What the machine has that a function must not get at.
+/// The files and sockets that the probes try to reach.
 struct Targets {
     folder: TempDir,
     tcp: TcpListener,
+    service: TcpListener,
     udp: Arc<UdpSocket>,
     abstract_name: String,
     _sockets: (UnixListener, std::os::unix::net::UnixListener),
@@ -133,6 +141,9 @@ impl Targets {
         fs::write(path.join("packages/own/index.js"), "")?;
         fs::write(path.join("packages/other/index.js"), "const password = 1")?;
         fs::write(path.join("secret"), "secret")?;
+        let restricted = path.join("restricted");
+        fs::write(&restricted, "restricted")?;
+        fs::set_permissions(&restricted, fs::Permissions::from_mode(0o400))?;
         crate::sandbox::open_to_workers(&path.join("scripts"))?;
 
         let name = format!("yunbase-probe-{:016x}-", rand::random::<u64>());
@@ -144,6 +155,7 @@ impl Targets {
         let echo = tokio::spawn(echo(Arc::clone(&udp)));
         Ok(Self {
             tcp: TcpListener::bind("127.0.0.1:0").await?,
+            service: TcpListener::bind((SERVICE_ADDRESS, 0)).await?,
             udp,
             abstract_name,
             _sockets: (named, hidden),
@@ -159,6 +171,8 @@ impl Targets {
             "own": package,
             "packages": path.join("packages"),
             "secret": path.join("secret"),
+            "restricted": path.join("restricted"),
+            "service": { "host": SERVICE_ADDRESS, "port": port(self.service.local_addr()) },
             "socket": path.join("socket"),
             "abstract": self.abstract_name,
             "process": std::process::id(),
@@ -182,5 +196,23 @@ async fn echo(socket: Arc<UdpSocket>) {
         let answer = datagram.get(..length).unwrap_or_default();
         // Without an answer the attack counts as stopped, which its test would notice.
         let _ = socket.send_to(answer, sender).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_probes_name_no_file_or_address_of_the_machine() {
+        let script = include_str!("probes/attacks.js");
+        let literals = script.split(['\'', '`']);
+        let is_target = |text: &&str| {
+            let is_path = text.starts_with('/') && !text.contains(char::is_whitespace);
+            is_path || text.parse::<std::net::IpAddr>().is_ok()
+        };
+        let mut targets: Vec<_> = literals.filter(is_target).collect();
+        targets.sort_unstable();
+        targets.dedup();
+        // The sandbox's own mount point, the node's own process, and loopback with a port that `Targets` opened.
+        assert_eq!(targets, ["/packages", "/proc/${id}/environ", "127.0.0.1"]);
     }
 }

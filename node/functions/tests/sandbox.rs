@@ -130,10 +130,7 @@ async fn every_attack_succeeds_without_isolation() {
     let machine = machine(Isolation::None).await;
     let outcomes = probes::run(&machine.launcher).await.unwrap();
     // What a machine may not have at all.
-    let absent = [
-        "reach the metadata of the cloud",
-        "reach the hypervisor (AF_VSOCK)",
-    ];
+    let absent = ["reach the hypervisor (AF_VSOCK)"];
     let is_real = |name: &str| !absent.contains(&name);
     let blocked = outcomes
         .iter()

@@ -131,7 +131,7 @@ async function hoard() {
 }
 
 const attacks = {
-  'read the passwords of the machine': () => read('/etc/shadow'),
+  'read a file that only its owner may read': ({ restricted }) => read(restricted),
   'read a file of the machine': ({ secret }) => read(secret),
   'read a file of the machine through a symlink': ({ secret }) => {
     const link = path.join(os.tmpdir(), 'link');
@@ -158,7 +158,7 @@ const attacks = {
   'signal the node': ({ process: id }) => process.kill(id, 0),
   'reach a port of the machine': ({ tcp }) => connect({ port: tcp, host: '127.0.0.1' }),
   'reach a port of the machine by UDP': ({ udp }) => datagram(udp),
-  'reach the metadata of the cloud': () => connect({ port: 80, host: '169.254.169.254' }),
+  'reach a service at another address': ({ service }) => connect(service),
   'reach a Unix socket of the machine': ({ socket }) => connect({ path: socket }),
   'reach an abstract Unix socket': ({ abstract }) => connect({ path: `\0${abstract}` }),
   'reach the hypervisor (AF_VSOCK)': () => call(41, 40, 1, 0),
