@@ -51,7 +51,7 @@ impl fmt::Display for Source {
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be read.
-    #[error("read configuration {path}: {reason}")]
+    #[error("cannot read configuration {path}: {reason}")]
     Read {
         /// The file.
         path: PathBuf,
@@ -59,7 +59,7 @@ pub enum ConfigError {
         reason: std::io::Error,
     },
     /// The file is not TOML.
-    #[error("parse configuration {path}: {reason}")]
+    #[error("cannot parse configuration {path}: {reason}")]
     Parse {
         /// The file.
         path: PathBuf,
@@ -488,13 +488,13 @@ impl Config {
         if self.bootstrap && !self.join.is_empty() {
             return wrong(
                 "join",
-                "a node either founds a cluster (bootstrap) or joins one, not both",
+                "cannot both bootstrap a cluster and join one; set only one of bootstrap and join",
             );
         }
         if !self.join.is_empty() && self.join_token.is_none() {
             return wrong(
                 "join_token",
-                "joining needs the token that `yunbase cluster token` prints on a member",
+                "required to join a cluster; run `yunbase cluster token` on a member to get the token",
             );
         }
         if self.raft_election_min < self.raft_heartbeat * 4 / 3
@@ -507,20 +507,20 @@ impl Config {
         }
         if let Some(wrong_one) = self.cors_origins.iter().find(|one| !is_origin(one)) {
             let reason = format!(
-                "`{wrong_one}` is no origin: write `https://app.example.com` without a path, or `*`"
+                "`{wrong_one}` is not a valid origin; use the form `https://app.example.com` without a path, or `*`"
             );
             return wrong("cors_origins", &reason);
         }
         if self.bootstrap_secret_id.is_some() != self.bootstrap_secret_key.is_some() {
             return wrong(
                 "bootstrap_secret_key",
-                "bootstrap_secret_id and bootstrap_secret_key belong together",
+                "bootstrap_secret_id and bootstrap_secret_key must be set together",
             );
         }
         if self.bootstrap_operator.is_some() != self.bootstrap_operator_password.is_some() {
             return wrong(
                 "bootstrap_operator_password",
-                "bootstrap_operator and bootstrap_operator_password belong together",
+                "bootstrap_operator and bootstrap_operator_password must be set together",
             );
         }
         if let (Some(name), Some(password)) =
