@@ -22,7 +22,7 @@ const REMOVAL_PAUSE: Duration = Duration::from_millis(300);
 /// Least pause between two lines that tell how far it is.
 const REMOVAL_LINE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Members and leadership.
+/// Manage cluster membership and leadership.
 #[derive(Debug, Args)]
 pub struct ClusterCommand {
     #[command(flatten)]
@@ -33,33 +33,33 @@ pub struct ClusterCommand {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Print the line that lets a new node join; bare unless -o asks for JSON
+    /// Print the join token for a new node, as plain text unless -o selects JSON
     Token,
-    /// Hand the leadership of a group to another of its voters
+    /// Transfer the leadership of a group to another voter
     Transfer {
-        /// The group
+        /// Group id
         group: u32,
-        /// The node that shall lead
+        /// Id of the new leader node
         node: u64,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Take a node out for good, dead or alive, and wait until it is: its groups and files move to the others first
+    /// Permanently remove a node, running or not, and wait for completion; its groups and files move to other nodes first
     Remove {
-        /// The node
+        /// Node id
         node: u64,
-        /// Seconds to wait until its groups and files have moved; asking again goes on waiting
+        /// Seconds to wait for its groups and files to move; rerun the command to continue waiting
         #[arg(long, default_value_t = 120, value_name = "SECONDS")]
         wait: u64,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Compare all replicas by a hash of what they hold at the same place of the log
+    /// Compare the state digests of all replicas at the same log index
     Digest {
-        /// Only this group
+        /// Compare only this group
         #[arg(long)]
         group: Option<u32>,
-        /// How often to ask until all replicas are at one place
+        /// Maximum number of attempts to find all replicas at the same log index
         #[arg(long, default_value_t = 25, value_parser = clap::value_parser!(u32).range(1..=10_000))]
         attempts: u32,
     },
@@ -142,7 +142,7 @@ async fn remove(
             return Err(CliError::new(
                 Exit::Unavailable,
                 format!(
-                    "node {node} is leaving: {}; it goes on: ask again",
+                    "node {node} is still leaving: {}; removal continues in the background, rerun the command to wait for it",
                     left.unwrap_or_default()
                 ),
             ));
@@ -161,7 +161,7 @@ async fn remove(
 fn what_is_left(removal: &RemoveNodeResponse) -> String {
     let mut told = Vec::new();
     if !removal.groups.is_empty() {
-        told.push(format!("groups {:?} have it still", removal.groups));
+        told.push(format!("still a member of groups {:?}", removal.groups));
     }
     if !removal.groups_with_files.is_empty() {
         let groups = &removal.groups_with_files;
@@ -169,15 +169,15 @@ fn what_is_left(removal: &RemoveNodeResponse) -> String {
     }
     if removal.missing_copies > 0 {
         let copies = removal.missing_copies;
-        told.push(format!("{copies} copies of their chunks are missing"));
+        told.push(format!("{copies} chunk replicas are missing"));
     }
     if removal.older_uploads > 0 {
         let uploads = removal.older_uploads;
-        told.push(format!("{uploads} uploads that began before go on"));
+        told.push(format!("{uploads} earlier uploads are still in progress"));
     }
     told.extend(removal.problems.iter().cloned());
     match told.is_empty() {
-        true => "everything has moved".to_owned(),
+        true => "all data has moved".to_owned(),
         false => told.join("; "),
     }
 }
@@ -189,22 +189,24 @@ fn transfer(status: &StatusResponse, group: u32, node: u64) -> Result<Printed, C
         .groups
         .iter()
         .find(|known| known.id == group)
-        .ok_or_else(|| not_found(format!("there is no group {group}")))?;
+        .ok_or_else(|| not_found(format!("group {group} does not exist")))?;
     if !found
         .replicas
         .iter()
         .any(|replica| replica.voter && replica.node == node)
     {
         return Err(not_found(format!(
-            "node {node} is no voter of group {group}"
+            "node {node} is not a voter of group {group}"
         )));
     }
     let what = match found.leader {
-        0 => format!("make node {node} the leader of group {group}, which has none at this moment"),
+        0 => format!("make node {node} the leader of group {group}, which currently has no leader"),
         leader if leader == node => {
-            format!("change nothing: node {node} leads group {group} already")
+            format!("change nothing: node {node} is already the leader of group {group}")
         }
-        leader => format!("move the leadership of group {group} from node {leader} to node {node}"),
+        leader => {
+            format!("transfer the leadership of group {group} from node {leader} to node {node}")
+        }
     };
     Ok(would(what))
 }
@@ -271,7 +273,7 @@ mod tests {
         for told in [
             "groups [1]",
             "files of groups [2]",
-            "7 copies",
+            "7 chunk replicas",
             "node 1: full",
         ] {
             assert!(late.message.contains(told), "{late}");

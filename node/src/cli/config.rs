@@ -16,7 +16,7 @@ pub fn with_flags(command: Command) -> Command {
             .value_name("FILE")
             .env("YUNBASE_CONFIG")
             .value_parser(clap::value_parser!(PathBuf))
-            .help("TOML file of configuration keys"),
+            .help("TOML configuration file"),
     );
     KEYS.iter().fold(command, |command, key| {
         command.arg(
@@ -48,18 +48,17 @@ pub fn layers(matches: &ArgMatches) -> Result<Layers, ConfigError> {
 /// The `config` command.
 pub fn command() -> Command {
     let explain = with_flags(
-        Command::new("explain")
-            .about("Print every configuration key, its value and where it came from"),
+        Command::new("explain").about("Print every configuration key with its value and source"),
     )
     .arg(
         Arg::new("output")
             .short('o')
             .value_parser(["table", "json"])
             .default_value("table")
-            .help("form of the result"),
+            .help("output format"),
     );
     Command::new("config")
-        .about("Look at the configuration of a node")
+        .about("Inspect the configuration of a node")
         .subcommand_required(true)
         .subcommand(explain)
 }

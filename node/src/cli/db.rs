@@ -27,7 +27,7 @@ const INSERT_BYTES_MAX: u64 = 32 << 20;
 /// Documents that `db find` prints unless told otherwise.
 const FIND_DOCUMENTS_DEFAULT: u64 = 20;
 
-/// Documents, indexes, import and export.
+/// Manage documents, collections and indexes; import and export data.
 #[derive(Debug, Args)]
 pub struct DbCommand {
     #[command(flatten)]
@@ -43,44 +43,44 @@ struct Shared {
     target: EnvironmentArgs,
     #[command(flatten)]
     output: OutputArgs,
-    /// Say what would change, change nothing
+    /// Show what would change without changing anything
     #[arg(long, global = true)]
     dry_run: bool,
 }
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Print the documents that match
+    /// Print matching documents
     Find(FindArgs),
     /// Insert a document or an array of documents
     Insert(InsertArgs),
-    /// Change the first document that matches, or all
+    /// Update the first matching document, or all with --many
     Update(UpdateArgs),
-    /// Remove the first document that matches, or all
+    /// Delete the first matching document, or all with --many
     Delete(DeleteArgs),
-    /// Count the documents that match
+    /// Count matching documents
     Count(FilterArgs),
-    /// Send documents through a pipeline and print what comes out
+    /// Run an aggregation pipeline and print the results
     Aggregate(AggregateArgs),
-    /// Show how a query would be carried out
+    /// Show the execution plan of a query
     Explain(FindArgs),
-    /// Indexes of a collection
+    /// Manage the indexes of a collection
     #[command(subcommand)]
     Index(IndexVerb),
-    /// Collections of the environment
+    /// Manage the collections of the environment
     #[command(subcommand, visible_alias = "collections")]
     Collection(CollectionVerb),
-    /// Read documents from a file into a collection
+    /// Import documents from a file into a collection
     Import(ImportArgs),
-    /// Write the documents of a collection to a file
+    /// Export the documents of a collection to a file
     Export(ExportArgs),
 }
 
 #[derive(Debug, Args)]
 struct FilterArgs {
-    /// The collection
+    /// Collection name
     collection: String,
-    /// Which documents, as Extended JSON
+    /// Query filter, as Extended JSON
     #[arg(default_value = "{}")]
     filter: String,
 }
@@ -89,35 +89,35 @@ struct FilterArgs {
 struct FindArgs {
     #[command(flatten)]
     filter: FilterArgs,
-    /// Order, as `{"path": 1, "other": -1}`
+    /// Sort order, as `{"path": 1, "other": -1}`
     #[arg(long, default_value = "{}")]
     sort: String,
-    /// Leave out this many matches
+    /// Number of matching documents to skip
     #[arg(long, default_value_t = 0)]
     skip: u64,
     /// Print at most this many documents; 0 = all
     #[arg(long, default_value_t = FIND_DOCUMENTS_DEFAULT)]
     limit: u64,
-    /// Which fields, as `{"path": 1}`
+    /// Fields to return, as `{"path": 1}`
     #[arg(long, default_value = "{}")]
     project: String,
 }
 
 #[derive(Debug, Args)]
 struct AggregateArgs {
-    /// The collection
+    /// Collection name
     collection: String,
-    /// The stages, as an array of Extended JSON such as `[{"$match": {"a": 1}}]`; `-` reads standard input
+    /// Pipeline stages, as an Extended JSON array such as `[{"$match": {"a": 1}}]`; `-` reads standard input
     #[arg(default_value = "[]")]
     pipeline: String,
-    /// Show the plan and what each stage took instead of the result
+    /// Show the plan and per-stage statistics instead of the results
     #[arg(long)]
     explain: bool,
 }
 
 #[derive(Debug, Args)]
 struct InsertArgs {
-    /// The collection
+    /// Collection name
     collection: String,
     /// A document or an array, as Extended JSON; `-` reads standard input
     #[arg(required_unless_present = "file")]
@@ -129,62 +129,62 @@ struct InsertArgs {
 
 #[derive(Debug, Args)]
 struct UpdateArgs {
-    /// The collection
+    /// Collection name
     collection: String,
-    /// Which documents, as Extended JSON
+    /// Query filter, as Extended JSON
     filter: String,
-    /// Update operators such as `{"$set": {"a": 1}}`, or with --replace the new document
+    /// Update operators such as `{"$set": {"a": 1}}`, or the new document with --replace
     update: String,
-    /// Change all matches
+    /// Update all matching documents
     #[arg(long)]
     many: bool,
-    /// Create a document when none matches
+    /// Insert a document if none matches
     #[arg(long)]
     upsert: bool,
-    /// Put a whole new document in place of the first match
+    /// Replace the first matching document with a new one
     #[arg(long, conflicts_with = "many")]
     replace: bool,
 }
 
 #[derive(Debug, Args)]
 struct DeleteArgs {
-    /// The collection
+    /// Collection name
     collection: String,
-    /// Which documents, as Extended JSON
+    /// Query filter, as Extended JSON
     filter: String,
-    /// Remove all matches
+    /// Delete all matching documents
     #[arg(long)]
     many: bool,
-    /// Really remove every document when the filter is empty
+    /// Confirm deleting every document when the filter is empty
     #[arg(long)]
     yes: bool,
 }
 
 #[derive(Debug, Subcommand)]
 enum IndexVerb {
-    /// Start to build an index
+    /// Start building an index
     Create {
-        /// The collection
+        /// Collection name
         collection: String,
-        /// Paths in order of significance; `path:-1` for largest first
+        /// Field paths in key order; `path:-1` for descending
         #[arg(required = true)]
         fields: Vec<String>,
         #[command(flatten)]
         options: IndexArgs,
-        /// Come back when it is built, or cannot be
+        /// Wait until the build completes or fails
         #[arg(long)]
         wait: bool,
     },
-    /// Describe the indexes
+    /// List indexes
     List {
-        /// The collection
+        /// Collection name
         collection: String,
     },
-    /// Remove an index
+    /// Drop an index
     Drop {
-        /// The collection
+        /// Collection name
         collection: String,
-        /// Its name
+        /// Index name
         name: String,
     },
 }
@@ -192,74 +192,74 @@ enum IndexVerb {
 /// How strictly a schema is taken.
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 enum LevelArg {
-    /// They are refused
+    /// Reject invalid documents
     Strict,
-    /// They are stored and counted
+    /// Store invalid documents and count them
     Warn,
-    /// Nothing is checked
+    /// Disable validation
     Off,
 }
 
 /// What an index may have beyond its paths.
 #[derive(Debug, Default, Args)]
 struct IndexArgs {
-    /// No two documents may have an equal key
+    /// Reject documents with a duplicate key
     #[arg(long)]
     unique: bool,
-    /// Leave out documents that have none of the fields
+    /// Omit documents that have none of the indexed fields
     #[arg(long)]
     sparse: bool,
-    /// Only documents that match this filter, as Extended JSON
+    /// Index only documents that match this filter, as Extended JSON
     #[arg(long, value_name = "JSON")]
     partial: Option<String>,
-    /// Remove documents this long after the date at the path
+    /// Delete documents this long after the date in the indexed field
     #[arg(long, value_name = "SECONDS")]
     ttl: Option<u32>,
-    /// The first path holds GeoJSON
+    /// Create a geospatial index; the first path holds GeoJSON
     #[arg(long)]
     geo: bool,
-    /// Its name [default: made of the paths]
+    /// Index name [default: derived from the paths]
     #[arg(long)]
     name: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 enum CollectionVerb {
-    /// Describe the collections
+    /// List collections
     List,
     /// Create an empty collection
     Create {
-        /// Its name
+        /// Collection name
         collection: String,
     },
-    /// Give a collection another name
+    /// Rename a collection
     Rename {
-        /// Its name
+        /// Current name
         collection: String,
-        /// Its new name
+        /// New name
         to: String,
     },
-    /// Documents, bytes and indexes of one collection
+    /// Show the document count, size and indexes of a collection
     Stats {
-        /// Its name
+        /// Collection name
         collection: String,
     },
-    /// Say what documents must be like from now on
+    /// Set the schema that future writes are validated against
     Validator {
-        /// The collection
+        /// Collection name
         collection: String,
         /// A JSON schema (draft 4 with bsonType)
         #[arg(default_value = "{}")]
         schema: String,
-        /// What happens to documents that do not satisfy it
+        /// How to handle documents that fail validation
         #[arg(long, default_value = "strict")]
         level: LevelArg,
     },
-    /// Remove a collection with all its documents
+    /// Drop a collection and all its documents
     Drop {
-        /// Its name
+        /// Collection name
         collection: String,
-        /// Really do it
+        /// Confirm dropping the collection
         #[arg(long)]
         yes: bool,
     },
@@ -405,21 +405,21 @@ impl Session {
             let changed = if args.many { matches } else { matches.min(1) };
             return self
                 .only_say(&format!(
-                    "change {changed} of {matches} matching documents of {}",
+                    "update {changed} of {matches} matching documents of {}",
                     args.collection
                 ))
                 .map(drop);
         }
         if args.upsert && args.many {
             return Err(CliError::usage(
-                "--upsert creates one document: leave out --many",
+                "--upsert inserts a single document and cannot be used with --many",
             ));
         }
         let updated = match (args.replace, args.upsert, args.many) {
             (true, true, _) => {
                 let Some(id) = filter.get("_id").filter(|_| filter.len() == 1) else {
                     return Err(CliError::usage(
-                        "--replace --upsert needs a filter of the form {\"_id\": ...}",
+                        "--replace --upsert requires a filter of the form {\"_id\": ...}",
                     ));
                 };
                 collection.put(id.clone(), &update).await?
@@ -456,7 +456,7 @@ impl Session {
         }
         if args.many && filter.is_empty() && !args.yes {
             let message = format!(
-                "this would remove every document of {}: add --yes if you mean it",
+                "this would remove every document of {}; add --yes to confirm",
                 args.collection
             );
             return Err(CliError::new(Exit::Unsafe, message));
@@ -571,7 +571,7 @@ impl Session {
                 }
                 if !yes {
                     let message = format!(
-                        "this would remove {collection} with all documents: add --yes if you mean it"
+                        "this would remove {collection} and all its documents; add --yes to confirm"
                     );
                     return Err(CliError::new(Exit::Unsafe, message));
                 }
@@ -614,7 +614,7 @@ impl InsertArgs {
         if text.len() as u64 > INSERT_BYTES_MAX {
             return Err(CliError::new(
                 Exit::Limit,
-                "the documents are larger than 32 MiB: use `db import`",
+                "the documents exceed 32 MiB; use `db import`",
             ));
         }
         Ok(text)
@@ -631,7 +631,9 @@ fn parse_index(fields: &[String], options: IndexArgs) -> Result<Index, CliError>
             _ => (field.as_str(), false),
         };
         if path.is_empty() {
-            return Err(CliError::usage(format!("{field:?} is no path of an index")));
+            return Err(CliError::usage(format!(
+                "{field:?} is not a valid index path"
+            )));
         }
         index = Some(match (index, descending) {
             (None, false) if options.geo => Index::geo(path),
@@ -641,7 +643,7 @@ fn parse_index(fields: &[String], options: IndexArgs) -> Result<Index, CliError>
             (Some(index), true) => index.then_descending(path),
         });
     }
-    let mut index = index.ok_or_else(|| CliError::usage("name at least one path"))?;
+    let mut index = index.ok_or_else(|| CliError::usage("specify at least one path"))?;
     if options.unique {
         index = index.unique();
     }

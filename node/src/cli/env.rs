@@ -10,7 +10,7 @@ use super::management::{Management, ManagementArgs};
 use super::output::{ChangeArgs, Printed, would};
 use crate::cluster::founding::check_env_name;
 
-/// Environments.
+/// Manage environments.
 #[derive(Debug, Args)]
 pub struct EnvCommand {
     #[command(flatten)]
@@ -21,14 +21,14 @@ pub struct EnvCommand {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Create an environment; one that exists stays as it is
+    /// Create an environment; does nothing if it already exists
     Create {
-        /// Its name
+        /// Environment name
         name: String,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// List environments and the groups that hold them
+    /// List environments and the groups that store them
     List,
 }
 
@@ -49,7 +49,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
             let known = environments(management).await?;
             Ok(would(match known.iter().find(|env| env.name == name) {
                 Some(env) => format!(
-                    "change nothing: environment {name} exists already in group {}",
+                    "change nothing: environment {name} already exists in group {}",
                     env.group
                 ),
                 None => format!("create environment {name}"),
@@ -121,7 +121,7 @@ mod tests {
         assert_eq!(fake.changes(), 0);
         env(&fake, &["create", "shop"]).await.unwrap();
         let printed = env(&fake, &create).await.unwrap();
-        assert!(printed.to_string().contains("exists already in group 1"));
+        assert!(printed.to_string().contains("already exists in group 1"));
         let refused = env(&fake, &["create", "_shop", "--dry-run"]).await;
         assert_eq!(refused.unwrap_err().exit, Exit::Usage);
         let nothing_to_change = env(&fake, &["list", "--dry-run"]).await;

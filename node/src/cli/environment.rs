@@ -14,7 +14,7 @@ use super::target::{Target, TargetArgs};
 pub struct EnvironmentArgs {
     #[command(flatten)]
     target: TargetArgs,
-    /// The environment [default: the one that dev.json names]
+    /// Environment name [default: the one in dev.json]
     #[arg(long, short = 'e', global = true, env = "YUNBASE_ENV")]
     env: Option<String>,
 }
@@ -55,8 +55,8 @@ impl EnvironmentArgs {
 
     fn of(&self, cluster: Target) -> Result<Environment, CliError> {
         let env = self.env.clone().or_else(|| cluster.env.clone());
-        let env = env
-            .ok_or_else(|| CliError::usage("a target given by URL needs --env (or YUNBASE_ENV)"))?;
+        let env =
+            env.ok_or_else(|| CliError::usage("a URL target requires --env (or YUNBASE_ENV)"))?;
         Ok(Environment { cluster, env })
     }
 }

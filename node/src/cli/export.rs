@@ -33,40 +33,40 @@ const CHECKPOINT_BYTES: u64 = 16 << 20;
 /// Collections that belong to the system (users, keys) are listed, but nobody may read them.
 const SYSTEM_PREFIX: &str = "_sys.";
 
-/// Writes the documents of a collection to a file.
+/// Export the documents of a collection to a file.
 #[derive(Debug, Args)]
 pub struct ExportArgs {
-    /// The collection
+    /// Collection name
     #[arg(required_unless_present = "dump", conflicts_with = "dump")]
     collection: Option<String>,
-    /// The file; compressed when its name ends in `.gz` [default: standard output]
+    /// Output file; compressed if its name ends in `.gz` [default: standard output]
     #[arg(long, short = 'f', value_name = "FILE", conflicts_with = "dump")]
     file: Option<PathBuf>,
-    /// Write all collections with their indexes into this folder instead, as mongodump does
+    /// Instead, write all collections and their indexes to this directory in mongodump format
     #[arg(long, value_name = "FOLDER")]
     dump: Option<PathBuf>,
-    /// Which collections the dump has [default: all]
+    /// Collections to include in the dump [default: all]
     #[arg(long, requires = "dump", value_delimiter = ',')]
     collections: Vec<String>,
-    /// Compress by gzip
+    /// Compress with gzip
     #[arg(long)]
     gzip: bool,
-    /// How to write it [default: by the file's name, else jsonl]
+    /// Output format [default: inferred from the file name, otherwise jsonl]
     #[arg(long, value_enum, conflicts_with = "dump")]
     format: Option<Format>,
-    /// Which documents, as Extended JSON
+    /// Query filter, as Extended JSON
     #[arg(long, default_value = "{}", conflicts_with = "dump")]
     filter: String,
-    /// Write at most this many documents of each collection
+    /// Write at most this many documents per collection
     #[arg(long)]
     limit: Option<u64>,
-    /// Columns of CSV, or which fields JSON and BSON have; `a.b` is a field in a document [default of CSV: the fields of the first document]
+    /// CSV columns, or fields to include in JSON and BSON; `a.b` is a nested field [default for CSV: the fields of the first document]
     #[arg(long, value_delimiter = ',', conflicts_with = "dump")]
     fields: Vec<String>,
-    /// How exact JSON values are
+    /// Extended JSON mode
     #[arg(long, value_enum, default_value = "relaxed", conflicts_with = "dump")]
     precision: Precision,
-    /// Remember progress in this file and go on from it
+    /// Save progress to this file and resume from it
     #[arg(long, value_name = "CHECKPOINT")]
     resume: Option<PathBuf>,
 }
@@ -100,7 +100,7 @@ impl ExportArgs {
     pub async fn run(self, client: &Client, dry_run: bool) -> Result<Exported, CliError> {
         if self.resume.is_some() && self.file.is_none() && self.dump.is_none() {
             return Err(CliError::usage(
-                "--resume needs a file: what went to standard output is not kept",
+                "--resume requires an output file; an export to standard output cannot be resumed",
             ));
         }
         let known = client.list_collections().await?;
@@ -162,7 +162,7 @@ impl ExportArgs {
         };
         for name in &wanted {
             if find(known, name).is_none() {
-                let message = format!("there is no collection {name}");
+                let message = format!("collection {name} does not exist");
                 return Err(CliError::new(super::exit::Exit::NotFound, message));
             }
         }
@@ -289,8 +289,9 @@ impl Export<'_> {
         };
         let mut writer =
             DocumentWriter::new(args.format(), args.precision, columns, current.documents);
-        let after = hex::decode(&current.after)
-            .map_err(|_| CliError::failed("the checkpoint holds no place in the collection"))?;
+        let after = hex::decode(&current.after).map_err(|_| {
+            CliError::failed("the checkpoint contains an invalid collection position")
+        })?;
         let left = args
             .limit
             .map(|limit| limit.saturating_sub(current.documents));
@@ -322,7 +323,7 @@ impl Export<'_> {
         let missed: Vec<&str> = writer.missed().collect();
         if !missed.is_empty() {
             self.progress.say(&format!(
-                "not in the file, because the first document has no such fields: {}; choose columns with --fields",
+                "fields omitted because the first document does not have them: {}; choose columns with --fields",
                 missed.join(", ")
             ));
         }
@@ -396,7 +397,7 @@ impl Pages {
         };
         let page = under_way
             .await
-            .map_err(|error| CliError::failed(format!("a page was lost: {error}")))??;
+            .map_err(|error| CliError::failed(format!("page task failed: {error}")))??;
         let count = page.documents.len() as u64;
         self.left = self.left.map(|left| left.saturating_sub(count));
         // A place without progress would be asked for again for ever.

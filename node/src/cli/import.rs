@@ -49,14 +49,14 @@ use rows::RowsOptions;
 /// What to do with a row whose `_id` exists already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Conflict {
-    /// Set it aside as rejected; the exit code tells.
+    /// Reject the row and exit with a non-zero code.
     #[value(alias = "error")]
     Fail,
-    /// Leave the stored document as it is.
+    /// Keep the stored document unchanged.
     Skip,
-    /// Put the row in its place.
+    /// Replace the stored document with the row.
     Replace,
-    /// Set the fields of the row; other fields of the stored document stay.
+    /// Set the fields of the row and keep the other fields of the stored document.
     Merge,
 }
 
@@ -73,49 +73,49 @@ impl Conflict {
     }
 }
 
-/// Reads documents from a file, or from a mongodump, into collections.
+/// Import documents from a file or a mongodump into collections.
 #[derive(Debug, Args)]
 pub struct ImportArgs {
-    /// The collection; it is created when it is missing
+    /// Collection name; created if it does not exist
     #[arg(required_unless_present = "dump", conflicts_with = "dump")]
     collection: Option<String>,
-    /// The file, compressed by gzip or not; `-` reads standard input
+    /// Input file, optionally gzip-compressed; `-` reads standard input
     #[arg(required_unless_present = "dump")]
     file: Option<PathBuf>,
-    /// Read what mongodump wrote instead: a folder of `.bson` files, or a file of `--archive`
+    /// Instead, read mongodump output: a directory of `.bson` files, or an `--archive` file
     #[arg(long, value_name = "FOLDER_OR_ARCHIVE")]
     dump: Option<PathBuf>,
-    /// Which database of the dump [default: the only one]
+    /// Database to import from the dump [default: the only one]
     #[arg(long, requires = "dump")]
     db: Option<String>,
-    /// Which collections of the dump [default: all]
+    /// Collections to import from the dump [default: all]
     #[arg(long, requires = "dump", value_delimiter = ',')]
     collections: Vec<String>,
-    /// Do not create the indexes that metadata files describe
+    /// Do not create the indexes listed in metadata files
     #[arg(long)]
     no_indexes: bool,
-    /// How the file is written [default: by its name or its first character]
+    /// Input format [default: inferred from the file name or its first character]
     #[arg(long, value_enum, conflicts_with = "dump")]
     format: Option<Format>,
-    /// What to do when an `_id` exists already
+    /// What to do when an `_id` already exists
     #[arg(long, value_enum, default_value_t = Conflict::Fail)]
     conflict: Conflict,
-    /// Take `_id` from this field
+    /// Use this field as `_id`
     #[arg(long, value_name = "FIELD")]
     id_field: Option<String>,
-    /// Read at most this many rows of each file
+    /// Read at most this many rows per file
     #[arg(long, value_name = "ROWS")]
     limit: Option<u64>,
-    /// Write rejected rows with their reasons to this file
+    /// Write rejected rows and the reasons to this file
     #[arg(long, value_name = "FILE")]
     rejects: Option<PathBuf>,
     /// Stop after this many rejected rows
     #[arg(long, default_value_t = 1000)]
     max_rejected: u64,
-    /// Remember progress in this file and go on from it
+    /// Save progress to this file and resume from it
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
-    /// Names of the fields of CSV, when its first line does not name them; `a.b` is a field in a document
+    /// CSV field names, if the file has no header line; `a.b` is a nested field
     #[arg(
         long,
         value_name = "FIELD,...",
@@ -123,13 +123,13 @@ pub struct ImportArgs {
         conflicts_with = "dump"
     )]
     fields: Vec<String>,
-    /// Read numbers, true and false in CSV cells as such
+    /// Parse numbers, true and false in CSV cells instead of importing them as strings
     #[arg(long)]
     infer_types: bool,
-    /// Read text fields as int, double, bool, date, objectid or json, for example `lat:double,born:date`
+    /// Parse string fields as int, double, bool, date, objectid or json, for example `lat:double,born:date`
     #[arg(long, value_name = "FIELD:TYPE,...", value_delimiter = ',')]
     types: Vec<FieldType>,
-    /// Turn values of these types into others instead of rejecting their rows, or keeping their ObjectIds
+    /// Convert values of these types instead of rejecting their rows or keeping their ObjectIds
     #[arg(long, value_enum, value_name = "TYPE,...", value_delimiter = ',')]
     convert: Vec<Conversion>,
 }
@@ -181,7 +181,7 @@ impl Report {
             (0, _) if self.left_out.is_empty() => return Ok(()),
             (0, _) => {
                 let message = format!(
-                    "all documents are there, but this could not be carried over: {}; --no-indexes leaves it out",
+                    "all documents were imported, but the following could not be: {}; use --no-indexes to skip it",
                     self.left_out.join("; ")
                 );
                 return Err(CliError::failed(message));
@@ -192,7 +192,7 @@ impl Report {
         Err(CliError::new(
             exit,
             format!(
-                "{} rows were rejected; --rejects FILE keeps them with reasons",
+                "{} rows were rejected; use --rejects FILE to save them with the reasons",
                 self.rejected
             ),
         ))
@@ -212,13 +212,13 @@ impl ImportArgs {
         let is_stdin = source.as_os_str() == "-";
         if is_stdin && self.dump.is_some() {
             return Err(CliError::usage(
-                "--dump needs a file or a folder: an archive is read twice",
+                "--dump requires a file or a directory, because an archive is read twice",
             ));
         }
         let checkpoint = match &self.resume {
             Some(_) if is_stdin => {
                 return Err(CliError::usage(
-                    "--resume needs a file: standard input cannot be read again",
+                    "--resume requires a file, because standard input cannot be reread",
                 ));
             }
             Some(path) => Checkpoint::load(path, source)?,

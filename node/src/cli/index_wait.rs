@@ -36,7 +36,7 @@ async fn wait(collection: &Collection<Document>, name: &str) -> Result<(), CliEr
             .iter()
             .find(|index| index.get_str("name").is_ok_and(|known| known == name))
             .ok_or_else(|| {
-                let message = format!("index {name} was dropped while it was built");
+                let message = format!("index {name} was dropped while it was being built");
                 CliError::new(Exit::NotFound, message)
             })?;
         match index.get_str("state") {
@@ -45,7 +45,7 @@ async fn wait(collection: &Collection<Document>, name: &str) -> Result<(), CliEr
             Ok("failed") => return Err(failed(name, index)),
             other => {
                 return Err(CliError::failed(format!(
-                    "the cluster describes index {name} in a way this version does not know: state {other:?}"
+                    "index {name} has state {other:?}, which this version does not recognize"
                 )));
             }
         }

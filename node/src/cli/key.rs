@@ -14,7 +14,7 @@ use crate::cluster::keys::TEMPORARY_KEY_LIFE_MAX;
 /// Most hours that a temporary key may live.
 const HOURS_MAX: i64 = (TEMPORARY_KEY_LIFE_MAX.as_secs() / 3600) as i64;
 
-/// Secret keys.
+/// Manage secret keys.
 #[derive(Debug, Args)]
 pub struct KeyCommand {
     #[command(flatten)]
@@ -25,30 +25,30 @@ pub struct KeyCommand {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Create a secret key; its secret half is printed once, here
+    /// Create a secret key; the secret is printed only once
     Create {
-        /// The one environment that it opens; without it the key opens all
+        /// Restrict the key to this environment [default: all environments]
         // Not from YUNBASE_ENV: what a key opens shall not depend on a variable that nobody thinks of.
         #[arg(long, short = 'e', alias = "only-env")]
         env: Option<String>,
-        /// Make a key that ends by itself and counts only together with its session token
+        /// Create a key that expires and is valid only with its session token
         #[arg(long, requires = "hours")]
         temporary: bool,
-        /// Life of a temporary key
+        /// Lifetime of a temporary key in hours
         #[arg(long, requires = "temporary", value_name = "N", value_parser = clap::value_parser!(u32).range(1..=HOURS_MAX))]
         hours: Option<u32>,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// List keys, without their secret halves; one without an environment opens all
+    /// List keys without their secrets; a key with no environment is valid for all environments
     List {
-        /// Only those that open this environment
+        /// List only keys that are valid for this environment
         #[arg(long, short = 'e')]
         env: Option<String>,
     },
     /// Revoke a key
     Delete {
-        /// Its public half
+        /// Secret id of the key
         #[arg(id = "key", value_name = "SECRET_ID")]
         id: String,
         #[command(flatten)]
@@ -70,13 +70,13 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
     match verb {
         Verb::Create { env, change, .. } if change.dry_run => {
             let Some(env) = env else {
-                return Ok(would("create a key that opens all environments"));
+                return Ok(would("create a key for all environments"));
             };
             let known = environments(management).await?;
             if known.iter().any(|known| known.name == env) {
-                return Ok(would(format!("create a key that opens environment {env}")));
+                return Ok(would(format!("create a key for environment {env}")));
             }
-            let message = format!("there is no environment `{env}`");
+            let message = format!("environment `{env}` does not exist");
             Err(CliError::new(Exit::NotFound, message))
         }
         Verb::Create { env, hours, .. } => {
@@ -114,7 +114,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
             match (exists, change.dry_run) {
                 (false, _) => Err(CliError::new(
                     Exit::NotFound,
-                    format!("there is no key {id}"),
+                    format!("key {id} does not exist"),
                 )),
                 (true, true) => Ok(would(format!("revoke key {id}"))),
                 (true, false) => Ok(Printed::Value(json!({ "revoked": id }))),
@@ -202,8 +202,8 @@ mod tests {
         let id = known[0]["secret_id"].as_str().unwrap();
         let changes = fake.changes();
         for (words, expected) in [
-            (&["create"][..], "opens all environments"),
-            (&["create", "--env", "shop"], "opens environment shop"),
+            (&["create"][..], "for all environments"),
+            (&["create", "--env", "shop"], "for environment shop"),
             (&["delete", id], "revoke key"),
         ] {
             let words: Vec<&str> = words.iter().copied().chain(["--dry-run"]).collect();

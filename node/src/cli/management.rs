@@ -79,7 +79,7 @@ impl Management {
     /// Connects to the first node of `target` that answers.
     pub async fn of(target: &Target) -> Result<Self, CliError> {
         let credentials = target.require_credentials()?;
-        let mut last = CliError::new(Exit::NotFound, "the target names no node");
+        let mut last = CliError::new(Exit::NotFound, "the target contains no node address");
         for url in &target.endpoints {
             match Self::connect(url, credentials.clone(), target.deadline).await {
                 Ok(management) => return Ok(management),
@@ -103,7 +103,7 @@ impl Management {
         let channel = endpoint
             .connect()
             .await
-            .map_err(|error| Status::unavailable(format!("{url} cannot be reached: {error}")))?;
+            .map_err(|error| Status::unavailable(format!("cannot connect to {url}: {error}")))?;
         Ok(Self {
             client: ClusterClient::new(channel),
             credentials,
@@ -121,7 +121,7 @@ impl Management {
         );
         let value = value
             .parse()
-            .map_err(|_| Status::invalid_argument("the key holds characters that no key has"))?;
+            .map_err(|_| Status::invalid_argument("the key contains invalid characters"))?;
         let mut request = Request::new(message);
         request.metadata_mut().insert("authorization", value);
         Ok(request)

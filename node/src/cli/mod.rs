@@ -44,29 +44,29 @@ use exit::Exit;
 
 fn command() -> Command {
     Command::new("yunbase")
-        .about("The Mini Program cloud that you own: document database, files, functions and console in one binary")
+        .about("Self-hosted Mini Program cloud: document database, file storage, functions and console in one binary")
         .version(env!("CARGO_PKG_VERSION"))
         .subcommand_required(true)
         .arg_required_else_help(true)
         .subcommand(serve::command())
         .subcommand(dev::DevCommand::augment_args(Command::new("dev").about("Run a development cluster on this machine")))
         .subcommand(status::StatusCommand::augment_args(Command::new("status").about("Show nodes, groups, leaders and lag")))
-        .subcommand(db::DbCommand::augment_args(Command::new("db").about("Documents, indexes, import and export")))
-        .subcommand(functions::FunctionCommand::augment_args(Command::new("fn").about("Cloud functions: calls, logs, versions, settings")))
-        .subcommand(deploy::DeployCommand::augment_args(Command::new("deploy").about("Deploy the cloud functions of a project, all at once or none")))
-        .subcommand(storage::StorageCommand::augment_args(Command::new("storage").about("Files of an environment")))
-        .subcommand(users::UserCommand::augment_args(Command::new("user").about("End users of an environment")))
-        .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("What the sign-in of end users needs")))
-        .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("What end users may do with collections")))
-        .subcommand(bench::BenchCommand::augment_args(Command::new("bench").about("Measure a cluster")))
-        .subcommand(cluster::ClusterCommand::augment_args(Command::new("cluster").about("Members and leadership")))
-        .subcommand(env::EnvCommand::augment_args(Command::new("env").about("Environments")))
-        .subcommand(key::KeyCommand::augment_args(Command::new("key").about("Secret keys")))
+        .subcommand(db::DbCommand::augment_args(Command::new("db").about("Manage documents, collections and indexes; import and export data")))
+        .subcommand(functions::FunctionCommand::augment_args(Command::new("fn").about("Manage cloud functions: calls, logs, versions, settings")))
+        .subcommand(deploy::DeployCommand::augment_args(Command::new("deploy").about("Deploy the cloud functions of a project atomically")))
+        .subcommand(storage::StorageCommand::augment_args(Command::new("storage").about("Manage the files of an environment")))
+        .subcommand(users::UserCommand::augment_args(Command::new("user").about("Manage the end users of an environment")))
+        .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("Configure sign-in for end users")))
+        .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("Manage security rules for end-user access")))
+        .subcommand(bench::BenchCommand::augment_args(Command::new("bench").about("Benchmark a cluster")))
+        .subcommand(cluster::ClusterCommand::augment_args(Command::new("cluster").about("Manage cluster membership and leadership")))
+        .subcommand(env::EnvCommand::augment_args(Command::new("env").about("Manage environments")))
+        .subcommand(key::KeyCommand::augment_args(Command::new("key").about("Manage secret keys")))
         .subcommand(operators::LoginCommand::augment_args(Command::new("login").about("Sign in as an operator")))
-        .subcommand(operators::LogoutCommand::augment_args(Command::new("logout").about("End that sign-in")))
-        .subcommand(operators::WhoAmICommand::augment_args(Command::new("whoami").about("Say who commands are carried out as")))
-        .subcommand(operators::OperatorCommand::augment_args(Command::new("operator").about("Who runs the cluster or builds on it")))
-        .subcommand(operators::AuditCommand::augment_args(Command::new("audit").about("Who did what, when and from where")))
+        .subcommand(operators::LogoutCommand::augment_args(Command::new("logout").about("Sign out")))
+        .subcommand(operators::WhoAmICommand::augment_args(Command::new("whoami").about("Show the identity that commands run as")))
+        .subcommand(operators::OperatorCommand::augment_args(Command::new("operator").about("Manage operator accounts")))
+        .subcommand(operators::AuditCommand::augment_args(Command::new("audit").about("Show the audit log")))
         .subcommand(config::command())
 }
 
@@ -134,7 +134,7 @@ fn in_runtime(command: LocalBoxFuture<'static, Exit>) -> Exit {
     {
         Ok(runtime) => runtime.block_on(command),
         Err(error) => {
-            eprintln!("error: start the runtime: {error}");
+            eprintln!("error: cannot start the runtime: {error}");
             Exit::Failed
         }
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// A length of time with a unit, such as `90s`, `30m`, `2h`, `7d`.
 pub(super) fn parse_length(text: &str) -> Result<Duration, String> {
-    let wrong = || "a time such as 90s, 30m, 2h, 7d".to_owned();
+    let wrong = || "expected a duration such as 90s, 30m, 2h, 7d".to_owned();
     let units = [("s", 1), ("m", 60), ("h", 3600), ("d", 24 * 3600)];
     let (count, seconds) = units
         .iter()

@@ -17,7 +17,7 @@ const COLUMNS_MAX: usize = 12;
 /// The flag that every command with a result takes.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct OutputArgs {
-    /// How to print results [default: table on a terminal, else jsonl]
+    /// Output format [default: table on a terminal, otherwise jsonl]
     #[arg(short = 'o', long = "output", global = true, value_enum)]
     pub output: Option<Format>,
 }
@@ -25,7 +25,7 @@ pub struct OutputArgs {
 /// The flag that every command that changes something takes.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct ChangeArgs {
-    /// Say what would change, change nothing
+    /// Show what would change without changing anything
     #[arg(long)]
     pub dry_run: bool,
 }
@@ -49,11 +49,11 @@ pub fn would(what: impl Into<String>) -> Printed {
 /// A form of results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// Columns, values cut to fit.
+    /// Columns, with values truncated to fit.
     Table,
-    /// One JSON value, indented: an array when there are several documents.
+    /// One indented JSON value; an array if there are several documents.
     Json,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Jsonl,
 }
 

@@ -40,7 +40,7 @@ impl Comparison {
                 .or_insert_with(|| (replica.node, replica.digest.clone()));
             if *digest != replica.digest {
                 self.different.push(format!(
-                    "nodes {node} and {} hold different states of group {} at log index {}",
+                    "nodes {node} and {} have different states of group {} at log index {}",
                     replica.node, self.group, replica.applied
                 ));
             }
@@ -69,7 +69,7 @@ impl Comparison {
     fn verdict(&self, attempts: u32) -> Result<(), CliError> {
         if let Some(different) = self.different.first() {
             return Err(CliError::failed(format!(
-                "{different}: one of them is wrong; keep both folders, and compare with the third"
+                "{different}: one replica is wrong; keep both data directories and compare them with the third replica"
             )));
         }
         let silent: Vec<String> = self
@@ -79,7 +79,10 @@ impl Comparison {
             .map(|replica| format!("node {}: {}", replica.node, replica.problem))
             .collect();
         let (group, reason) = match silent.is_empty() {
-            true => (self.group, "their places in the log differed".to_owned()),
+            true => (
+                self.group,
+                "the replicas were at different log indexes".to_owned(),
+            ),
             false => (self.group, silent.join(", ")),
         };
         Err(CliError::new(
@@ -105,7 +108,7 @@ pub(super) async fn compare(
         }
     };
     if groups.is_empty() {
-        let message = "no node tells of any group: nothing could be compared";
+        let message = "no node reported any group; nothing was compared";
         return Err(CliError::new(Exit::Unavailable, message));
     }
     let (mut rows, mut verdicts) = (Vec::new(), BTreeMap::new());

@@ -24,7 +24,7 @@ use crate::rules::trial::{Part, Trial, explain, test};
 use crate::rules::{Action, Asker, Documents, Rules};
 use crate::storage::record::FILES;
 
-/// `yunbase rules`
+/// Manage security rules for end-user access
 #[derive(Debug, Args)]
 pub struct RulesCommand {
     #[command(flatten)]
@@ -39,18 +39,18 @@ pub struct RulesCommand {
 enum Verb {
     /// Show the rules of a collection
     Get {
-        /// The collection; `_sys.files` stands for all files
+        /// Collection name; `_sys.files` selects the rules for files
         collection: String,
     },
-    /// Set the rules of a collection: in force on every node when this returns
+    /// Set the rules of a collection; they apply on every node once the command returns
     Set(SetArgs),
-    /// Say whether a request would be allowed
+    /// Check whether a request would be allowed
     Test(TrialArgs),
     /// Show the value of each part of the rule for a request
     Explain(TrialArgs),
-    /// Show the last refusals by rules, of each node of the target
+    /// Show the most recent requests denied by rules on each target node
     Denials {
-        /// Show at most this many of each node
+        /// Show at most this many per node
         #[arg(long, default_value_t = 50)]
         limit: u32,
     },
@@ -58,29 +58,29 @@ enum Verb {
 
 #[derive(Debug, Args)]
 struct SetArgs {
-    /// The collection; `_sys.files` stands for all files
+    /// Collection name; `_sys.files` selects the rules for files
     collection: String,
-    /// Who may do what
+    /// Permission mode
     mode: Mode,
     /// For custom: `{"read": ..., "write": ..., "create": ..., "update": ..., "delete": ...}`
     #[arg(long, conflicts_with = "file")]
     rule: Option<String>,
-    /// For custom: a file with the same
+    /// For custom: a file that contains the rules
     #[arg(long)]
     file: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum Mode {
-    /// Everyone reads, owners write
+    /// Everyone can read, owners can write
     Readonly,
-    /// Owners read and write
+    /// Only owners can read and write
     Private,
-    /// Everyone reads, only administrators write
+    /// Everyone can read, only administrators can write
     Adminwrite,
-    /// Only administrators read and write
+    /// Only administrators can read and write
     Adminonly,
-    /// Rules of your own
+    /// Custom rules
     Custom,
 }
 
@@ -104,9 +104,9 @@ enum LoginName {
 
 #[derive(Debug, Args)]
 struct TrialArgs {
-    /// The collection; `_sys.files` stands for all files, each a document `{path, openid, size, type, metadata}`
+    /// Collection name; `_sys.files` selects files, each represented as a document `{path, openid, size, type, metadata}`
     collection: String,
-    /// What the request does
+    /// Operation that the request performs
     action: ActionName,
     /// `auth.openid` of the caller
     #[arg(long, default_value = "somebody")]
@@ -126,7 +126,7 @@ struct TrialArgs {
     /// `request.data` [default: the document after the request]
     #[arg(long)]
     data: Option<String>,
-    /// Try these custom rules instead of those that are set
+    /// Evaluate these custom rules instead of the stored rules
     #[arg(long)]
     rule: Option<String>,
 }
@@ -214,7 +214,7 @@ async fn denials(target: &Environment, limit: u32) -> Result<Vec<Document>, CliE
                 .await?
             }
             Err(status) => {
-                eprintln!("{url} does not answer: {}", status.message());
+                eprintln!("no response from {url}: {}", status.message());
                 continue;
             }
         };
@@ -379,7 +379,7 @@ impl Attempt {
         }
         if rows.is_empty() {
             return Err(CliError::usage(
-                "give the document that the rule is about with --before or --after",
+                "specify the document to evaluate the rule against with --before or --after",
             ));
         }
         Ok(rows)

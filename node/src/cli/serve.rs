@@ -25,7 +25,7 @@ pub fn command() -> Command {
             .long("exit-with-parent")
             .action(ArgAction::SetTrue)
             .hide(true)
-            .help("stop when the process that started this one ends"),
+            .help("stop when the parent process exits"),
     )
 }
 
@@ -41,7 +41,7 @@ pub fn run(matches: &ArgMatches) -> Exit {
     if matches.get_flag("exit-with-parent")
         && let Err(error) = nix::sys::prctl::set_pdeathsig(Signal::SIGTERM)
     {
-        eprintln!("error: follow the parent process: {error}");
+        eprintln!("error: cannot monitor the parent process: {error}");
         return Exit::Failed;
     }
     start_logging(&config);
@@ -53,7 +53,7 @@ pub fn run(matches: &ArgMatches) -> Exit {
     {
         Ok(runtime) => runtime,
         Err(error) => {
-            tracing::error!(%error, "start the runtime");
+            tracing::error!(%error, "cannot start the runtime");
             return Exit::Failed;
         }
     };
@@ -61,7 +61,7 @@ pub fn run(matches: &ArgMatches) -> Exit {
         match serve(config).await {
             Ok(()) => Exit::Ok,
             Err(error) => {
-                tracing::error!(error = format!("{error:#}"), "the node cannot go on");
+                tracing::error!(error = format!("{error:#}"), "fatal error; node is exiting");
                 exit_of(&error)
             }
         }
@@ -116,7 +116,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
         _ = interrupt.recv() => "interrupt",
         _ = terminate.recv() => "terminate",
         failure = node.failed() => {
-            tracing::error!(failure, "the node ends: its storage has failed; what it has acknowledged is in the logs of a majority");
+            tracing::error!(failure, "storage failed; node is exiting; acknowledged writes are in the logs of a majority");
             end_as_it_is(Exit::Failed);
         }
     };

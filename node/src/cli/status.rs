@@ -11,12 +11,12 @@ use super::management::Management;
 use super::output::line;
 use super::target::TargetArgs;
 
-/// Shows how a cluster is.
+/// Show cluster status: nodes, groups, leaders and lag.
 #[derive(Debug, Args)]
 pub struct StatusCommand {
     #[command(flatten)]
     target: TargetArgs,
-    /// Form of the result.
+    /// Output format.
     #[arg(short = 'o', value_parser = ["table", "json", "jsonl"], default_value = "table")]
     output: String,
 }
@@ -125,14 +125,16 @@ fn attacks_to_json(attacks: &AttacksStatus) -> serde_json::Value {
 /// What came of a node's attacks on its own sandbox, and a line for each that got through.
 fn attacks_told(attacks: &AttacksStatus) -> Vec<String> {
     if !attacks.problem.is_empty() {
-        return vec![format!("attacks: not tried, {}", attacks.problem)];
+        return vec![format!("sandbox self-test: not run, {}", attacks.problem)];
     }
     let tried = attacks.tried;
     if attacks.succeeded.is_empty() {
-        return vec![format!("attacks: {tried} tried, all stopped")];
+        return vec![format!(
+            "sandbox self-test: {tried} attacks tried, all blocked"
+        )];
     }
     let mut told = vec![format!(
-        "attacks: {tried} tried, {} stopped; these succeeded:",
+        "sandbox self-test: {tried} attacks tried, {} blocked; these succeeded:",
         attacks.stopped
     )];
     let succeeded = attacks.succeeded.iter();
@@ -162,7 +164,7 @@ fn print_functions(status: &StatusResponse) {
         };
         let isolation = match functions.problem.is_empty() {
             true => functions.isolation.as_str(),
-            false => "none run",
+            false => "disabled",
         };
         line(format_args!(
             "{:<5} {:<12} {:>9} {:>9} {:>8} {:>8}",
@@ -182,7 +184,7 @@ fn print_functions(status: &StatusResponse) {
                 line(format_args!("      {name}: {state}, {why}"));
             }
             if !protection.fix.is_empty() {
-                line(format_args!("      to mend it: {}", protection.fix));
+                line(format_args!("      to fix: {}", protection.fix));
             }
         }
         for told in functions.attacks.iter().flat_map(attacks_told) {
@@ -289,14 +291,17 @@ mod tests {
             stopped: 27,
             ..AttacksStatus::default()
         };
-        assert_eq!(attacks_told(&attacks), ["attacks: 27 tried, all stopped"]);
+        assert_eq!(
+            attacks_told(&attacks),
+            ["sandbox self-test: 27 attacks tried, all blocked"]
+        );
         attacks.stopped = 26;
         attacks.succeeded.push(SucceededAttack {
             name: "signal the node".into(),
             detail: "done".into(),
         });
         let told = [
-            "attacks: 27 tried, 26 stopped; these succeeded:",
+            "sandbox self-test: 27 attacks tried, 26 blocked; these succeeded:",
             "  signal the node: done",
         ];
         assert_eq!(attacks_told(&attacks), told);
@@ -304,6 +309,9 @@ mod tests {
             problem: "no room".into(),
             ..AttacksStatus::default()
         };
-        assert_eq!(attacks_told(&not_tried), ["attacks: not tried, no room"]);
+        assert_eq!(
+            attacks_told(&not_tried),
+            ["sandbox self-test: not run, no room"]
+        );
     }
 }

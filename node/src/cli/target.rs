@@ -20,16 +20,16 @@ const DEV_DIRECTORY: &str = ".yunbase";
 /// The flags that every command with a target takes.
 #[derive(Debug, Clone, Args)]
 pub struct TargetArgs {
-    /// A development cluster's folder, or URLs of nodes separated by commas [default: ./.yunbase]
+    /// Directory of a development cluster, or comma-separated node URLs [default: ./.yunbase]
     #[arg(long, value_name = "DIR_OR_URL", global = true, env = "YUNBASE_TARGET")]
     pub target: Option<String>,
-    /// Public half of the secret key; the other half comes from YUNBASE_SECRET_KEY [default: the one that dev.json names]
+    /// Secret id of the key; the secret is read from YUNBASE_SECRET_KEY [default: the key in dev.json]
     #[arg(long, global = true, env = "YUNBASE_SECRET_ID", hide_env_values = true)]
     pub secret_id: Option<String>,
-    /// Act as this operator, who has signed in with `yunbase login` [default: the given key, else who signed in last, else the key of dev.json]
+    /// Run as this operator, signed in with `yunbase login` [default: the given key, then the last operator to sign in, then the key in dev.json]
     #[arg(long, value_name = "NAME", global = true, env = "YUNBASE_OPERATOR")]
     pub operator: Option<String>,
-    /// Seconds to wait for each answer
+    /// Seconds to wait for each response
     #[arg(long, global = true, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3600))]
     pub timeout: u64,
 }
@@ -97,7 +97,7 @@ impl TargetArgs {
         let folder = PathBuf::from(named);
         if !holds_dev_json(&folder) {
             let message = format!(
-                "there is no dev.json in {}: start `yunbase dev --dir {0}`, or name a node with --target http://...",
+                "dev.json not found in {}; run `yunbase dev --dir {0}`, or specify a node with --target http://...",
                 folder.display()
             );
             return Err(CliError::new(Exit::NotFound, message));
@@ -121,7 +121,7 @@ impl Target {
     pub fn require_credentials(&self) -> Result<Credentials, CliError> {
         self.credentials.clone().ok_or_else(|| {
             let message = format!(
-                "run `yunbase login`, or set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY, to reach {}",
+                "no credentials for {}; run `yunbase login`, or set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY",
                 self.endpoints.join(", ")
             );
             CliError::new(Exit::Auth, message)

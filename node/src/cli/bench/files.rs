@@ -135,9 +135,9 @@ impl Plan {
             _ = tokio::signal::ctrl_c() => Err(CliError::failed("interrupted")),
         };
         if self.keep {
-            eprintln!("kept files below {folder}");
+            eprintln!("kept files under {folder}");
         } else if let Err(error) = clear(&connections[0], &folder).await {
-            eprintln!("files below {folder} are left behind: {error}");
+            eprintln!("cannot remove the files under {folder}: {error}");
         }
         measured
     }
@@ -251,7 +251,7 @@ async fn run_for(workers: Vec<Worker>, seconds: f64) -> Result<(Vec<Worker>, See
     let mut workers = Vec::new();
     while let Some(ended) = loops.join_next().await {
         let (worker, seen) =
-            ended.map_err(|error| CliError::failed(format!("a client was lost: {error}")))?;
+            ended.map_err(|error| CliError::failed(format!("client task failed: {error}")))?;
         workers.push(worker);
         let _ = all.puts.add(&seen.puts);
         let _ = all.gets.add(&seen.gets);

@@ -55,7 +55,9 @@ struct Seen {
 impl Plan {
     pub(super) async fn run(&self, target: &Environment) -> Result<Report, CliError> {
         let key = target.api_key().ok_or_else(|| {
-            CliError::usage("calls over HTTP need a secret key: name one, or a development cluster")
+            CliError::usage(
+                "HTTP calls require a secret key; specify one, or target a development cluster",
+            )
         })?;
         let name = format!("bench-{:08x}z", rand::random::<u32>());
         let client = target.connect().await?;
@@ -65,7 +67,7 @@ impl Plan {
             _ = tokio::signal::ctrl_c() => Err(CliError::failed("interrupted")),
         };
         if let Err(error) = client.functions().delete(&name).await {
-            eprintln!("the function {name} is left behind: {error}");
+            eprintln!("cannot delete function {name}: {error}");
         }
         measured
     }
@@ -105,7 +107,9 @@ impl Plan {
 
 /// Makes the function live.
 async fn deploy(client: &yunbase_client::Client, name: &str) -> Result<(), CliError> {
-    let failed = |error: &dyn std::fmt::Display| CliError::failed(format!("pack it: {error}"));
+    let failed = |error: &dyn std::fmt::Display| {
+        CliError::failed(format!("cannot package the benchmark function: {error}"))
+    };
     let folder = tempfile::tempdir().map_err(|error| failed(&error))?;
     std::fs::write(folder.path().join("index.js"), ECHO).map_err(|error| failed(&error))?;
     let mut packed = Vec::new();
@@ -157,7 +161,7 @@ async fn run_for(callers: Vec<Caller>, seconds: f64) -> Result<(Vec<Caller>, See
     let mut callers = Vec::new();
     while let Some(ended) = loops.join_next().await {
         let (caller, times, errors) =
-            ended.map_err(|error| CliError::failed(format!("a client was lost: {error}")))?;
+            ended.map_err(|error| CliError::failed(format!("client task failed: {error}")))?;
         callers.push(caller);
         // All have the same bounds, so adding cannot fail.
         let _ = all.times.add(&times);

@@ -30,52 +30,52 @@ const CLIENTS_A_CONNECTION: usize = 128;
 /// Likewise for files: one connection is served by one processor, which a few streams of content keep busy.
 const FILE_CLIENTS_A_CONNECTION: usize = 8;
 
-/// Measure a cluster.
+/// Benchmark a cluster.
 #[derive(Debug, Args)]
 pub struct BenchCommand {
-    /// What to do: insert, read, query, ycsb-a, ycsb-b, ycsb-c, ycsb-f, txn, watch, file-put, file-get, small-files, invoke
+    /// Workload: insert, read, query, ycsb-a, ycsb-b, ycsb-c, ycsb-f, txn, watch, file-put, file-get, small-files, invoke
     workload: String,
     #[command(flatten)]
     target: EnvironmentArgs,
     #[command(flatten)]
     output: OutputArgs,
-    /// Loops at once; with `watch` the watches
+    /// Number of concurrent clients; with `watch`, the number of watches
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     clients: u32,
-    /// How long to measure
+    /// Measurement duration in seconds
     #[arg(long, default_value_t = 10.0)]
     seconds: f64,
-    /// How long to run before measuring
+    /// Warm-up duration in seconds
     #[arg(long, default_value_t = 1.0)]
     warmup_seconds: f64,
-    /// Size of a document, without its `_id`
+    /// Document size in bytes, excluding `_id`
     #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u32).range(1..=8_388_608))]
     value_bytes: u32,
-    /// Size of a file [default: 104857600, with `small-files` 16384]
+    /// File size in bytes [default: 104857600, or 16384 with `small-files`]
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=1 << 40))]
     file_bytes: Option<u64>,
-    /// Documents that are there before reads and updates begin
+    /// Number of documents to load before reads and updates begin
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     records: u64,
-    /// Connections that the clients share [default: one a node, more for many clients]
+    /// Number of connections shared by the clients [default: one per node, more for many clients]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
     connections: Option<u32>,
-    /// How fresh reads must be; anything but linearizable is named in the result
+    /// Read consistency level; any level other than linearizable is noted in the result
     #[arg(long, value_enum, default_value = "linearizable")]
     read_level: Level,
-    /// With `watch`: documents written a second
+    /// With `watch`: documents written per second
     #[arg(long, default_value_t = 100.0)]
     writes_per_second: f64,
-    /// With `watch`: queries over which the watches are spread; each write concerns one of them
+    /// With `watch`: number of distinct queries across the watches; each write matches one query
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     rooms: u32,
-    /// Also report the CPU time and memory of the nodes (a development cluster on this machine)
+    /// Also report the CPU time and memory of the nodes (local development cluster only)
     #[arg(long)]
     server_cpu: bool,
-    /// Leave the documents or files there
+    /// Keep the documents or files after the run
     #[arg(long)]
     keep: bool,
-    /// Say what would be done, do nothing
+    /// Show what would be done without doing it
     #[arg(long)]
     dry_run: bool,
 }
@@ -131,7 +131,7 @@ impl BenchCommand {
         let target = self.target.resolve()?;
         if self.server_cpu && target.cluster.pids.is_empty() {
             return Err(CliError::usage(
-                "--server-cpu needs a development cluster as target: its dev.json names the processes",
+                "--server-cpu requires a development cluster as the target, because process ids are read from its dev.json",
             ));
         }
         let clients = self.clients as usize;

@@ -71,7 +71,7 @@ impl Plan {
         if self.keep {
             eprintln!("kept collection {collection}");
         } else if let Err(error) = first.drop_collection(&collection).await {
-            eprintln!("collection {collection} is left behind: {error}");
+            eprintln!("cannot drop collection {collection}: {error}");
         }
         measured
     }
@@ -96,7 +96,7 @@ impl Plan {
         let maker = Maker::new(self.workload, self.value_bytes, &mut rng);
         if self.records < self.workload.records_min() {
             return Err(CliError::usage(
-                "workload txn needs --records of 2 at least",
+                "workload txn requires --records of at least 2",
             ));
         }
         if self.workload.records_min() > 0 {
@@ -166,7 +166,7 @@ impl Plan {
         let after = self.server_usage(target)?;
         shared.ended.store(true, Ordering::Relaxed);
         while let Some(ended) = loops.join_next().await {
-            ended.map_err(|error| CliError::failed(format!("a client was lost: {error}")))?;
+            ended.map_err(|error| CliError::failed(format!("client task failed: {error}")))?;
         }
         let mut report = Report::new(
             self.workload.name(),

@@ -26,8 +26,8 @@ pub fn usage(pids: &[u32]) -> Result<Usage, CliError> {
         let text = fs::read_to_string(&path).map_err(|error| {
             CliError::failed(format!("cannot read {path}: {error}; is the node running?"))
         })?;
-        let usage =
-            parse(&text).ok_or_else(|| CliError::failed(format!("{path} has an unknown form")))?;
+        let usage = parse(&text)
+            .ok_or_else(|| CliError::failed(format!("{path} has an unrecognized format")))?;
         total.cpu_us += usage.cpu_us;
         total.resident_bytes += usage.resident_bytes;
     }

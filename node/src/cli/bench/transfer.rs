@@ -51,7 +51,7 @@ impl Transfers {
                 secret_key,
             }) => format!("{secret_id}.{secret_key}"),
             Some(Credentials::ApiKey(key)) => key,
-            None => return Err(CliError::usage("workload txn needs a secret key")),
+            None => return Err(CliError::usage("workload txn requires a secret key")),
         };
         let tls = tls().map_err(|error| CliError::failed(error.to_string()))?;
         let connector = hyper_rustls::HttpsConnectorBuilder::new()
@@ -81,7 +81,7 @@ impl Transfers {
             }
         }
         Err(unexpected(format!(
-            "a transfer met with {RUNS_MAX} conflicts in a row"
+            "transfer failed after {RUNS_MAX} consecutive conflicts"
         )))
     }
 
@@ -151,7 +151,7 @@ impl Transfers {
             }
         };
         let answered = tokio::time::timeout(self.deadline, answered).await;
-        answered.unwrap_or_else(|_| Err(unexpected("no answer in time".to_owned())))
+        answered.unwrap_or_else(|_| Err(unexpected("request timed out".to_owned())))
     }
 }
 

@@ -77,7 +77,7 @@ impl Plan {
         if self.keep {
             eprintln!("kept collection {collection}");
         } else if let Err(error) = client.drop_collection(&collection).await {
-            eprintln!("collection {collection} is left behind: {error}");
+            eprintln!("cannot drop collection {collection}: {error}");
         }
         measured
     }
@@ -143,7 +143,7 @@ impl Plan {
         let settle = tokio::time::timeout(ANSWER_TIMEOUT, async {
             while let Some(ended) = sockets.join_next().await {
                 let (latencies, lost) = ended
-                    .map_err(|error| CliError::failed(format!("a socket was lost: {error}")))??;
+                    .map_err(|error| CliError::failed(format!("socket task failed: {error}")))??;
                 // All have the same bounds, so adding cannot fail.
                 let _ = seen.add(&latencies);
                 missing += lost;
@@ -153,7 +153,7 @@ impl Plan {
         match settle.await {
             Ok(outcome) => outcome?,
             Err(_) => eprintln!(
-                "some sockets had not got all events {ANSWER_TIMEOUT:?} after the last write"
+                "some sockets had not received all events {ANSWER_TIMEOUT:?} after the last write"
             ),
         }
         let expected = (0..self.watches)
@@ -227,7 +227,9 @@ impl Socket {
         let text = |name: &str| sign[name].as_str().unwrap_or_default().to_owned();
         let (stream, _) = tokio_tungstenite::connect_async(text("wsUrl"))
             .await
-            .map_err(|error| CliError::failed(format!("connect to {}: {error}", text("wsUrl"))))?;
+            .map_err(|error| {
+                CliError::failed(format!("cannot connect to {}: {error}", text("wsUrl")))
+            })?;
         let (sink, stream) = stream.split();
         let mut socket = Self { sink, stream };
         let login = json!({
@@ -249,7 +251,7 @@ impl Socket {
 
     async fn ask(&mut self, message: &Value, kind: &str) -> Result<(), CliError> {
         let lost =
-            |error: &dyn std::fmt::Display| CliError::failed(format!("a socket failed: {error}"));
+            |error: &dyn std::fmt::Display| CliError::failed(format!("socket error: {error}"));
         self.sink
             .send(Message::text(message.to_string()))
             .await
@@ -275,7 +277,7 @@ impl Socket {
         };
         tokio::time::timeout(ANSWER_TIMEOUT, answer)
             .await
-            .map_err(|_| lost(&"no answer"))?
+            .map_err(|_| lost(&"no response"))?
     }
 
     /// Receives events until all have come or the run is over; the latencies of those measured, and how many are
@@ -301,14 +303,15 @@ impl Socket {
                 }
             };
             let Some(Ok(message)) = message else {
-                return Err(CliError::failed("a node closed a socket"));
+                return Err(CliError::failed("socket closed by the node"));
             };
             let Message::Text(text) = message else {
                 continue;
             };
             let now = shared.begun.elapsed().as_micros() as u64;
-            let message: Value = serde_json::from_str(&text)
-                .map_err(|error| CliError::failed(format!("a message of a node: {error}")))?;
+            let message: Value = serde_json::from_str(&text).map_err(|error| {
+                CliError::failed(format!("invalid message from the node: {error}"))
+            })?;
             if message["msgType"] == "CHECK_EVENT" {
                 missing += expected - received;
                 break;
@@ -346,15 +349,15 @@ impl Socket {
 async fn sign(target: &Environment, endpoint: &str) -> Result<Value, CliError> {
     if !endpoint.starts_with("http://") {
         return Err(CliError::usage(
-            "bench watch speaks plain HTTP: name nodes by http:// URLs",
+            "bench watch supports only plain HTTP; specify nodes as http:// URLs",
         ));
     }
     let failed = |error: &dyn std::fmt::Display| {
-        CliError::failed(format!("ask {endpoint} for a socket: {error}"))
+        CliError::failed(format!("cannot request a socket from {endpoint}: {error}"))
     };
     let key = target
         .api_key()
-        .ok_or_else(|| CliError::usage("bench watch needs a secret key"))?;
+        .ok_or_else(|| CliError::usage("bench watch requires a secret key"))?;
     let body = json!({"action": "auth.wsWebSign", "env": target.env, "access_token": key});
     let request = http::Request::post(format!("{}/web", endpoint.trim_end_matches('/')))
         .header("content-type", "application/json")

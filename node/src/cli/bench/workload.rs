@@ -61,7 +61,7 @@ impl Workload {
         names.extend(super::files::Kind::ALL.iter().map(|(name, _)| *name));
         let names = names.join(", ");
         Err(CliError::usage(format!(
-            "there is no workload {name:?}; there are {names}"
+            "unknown workload {name:?}; available workloads: {names}"
         )))
     }
 
@@ -253,7 +253,7 @@ impl Stepper<'_> {
         match (found.pop(), found.pop()) {
             (Some(_), None) => Ok(()),
             _ => Err(StepError::Unexpected(format!(
-                "not one document with key {value}"
+                "expected exactly one document with key {value}"
             ))),
         }
     }
@@ -293,7 +293,7 @@ mod tests {
         }
         let error = Workload::of_name("nonsense").unwrap_err();
         assert_eq!(error.exit, Exit::Usage);
-        assert!(error.message.contains("no workload") && error.message.contains("invoke"));
+        assert!(error.message.contains("unknown workload") && error.message.contains("invoke"));
     }
 
     #[test]

@@ -98,13 +98,13 @@ impl Asked {
                 continue;
             }
             let manifest = parsed(&root, &file)?
-                .ok_or_else(|| CliError::usage(format!("there is no {file} in the function")))?;
+                .ok_or_else(|| CliError::usage(format!("the function has no {file}")))?;
             for path in own_paths(&file, &package, &manifest)? {
                 match inside(&root, &path)? {
                     Some(found) if found.is_dir() => packages.push(path),
                     // Another file could take the place of one that was checked.
                     Some(_) if !is_packed(&path) => {
-                        let message = format!("{file} names `{path}`, which is no package");
+                        let message = format!("{file} references `{path}`, which is not a package");
                         return Err(CliError::usage(message));
                     }
                     Some(found) => {
@@ -114,7 +114,7 @@ impl Asked {
                     }
                     None => {
                         let message =
-                            format!("{file} names `{path}`, which is not in the function");
+                            format!("{file} references `{path}`, which is not in the function");
                         return Err(CliError::usage(message));
                     }
                 }
@@ -166,7 +166,7 @@ fn inside(root: &Path, path: &str) -> Result<Option<PathBuf>, CliError> {
     match root.join(path).canonicalize() {
         Ok(found) if found.starts_with(root) => Ok(Some(found)),
         Ok(_) => Err(CliError::usage(format!(
-            "`{path}` is a link that leads out of the function: npm is not let there"
+            "`{path}` is a link that points outside the function directory; npm is not allowed to follow it"
         ))),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(unreadable(&root.join(path), &error)),
@@ -196,7 +196,7 @@ fn own_paths(file: &str, package: &str, manifest: &Value) -> Result<Vec<String>,
         return Err(refused(
             file,
             "workspaces",
-            "npm would look for more packages",
+            "npm would search for additional packages",
         ));
     }
     let mut paths = Vec::new();
@@ -266,16 +266,20 @@ fn check_lock(file: &str, lock: &Value) -> Result<(), CliError> {
 
 fn refused(file: &str, name: &str, why: &str) -> CliError {
     CliError::usage(format!(
-        "`{name}` in {file}: {why}, which a deploy does not let it do. Install it yourself, so that the function has its node_modules"
+        "`{name}` in {file}: {why}, which is not allowed during a deploy; install it manually so that the function includes its node_modules"
     ))
 }
 
 fn runs_git(file: &str, name: &str) -> CliError {
-    refused(file, name, "npm would run git to get it")
+    refused(file, name, "npm would run git to fetch it")
 }
 
 fn leaves(file: &str, name: &str) -> CliError {
-    refused(file, name, "npm would leave the function's folder for it")
+    refused(
+        file,
+        name,
+        "npm would read it from outside the function directory",
+    )
 }
 
 /// A path as seen from `base`, without `.` and `..`; `None` when it leads out of the function.
@@ -410,12 +414,12 @@ mod tests {
             ("u/r#semver:^1", "run git"),
             ("https://github.com/u/r.git", "run git"),
             ("https://github.com/u/r/tree/main", "run git"),
-            ("file:../other", "leave the function"),
-            ("FILE:/etc", "leave the function"),
-            ("~/other", "leave the function"),
-            ("./lib/../../other", "leave the function"),
+            ("file:../other", "outside the function"),
+            ("FILE:/etc", "outside the function"),
+            ("~/other", "outside the function"),
+            ("./lib/../../other", "outside the function"),
             ("file:evil", "not in the function"),
-            ("file:./.npmrc", "no package"),
+            ("file:./.npmrc", "not a package"),
         ] {
             let manifest = json!({"dependencies": {"evil": from}});
             let message = refusal(&[("package.json", manifest), (".npmrc", json!("evil"))]);
@@ -445,10 +449,10 @@ mod tests {
                 json!({"packages": {"node_modules/evil": {"resolved": git}}}),
                 "run git",
             ),
-            (json!({"packages": {"../evil": {}}}), "leave"),
+            (json!({"packages": {"../evil": {}}}), "outside"),
             (
                 json!({"packages": {"node_modules/evil": {"resolved": "../x", "link": true}}}),
-                "leave",
+                "outside",
             ),
             (
                 json!({"dependencies": {"a": {"version": "1.0.0", "dependencies": {"evil": {"version": git}}}}}),

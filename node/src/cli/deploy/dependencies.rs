@@ -79,7 +79,7 @@ pub(super) async fn complete(
     eprintln!("{}: installing {}", function.name, missing.join(", "));
     if !asked.dropped.is_empty() {
         eprintln!(
-            "note: {}/.npmrc: npm does not get {}; what you mean yourself belongs into your own ~/.npmrc",
+            "note: {}/.npmrc: ignoring {}; put settings that you trust in your own ~/.npmrc",
             function.name,
             asked.dropped.join(", ")
         );
@@ -98,7 +98,7 @@ pub(super) async fn complete(
     let has_own = |package: &&String| installing.path().join(package).join(MODULES).is_dir();
     if let Some(package) = asked.own_packages.iter().find(has_own) {
         return Err(CliError::usage(format!(
-            "function `{}`: its package `{package}` needs other versions than the function itself: run `npm install` there yourself",
+            "function `{}`: package `{package}` requires different dependency versions than the function; run `npm install` there manually",
             function.name
         )));
     }
@@ -108,7 +108,7 @@ pub(super) async fn complete(
         copy_folder(&installed, &modules, true).map_err(failed)?;
         if let Err(error) = keep(&installed, &kept) {
             eprintln!(
-                "the packages are not kept for next time: {}: {error}",
+                "cannot cache the installed packages: {}: {error}",
                 kept.display()
             );
         }
@@ -272,7 +272,7 @@ mod tests {
         let ended = install("pay", folder.path(), true, &slow, short).await;
         let message = ended.unwrap_err().message;
         assert!(
-            message.contains("`npm ci` for function `pay` took more than"),
+            message.contains("`npm ci` for function `pay` timed out after"),
             "{message}"
         );
     }

@@ -38,7 +38,7 @@ impl Deployed {
         let file = folder.join(FILE);
         Ok(Self {
             key: format!("{} {}", environment.env, environment.endpoints().join(",")),
-            environments: json_file::load(&file, "a note of deployed versions")?
+            environments: json_file::load(&file, "a record of deployed versions")?
                 .unwrap_or_default(),
             file,
         })
@@ -74,7 +74,7 @@ impl Deployed {
         if let Some(folder) = self.file.parent() {
             let made = std::fs::create_dir_all(folder);
             made.map_err(|error| {
-                CliError::failed(format!("cannot make {}: {error}", folder.display()))
+                CliError::failed(format!("cannot create {}: {error}", folder.display()))
             })?;
         }
         json_file::save(&self.file, &self.environments)
@@ -84,11 +84,11 @@ impl Deployed {
 /// Says who has deployed what, and what to do now.
 pub(super) fn conflict(function: &str, live: &FunctionVersion) -> String {
     let by = match live.created_by.as_str() {
-        "" => "somebody else",
+        "" => "another user",
         by => by,
     };
     format!(
-        "`{function}` was deployed by {by} at {} as version {}: bring its changes into your project, then deploy again with --force",
+        "`{function}` was deployed by {by} at {} as version {}; merge those changes into your project, then deploy again with --force",
         shown(live.created_at_ms),
         live.number
     )

@@ -20,7 +20,7 @@ pub(super) fn read(path: &Path) -> Result<Option<Value>, CliError> {
     let value = parse(&text);
     value
         .map(Some)
-        .map_err(|error| CliError::usage(format!("{} is not JSON: {error}", path.display())))
+        .map_err(|error| CliError::usage(format!("{} is not valid JSON: {error}", path.display())))
 }
 
 /// An empty text is an empty object: editors leave such files behind.

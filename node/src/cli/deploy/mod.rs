@@ -51,21 +51,21 @@ pub(super) use zipped::check_name;
 /// What the help says beside the flags.
 const NOTES: &str = "\
 Reads `cloudfunctionRoot` of project.config.json, `functionRoot` and `functions` of cloudbaserc.json, and config.json of each
-function. Without such files, DIR is taken for the folder that holds the functions.
+function. Without such files, DIR is treated as the directory that contains the functions.
 
 Examples:
-  yunbase deploy --dry-run            says what would change, and checks all of it
-  yunbase deploy --only pay           one function
+  yunbase deploy --dry-run            validate and show what would change
+  yunbase deploy --only pay           deploy one function
   yunbase deploy ./my-app --env prod";
 
-/// Deploys the cloud functions of a project, all at once or none.
+/// Deploy the cloud functions of a project atomically.
 #[derive(Debug, Args)]
 #[command(after_help = NOTES)]
 pub struct DeployCommand {
-    /// The project
+    /// Project directory
     #[arg(default_value = ".")]
     dir: PathBuf,
-    /// Only this function; may be given several times
+    /// Deploy only this function; may be repeated
     #[arg(long, value_name = "NAME")]
     only: Vec<String>,
     #[command(flatten)]
@@ -79,10 +79,10 @@ pub struct DeployCommand {
 /// Flags of everything that deploys.
 #[derive(Debug, Clone, Copy, Args)]
 pub(super) struct HowArgs {
-    /// Check everything and say what would change, change nothing
+    /// Validate everything and show what would change without changing anything
     #[arg(long)]
     dry_run: bool,
-    /// Also over versions that others have deployed meanwhile
+    /// Overwrite versions that others have deployed since your last deploy
     #[arg(long)]
     force: bool,
 }

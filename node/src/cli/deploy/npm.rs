@@ -78,13 +78,13 @@ pub(super) async fn install(
         .output();
     let ended = tokio::time::timeout(timeout, running).await.map_err(|_| {
         CliError::failed(format!(
-            "`npm {verb}` for function `{function}` took more than {} s",
+            "`npm {verb}` for function `{function}` timed out after {} s",
             timeout.as_secs()
         ))
     })?;
     let output = ended.map_err(|error| match error.kind() {
         ErrorKind::NotFound => CliError::failed(format!(
-            "function `{function}` needs packages, and npm is not on this machine: install Node.js, or bring node_modules with the function"
+            "function `{function}` has dependencies, but npm is not installed; install Node.js, or include node_modules with the function"
         )),
         _ => CliError::failed(format!("cannot start npm: {error}")),
     })?;

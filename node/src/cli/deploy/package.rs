@@ -37,7 +37,7 @@ impl Package {
         ignored: Vec<String>,
     ) -> Result<Self, CliError> {
         let failed =
-            |error: String| CliError::failed(format!("cannot pack function `{name}`: {error}"));
+            |error: String| CliError::failed(format!("cannot package function `{name}`: {error}"));
         let packing = tokio::task::spawn_blocking(move || packed(&source, &ignored));
         packing
             .await
@@ -49,8 +49,8 @@ impl Package {
     pub(super) async fn send(&self, storage: &Storage) -> Result<Sent, CliError> {
         let path = format!("{WAITING}/{}.tar", self.summary.digest);
         let file = tokio::fs::File::open(self.file.path()).await;
-        let file = file
-            .map_err(|error| CliError::failed(format!("cannot read a package again: {error}")))?;
+        let file =
+            file.map_err(|error| CliError::failed(format!("cannot reread the package: {error}")))?;
         let stored = storage.put_file(path.as_str(), file).await?;
         Ok(Sent {
             path,
@@ -65,7 +65,7 @@ impl Sent {
     pub(super) async fn discard(self, storage: &Storage) {
         let version = Condition::Version(self.version);
         if let Err(error) = storage.delete(&self.path, version).await {
-            tracing::debug!(%error, path = self.path, "a package stays behind");
+            tracing::debug!(%error, path = self.path, "cannot delete uploaded package");
         }
     }
 }

@@ -57,7 +57,7 @@ impl Placeholders {
             .or_else(|| self.file.get(name).cloned());
         value.ok_or_else(|| {
             CliError::usage(format!(
-                "cloudbaserc.json needs `{name}`: set it in the environment, or in .env beside that file"
+                "cloudbaserc.json requires variable `{name}`; set it in the environment, or in .env next to that file"
             ))
         })
     }

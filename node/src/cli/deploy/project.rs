@@ -86,7 +86,7 @@ impl Project {
         let project = files.project(places)?;
         if project.functions.is_empty() {
             let message = format!(
-                "there is no function in {}: `yunbase fn new hello --dir {0}` makes one",
+                "no functions found in {}; create one with `yunbase fn new hello --dir {0}`",
                 project.root.display()
             );
             return Err(CliError::new(Exit::NotFound, message));
@@ -102,7 +102,9 @@ impl Project {
         unpacked: &Path,
     ) -> Result<Self, CliError> {
         if name.is_some() && paths.len() > 1 {
-            return Err(CliError::usage("--name is for a single function"));
+            return Err(CliError::usage(
+                "--name can only be used with a single function",
+            ));
         }
         name.map_or(Ok(()), check_name)?;
         let mut root: Option<PathBuf> = None;
@@ -122,7 +124,7 @@ impl Project {
                     .is_some_and(|root| above.as_ref() != Some(root))
             {
                 return Err(CliError::usage(
-                    "functions of one deploy must be side by side",
+                    "functions deployed together must have the same parent directory",
                 ));
             }
             root = above;
@@ -136,13 +138,13 @@ impl Project {
             };
             let name = name.map(str::to_owned).or(own).unwrap_or_default();
             if places.iter().any(|(other, _)| *other == name) {
-                return Err(CliError::usage(format!("there are two functions `{name}`")));
+                return Err(CliError::usage(format!("duplicate function name `{name}`")));
             }
             let folder = match is_zip {
                 true => {
                     check_name(&name).map_err(|error| {
                         CliError::usage(format!(
-                            "{}: {error}. Give one with --name",
+                            "{}: {error}; specify a name with --name",
                             path.display()
                         ))
                     })?;
@@ -154,7 +156,7 @@ impl Project {
             };
             places.push((name, folder));
         }
-        let root = root.ok_or_else(|| CliError::usage("name the folder of a function"))?;
+        let root = root.ok_or_else(|| CliError::usage("specify a function directory"))?;
         for folder in [Some(root.as_path()), root.parent()].into_iter().flatten() {
             if let Some(files) = Files::of(folder)?.filter(|files| files.root == root) {
                 return files.project(places);
@@ -166,10 +168,7 @@ impl Project {
     /// Only functions of these names; all when there are none.
     pub(in crate::cli) fn only(mut self, names: &[String]) -> Result<Self, CliError> {
         if let Some(missing) = names.iter().find(|name| !self.has(name)) {
-            let message = format!(
-                "there is no function `{missing}` in {}",
-                self.root.display()
-            );
+            let message = format!("function `{missing}` not found in {}", self.root.display());
             return Err(CliError::new(Exit::NotFound, message));
         }
         if !names.is_empty() {
@@ -195,7 +194,7 @@ fn existing(folder: &Path) -> Result<PathBuf, CliError> {
     found.ok_or_else(|| {
         CliError::new(
             Exit::NotFound,
-            format!("there is no folder {}", folder.display()),
+            format!("directory {} does not exist", folder.display()),
         )
     })
 }
@@ -311,7 +310,7 @@ impl Files {
             .filter(|name| !self.root.join(name).is_dir());
         notes.extend(lost.map(|name| {
             format!(
-                "{CLOUDBASE_FILE}: `{name}` has no folder in {}",
+                "{CLOUDBASE_FILE}: `{name}` has no directory in {}",
                 self.root.display()
             )
         }));

@@ -166,7 +166,7 @@ async fn deploy(
             let sent = step.package.send(storage).await?;
             let summary = &step.package.summary;
             eprintln!(
-                "{}: {} files, {} bytes, of which {} were sent",
+                "{}: {} files, {} bytes, of which {} were uploaded",
                 step.function.name, summary.files, summary.bytes, sent.sent_bytes
             );
             request.package_path.clone_from(&sent.path);
@@ -212,7 +212,8 @@ async fn explained(
     functions: &Functions,
 ) -> CliError {
     if error.is_unknown() {
-        let message = format!("{error}; deploy again: what is live already stays as it is");
+        let message =
+            format!("{error}; deploy again (functions that are already live are not affected)");
         return CliError::new(CliError::from(error).exit, message);
     }
     if error.kind() == ErrorKind::Refused

@@ -94,7 +94,7 @@ fn check_runtime(label: &str, place: &str, notes: &mut Vec<String>) -> Result<()
             Ok(())
         }
         None => Err(CliError::usage(format!(
-            "{place}: there is no runtime `{label}`; functions run on {RUNTIME}"
+            "{place}: unknown runtime `{label}`; functions run on {RUNTIME}"
         ))),
     }
 }
@@ -125,7 +125,7 @@ impl<'a> Members<'a> {
         match self.get(name) {
             None => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.clone())),
-            Some(_) => Err(self.wrong(name, "a text")),
+            Some(_) => Err(self.wrong(name, "a string")),
         }
     }
 
@@ -140,9 +140,7 @@ impl<'a> Members<'a> {
             return Ok(None);
         };
         let number = plain(value).trim().parse();
-        number
-            .map(Some)
-            .map_err(|_| self.wrong(name, "a whole number"))
+        number.map(Some).map_err(|_| self.wrong(name, "an integer"))
     }
 
     pub(super) fn list(&self, name: &str) -> Result<Option<&'a [Value]>, CliError> {
@@ -159,7 +157,7 @@ impl<'a> Members<'a> {
         let texts: Option<Vec<String>> = values
             .map(|value| value.as_str().map(str::to_owned))
             .collect();
-        texts.ok_or_else(|| self.wrong(name, "a list of texts"))
+        texts.ok_or_else(|| self.wrong(name, "a list of strings"))
     }
 }
 
@@ -211,14 +209,11 @@ mod tests {
     #[test]
     fn wrong_members_are_named_with_their_place() {
         for (value, said) in [
-            (
-                json!({"timeout": "soon"}),
-                "`timeout` must be a whole number",
-            ),
-            (json!({"timeout": -1}), "`timeout` must be a whole number"),
+            (json!({"timeout": "soon"}), "`timeout` must be an integer"),
+            (json!({"timeout": -1}), "`timeout` must be an integer"),
             (json!({"ignore": "*.md"}), "`ignore` must be a list"),
             (json!({"envVariables": []}), "must be an object"),
-            (json!({"runtime": "Php7"}), "no runtime `Php7`"),
+            (json!({"runtime": "Php7"}), "unknown runtime `Php7`"),
             (json!([]), "config.json must be an object"),
         ] {
             let error = Settings::default()

@@ -41,7 +41,7 @@ pub(super) fn add(
             }),
             "http" => config.http_paths.push(members.required("path")?),
             other => notes.push(format!(
-                "{place}: `{other}` is left out; there are timer, change and http"
+                "{place}: ignoring unsupported type `{other}`; supported types are timer, change and http"
             )),
         }
     }

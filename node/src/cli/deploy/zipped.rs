@@ -26,7 +26,7 @@ pub(in crate::cli) fn check_name(name: &str) -> Result<(), CliError> {
         return Ok(());
     }
     Err(CliError::usage(format!(
-        "{name:?} is no name for a function: 2 to 60 letters, digits, `-` and `_`, beginning with a letter and ending with a letter or digit"
+        "{name:?} is not a valid function name: use 2 to 60 letters, digits, `-` and `_`, beginning with a letter and ending with a letter or digit"
     )))
 }
 

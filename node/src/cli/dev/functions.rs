@@ -69,7 +69,10 @@ async fn deploy_changes(folder: &Path, environment: &Environment) {
     let changes = Arc::new(Changes::default());
     let watcher = watch(&root, changes.clone());
     if let Err(error) = &watcher {
-        eprintln!("error: changes of {} are not seen: {error}", root.display());
+        eprintln!(
+            "error: cannot watch {} for changes: {error}",
+            root.display()
+        );
     }
     tell(deploy_all(folder, environment).await);
     loop {

@@ -15,7 +15,7 @@ use super::exit::Exit;
 use super::failure::CliError;
 use process::Lifetime;
 
-/// Starts 1, 3 or 5 node processes on loopback and creates an environment.
+/// Run a local development cluster of 1, 3 or 5 nodes on loopback and create an environment.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct DevCommand {
@@ -27,11 +27,11 @@ pub struct DevCommand {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Stop the nodes of a folder gracefully; data and keys are kept.
+    /// Stop the nodes of a development cluster gracefully; data and keys are kept.
     Stop(DirArgs),
-    /// Start a node again whose process has ended.
+    /// Restart a node whose process has exited.
     RestartNode {
-        /// Which node, from 1.
+        /// Node number, starting at 1.
         node: u16,
         #[command(flatten)]
         dir: DirArgs,
@@ -40,7 +40,7 @@ enum Action {
 
 #[derive(Debug, Args)]
 struct DirArgs {
-    /// Folder of the development cluster.
+    /// Directory of the development cluster.
     #[arg(long, default_value = "./.yunbase")]
     dir: PathBuf,
 }
@@ -48,10 +48,10 @@ struct DirArgs {
 /// Arguments of starting.
 #[derive(Debug, Args)]
 pub struct StartArgs {
-    /// Folder for data, keys, logs and `dev.json`.
+    /// Directory for data, keys, logs and `dev.json`.
     #[arg(long, default_value = "./.yunbase")]
     pub dir: PathBuf,
-    /// HTTP port of node 1; peer and S3 ports follow, node k starts 10 higher each.
+    /// HTTP port of node 1; its peer and S3 ports follow, and each further node adds 10.
     #[arg(long)]
     pub port: Option<u16>,
     /// Number of nodes: 1, 3 or 5.
@@ -60,10 +60,10 @@ pub struct StartArgs {
     /// Environment to create.
     #[arg(long, default_value = "demo")]
     pub env: String,
-    /// Deploy the cloud functions of this folder or project, and again whatever changes; print their logs.
+    /// Deploy the cloud functions in this directory or project, redeploy them on change, and print their logs.
     #[arg(long)]
     pub functions: Option<PathBuf>,
-    /// Delete the folder when the cluster stops.
+    /// Delete the directory when the cluster stops.
     #[arg(long)]
     pub ephemeral: bool,
     /// Return once the cluster is ready and leave it running.
@@ -74,7 +74,7 @@ pub struct StartArgs {
 fn parse_nodes(text: &str) -> Result<u16, String> {
     match text {
         "1" | "3" | "5" => text.parse().map_err(|_| "not a number".to_owned()),
-        _ => Err("a development cluster has 1, 3 or 5 nodes".to_owned()),
+        _ => Err("a development cluster must have 1, 3 or 5 nodes".to_owned()),
     }
 }
 
@@ -126,7 +126,10 @@ fn used(dir: &DirArgs) -> Result<(Layout, Settings), Problem> {
     let settings = layout.settings()?.ok_or_else(|| {
         Problem::new(
             Exit::NotFound,
-            format!("{} holds no development cluster", layout.path().display()),
+            format!(
+                "no development cluster found in {}",
+                layout.path().display()
+            ),
         )
     })?;
     Ok((layout, settings))
@@ -147,7 +150,7 @@ async fn restart_node(args: &DirArgs, k: u16) -> Result<Exit, Problem> {
     if k == 0 || k > settings.nodes {
         return Err(Problem::new(
             Exit::NotFound,
-            format!("there are nodes 1 to {}", settings.nodes),
+            format!("node number must be between 1 and {}", settings.nodes),
         ));
     }
     if let Some(pid) = process::running(&layout, k) {

@@ -32,7 +32,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Runs `yunbase dev`.
 pub(super) async fn run(args: StartArgs) -> Result<Exit, Problem> {
     if let Some(folder) = args.functions.as_ref().filter(|folder| !folder.is_dir()) {
-        let message = format!("--functions: there is no folder {}", folder.display());
+        let message = format!("--functions: directory {} does not exist", folder.display());
         return Err(Problem::new(Exit::NotFound, message));
     }
     let layout = Layout::new(&args.dir)?;
@@ -101,7 +101,7 @@ fn settings(layout: &Layout, args: &StartArgs) -> Result<Settings, Problem> {
         if Addresses::of(settings.port, settings.nodes).is_none() {
             return Err(Problem::new(
                 Exit::Usage,
-                "the ports of all nodes must stay below 65536",
+                "all node ports must be below 65536",
             ));
         }
         layout.store(&settings)?;
@@ -114,7 +114,7 @@ fn settings(layout: &Layout, args: &StartArgs) -> Result<Settings, Problem> {
         return Err(Problem::new(
             Exit::Conflict,
             format!(
-                "{} holds {} nodes from port {}; start it so, or choose another --dir",
+                "{} contains a cluster of {} nodes starting at port {}; use the same settings, or choose another --dir",
                 layout.path().display(),
                 present.nodes,
                 present.port
@@ -180,7 +180,7 @@ async fn start_all(
 
 fn addresses(settings: &Settings, k: u16) -> Result<Addresses, Problem> {
     Addresses::of(settings.port, k)
-        .ok_or_else(|| Problem::new(Exit::Usage, "the ports of all nodes must stay below 65536"))
+        .ok_or_else(|| Problem::new(Exit::Usage, "all node ports must be below 65536"))
 }
 
 /// Whether all nodes have been members before, so that no token is needed.
@@ -196,7 +196,7 @@ async fn wait_joined(layout: &Layout, k: u16) -> Result<(), Problem> {
             let log = process::log_tail(layout, k);
             return Err(Problem::new(
                 Exit::Failed,
-                format!("node {k} did not join the cluster; its log says:\n{log}"),
+                format!("node {k} did not join the cluster; log output:\n{log}"),
             ));
         }
         tokio::time::sleep(READY_POLL).await;
@@ -215,7 +215,7 @@ async fn join_token(layout: &Layout, settings: &Settings) -> Result<String, Prob
     let unavailable = |status: tonic::Status| {
         Problem::new(
             Exit::Unavailable,
-            format!("ask node 1 for a join token: {}", status.message()),
+            format!("cannot get a join token from node 1: {}", status.message()),
         )
     };
     let mut management = Management::connect(&url, credentials, ANSWER_TIMEOUT)
@@ -276,7 +276,7 @@ pub(super) async fn wait_ready(
 ) -> Result<(), Problem> {
     let address = addresses(settings, k)?.http;
     let given_up = Instant::now() + READY_TIMEOUT;
-    let mut last = "it does not answer".to_owned();
+    let mut last = "no response".to_owned();
     loop {
         match tokio::time::timeout(PROBE_TIMEOUT, probe(&address)).await {
             Ok(Ok((200, _))) => return Ok(()),
@@ -287,7 +287,7 @@ pub(super) async fn wait_ready(
             return Err(Problem::new(
                 Exit::Failed,
                 format!(
-                    "node {k} has ended; its log {} says:\n{}",
+                    "node {k} exited; log output from {}:\n{}",
                     layout.node_log(k).display(),
                     process::log_tail(layout, k)
                 ),

@@ -43,7 +43,7 @@ impl Checkpoint {
             });
         };
         if loaded.export != export {
-            let message = format!("{} belongs to another export", path.display());
+            let message = format!("{} belongs to a different export", path.display());
             return Err(CliError::usage(message));
         }
         Ok(loaded)

@@ -49,7 +49,7 @@ impl Output {
         let mut file = options.open(&partial)?;
         if file.metadata()?.len() < keep {
             return Err(io::Error::other(format!(
-                "{} is shorter than the checkpoint says",
+                "{} is shorter than the length recorded in the checkpoint",
                 partial.display()
             )));
         }
@@ -109,7 +109,7 @@ fn buffered(out: Box<dyn Write + Send>) -> Inner {
 }
 
 fn closed() -> io::Error {
-    io::Error::other("the file was closed by an earlier failure")
+    io::Error::other("the file was closed after an earlier error")
 }
 
 impl Sink {

@@ -15,9 +15,9 @@ const MISSED_MAX: usize = 10;
 /// How exact the values of JSON are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Precision {
-    /// Plain numbers and dates where nothing is lost by it.
+    /// Plain numbers and dates where no information is lost.
     Relaxed,
-    /// Each value with its type.
+    /// Every value with its type.
     Canonical,
 }
 

@@ -25,7 +25,7 @@ pub(in crate::cli) fn text(entry: &FunctionLogEntry) -> String {
     }
     if entry.cut_bytes > 0 {
         out.push_str(&format!(
-            "\n  … {} bytes more were not kept",
+            "\n  … {} more bytes were truncated",
             entry.cut_bytes
         ));
     }

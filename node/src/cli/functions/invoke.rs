@@ -16,15 +16,15 @@ const EVENT_BYTES_MAX: u64 = 6 << 20;
 
 #[derive(Debug, Args)]
 pub(super) struct InvokeArgs {
-    /// The function
+    /// Function name
     name: String,
-    /// What it is called with: JSON, `@FILE`, or `-` for standard input
+    /// Event to pass: JSON, `@FILE`, or `-` for standard input
     #[arg(long, short = 'd', default_value = "{}")]
     data: String,
     /// Call this version instead of the live one
     #[arg(long, default_value_t = 0, hide_default_value = true, value_name = "N")]
     number: u64,
-    /// Names the call: it runs once, however often it is asked for under this id
+    /// Idempotency key: repeated calls with the same id run the function only once
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
 }

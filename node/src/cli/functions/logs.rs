@@ -13,24 +13,24 @@ use crate::cli::output::{Format, OutputArgs, Printed, line};
 
 #[derive(Debug, Args)]
 pub(super) struct LogArgs {
-    /// The function [default: all]
+    /// Function name [default: all]
     name: Option<String>,
-    /// Go on with what comes, until interrupted
+    /// Print new calls until interrupted
     #[arg(long, short = 'f')]
     follow: bool,
-    /// Calls of the last so long: 90s, 10m, 2h, 7d
+    /// Show calls from this recent period: 90s, 10m, 2h, 7d
     #[arg(long, value_parser = parse_length)]
     since: Option<Duration>,
-    /// Only calls that failed
+    /// Show only failed calls
     #[arg(long)]
     errors: bool,
-    /// Only calls that printed a line with this text
+    /// Show only calls that logged a line containing this text
     #[arg(long, value_name = "TEXT")]
     grep: Option<String>,
-    /// Only the call of this id
+    /// Show only the call with this request id
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
-    /// Show at most so many that are over already
+    /// Show at most this many past calls
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=1000))]
     limit: u32,
 }

@@ -16,9 +16,9 @@ const SECRET_BYTES_MAX: u64 = 64 << 10;
 
 #[derive(Debug, Args)]
 pub(super) struct RollbackArgs {
-    /// The function
+    /// Function name
     name: String,
-    /// This version [default: the one before the live one]
+    /// Version to restore [default: the one before the live version]
     #[arg(long, value_name = "N")]
     to: Option<u64>,
     #[command(flatten)]
@@ -37,7 +37,7 @@ impl RollbackArgs {
             let missing = || {
                 CliError::new(
                     Exit::NotFound,
-                    format!("`{name}` has no such version: see `yunbase fn versions {name}`"),
+                    format!("`{name}` has no such version; see `yunbase fn versions {name}`"),
                 )
             };
             let number = found.ok_or_else(missing)?;
@@ -55,9 +55,9 @@ impl RollbackArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct DeleteArgs {
-    /// The function
+    /// Function name
     name: String,
-    /// Really delete
+    /// Confirm the deletion
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -77,7 +77,7 @@ impl DeleteArgs {
                 return Ok(would(loss));
             }
             let message = format!(
-                "this would {loss} from {}: add --yes if you mean it",
+                "this would {loss} from {}; add --yes to confirm",
                 session.target.describe()
             );
             return Err(CliError::new(Exit::Unsafe, message));
@@ -85,7 +85,7 @@ impl DeleteArgs {
         if !session.functions.delete(name).await? {
             return Err(CliError::new(
                 Exit::NotFound,
-                format!("there is no function `{name}`"),
+                format!("function `{name}` does not exist"),
             ));
         }
         Ok(Printed::Value(json!({ "deleted": name })))
@@ -94,12 +94,12 @@ impl DeleteArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct ConfigArgs {
-    /// The function
+    /// Function name
     name: String,
     /// Set a variable
     #[arg(long, value_name = "NAME=VALUE")]
     set: Vec<String>,
-    /// Set a secret, which nobody can read back: its value comes from standard input, or from a file by NAME=@FILE
+    /// Set a write-only secret; its value is read from standard input, or from a file with NAME=@FILE
     #[arg(long, value_name = "NAME")]
     secret: Vec<String>,
     /// Remove a variable or secret
@@ -127,7 +127,7 @@ impl ConfigArgs {
         let from_input = self.secret.iter().filter(|secret| !secret.contains('='));
         if from_input.count() > 1 {
             return Err(CliError::usage(
-                "standard input has one secret: give the others as NAME=@FILE",
+                "only one secret can be read from standard input; specify the others as NAME=@FILE",
             ));
         }
         let variable = |pair: &String| {
@@ -135,7 +135,7 @@ impl ConfigArgs {
             Some((name.to_owned(), value.to_owned()))
         };
         let variables: Option<Vec<_>> = self.set.iter().map(variable).collect();
-        let variables = variables.ok_or_else(|| CliError::usage("--set needs NAME=VALUE"))?;
+        let variables = variables.ok_or_else(|| CliError::usage("--set requires NAME=VALUE"))?;
         let secrets: Result<Vec<_>, CliError> = self
             .secret
             .iter()
@@ -171,7 +171,7 @@ fn read_secret(given: &str) -> Result<(String, String), CliError> {
             let path = file.strip_prefix('@');
             let path = path.ok_or_else(|| {
                 CliError::usage(format!(
-                    "the value of secret `{name}` comes from standard input, or from {name}=@FILE"
+                    "the value of secret `{name}` must come from standard input, or from {name}=@FILE"
                 ))
             })?;
             let file = std::fs::File::open(path);

@@ -37,14 +37,14 @@ pub(super) use setup::RUNTIME_FOLDER;
 /// Examples of everything that one does with a function.
 const EXAMPLES: &str = "\
 Examples:
-  yunbase fn new hello --template hello      makes cloudfunctions/hello
+  yunbase fn new hello --template hello      creates cloudfunctions/hello
   yunbase fn deploy cloudfunctions/hello
   yunbase fn deploy hello-main.zip --name hello
   yunbase fn invoke hello --data '{\"name\": \"Ann\"}'
   yunbase fn logs hello -f --errors
   yunbase fn rollback hello";
 
-/// Cloud functions of an environment.
+/// Manage the cloud functions of an environment.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub struct FunctionCommand {
@@ -65,44 +65,44 @@ struct Shared {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Make a function to begin with, on this machine
+    /// Create a local function from a template
     New(new::NewArgs),
-    /// List what is deployed
+    /// List deployed functions
     List,
-    /// Deploy functions by their folders or zip files, all at once or none
+    /// Deploy functions atomically from directories or zip files
     Deploy(DeployArgs),
-    /// Call a function: its result goes to standard output, what it prints to standard error
+    /// Call a function; the result goes to standard output and its logs to standard error
     Invoke(invoke::InvokeArgs),
-    /// Show what calls have printed and come to
+    /// Show the logs and outcomes of calls
     Logs(logs::LogArgs),
-    /// List the versions of a function, the newest first
+    /// List the versions of a function, newest first
     Versions {
-        /// The function
+        /// Function name
         name: String,
     },
-    /// Make an earlier version live again
+    /// Roll back to an earlier version
     Rollback(manage::RollbackArgs),
     /// Delete a function with its versions, triggers, variables and secrets
     Delete(manage::DeleteArgs),
-    /// Show or set variables and secrets of a function; the code stays as it is
+    /// Show or set the variables and secrets of a function without changing its code
     Config(manage::ConfigArgs),
-    /// Get Node.js and the packages that functions need, for nodes of this machine
+    /// Install Node.js and the packages that functions require, for the nodes on this machine
     Setup(setup::SetupArgs),
 }
 
 #[derive(Debug, Args)]
 struct DeployArgs {
-    /// Folders or zip files of functions
+    /// Function directories or zip files
     #[arg(
         value_name = "DIR|ZIP",
         required_unless_present = "all",
         conflicts_with = "all"
     )]
     paths: Vec<PathBuf>,
-    /// Name of a single function [default: that of its folder, or of its zip file without `.zip`]
+    /// Name of a single function [default: its directory name, or its zip file name without `.zip`]
     #[arg(long, conflicts_with = "all")]
     name: Option<String>,
-    /// All functions of the project in this folder
+    /// Deploy all functions of the project in the current directory
     #[arg(long)]
     all: bool,
     #[command(flatten)]
@@ -158,7 +158,7 @@ impl FunctionCommand {
 impl DeployArgs {
     async fn run(self, target: &EnvironmentArgs) -> Result<Printed, CliError> {
         let unpacked = tempfile::tempdir().map_err(|error| {
-            CliError::failed(format!("cannot make a folder for zip files: {error}"))
+            CliError::failed(format!("cannot create a directory for zip files: {error}"))
         })?;
         let project = match self.all {
             true => Project::find(Path::new("."))?,

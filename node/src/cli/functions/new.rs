@@ -16,12 +16,12 @@ const SDK_VERSION: &str = "^4.0.0";
 
 #[derive(Debug, Args)]
 pub(super) struct NewArgs {
-    /// Name of the function, and of its folder
+    /// Name of the function and its directory
     name: String,
-    /// What it does to begin with
+    /// Template to start from
     #[arg(long, short = 't', value_enum, default_value_t = Template::Hello)]
     template: Template,
-    /// The folder that holds the functions [default: that of the project in this folder, or cloudfunctions]
+    /// Directory that contains the functions [default: that of the project in the current directory, or cloudfunctions]
     #[arg(long)]
     dir: Option<PathBuf>,
     #[command(flatten)]
@@ -30,15 +30,15 @@ pub(super) struct NewArgs {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Template {
-    /// Answers with what it was given
+    /// Returns a greeting built from its input
     Hello,
-    /// Reads and writes documents for the user who calls
+    /// Reads and writes documents for the calling user
     Database,
-    /// Answers HTTP requests for a path
+    /// Handles HTTP requests for a path
     Http,
-    /// Runs at set times
+    /// Runs on a schedule
     Timer,
-    /// Tells an app who its user is
+    /// Returns the identity of the calling user
     Login,
 }
 
@@ -82,11 +82,11 @@ impl NewArgs {
         if folder.exists() {
             return Err(CliError::new(
                 Exit::Conflict,
-                format!("{} is there already", folder.display()),
+                format!("{} already exists", folder.display()),
             ));
         }
         if change.dry_run {
-            return Ok(would(format!("make {}", folder.display())));
+            return Ok(would(format!("create {}", folder.display())));
         }
         let package = json!({
             "name": name, "version": "1.0.0", "private": true, "main": "index.js",
@@ -100,7 +100,7 @@ impl NewArgs {
         write(&folder, &files).map_err(|error| {
             CliError::failed(format!("cannot write {}: {error}", folder.display()))
         })?;
-        eprintln!("deploy it: yunbase fn deploy {}", folder.display());
+        eprintln!("deploy it with: yunbase fn deploy {}", folder.display());
         Ok(Printed::Value(
             json!({ "function": name, "folder": folder.display().to_string() }),
         ))

@@ -39,9 +39,7 @@ pub(super) fn read_prelude(reader: &mut impl BufRead) -> io::Result<Vec<Describe
     let mut magic = Vec::new();
     reader.take(4).read_to_end(&mut magic)?;
     if magic != MAGIC {
-        return Err(malformed(
-            "it is neither a folder of mongodump nor an archive of it",
-        ));
+        return Err(malformed("not a mongodump directory or archive"));
     }
     let Some(header) = read_part(reader)? else {
         return Err(malformed("the archive has no header"));
@@ -50,7 +48,7 @@ pub(super) fn read_prelude(reader: &mut impl BufRead) -> io::Result<Vec<Describe
         && version != "0.1"
     {
         return Err(malformed(format!(
-            "the archive has format {version:?}; only 0.1 is known"
+            "the archive has format {version:?}; only 0.1 is supported"
         )));
     }
     let mut described = Vec::new();
@@ -170,12 +168,12 @@ impl Blocks {
         }
         let Some(head) = read_part(reader)? else {
             return Err(malformed(
-                "the archive has an end of a block where one should begin",
+                "the archive has a block terminator where a block should begin",
             ));
         };
         let collection = head
             .get_str("collection")
-            .map_err(|_| malformed("a block of the archive names no collection"))?;
+            .map_err(|_| malformed("an archive block has no collection name"))?;
         let is_ours = head.get_str("db").is_ok_and(|db| db == self.db);
         let wanted = self
             .wanted
@@ -190,7 +188,7 @@ impl Blocks {
             let expected = head.get_i64("CRC").ok();
             if expected.is_some_and(|expected| expected as u64 != checksum.finalize()) {
                 return Err(malformed(format!(
-                    "the documents of {name} do not agree with their checksum: the archive is damaged"
+                    "checksum mismatch in the documents of {name}: the archive is corrupt"
                 )));
             }
         }
@@ -201,7 +199,7 @@ impl Blocks {
     fn end(&self) -> io::Result<Step> {
         match self.wanted.iter().find(|(_, checksum)| checksum.is_some()) {
             Some((name, _)) => Err(malformed(format!(
-                "the archive ends before all documents of {name}"
+                "the archive ends before the last document of {name}"
             ))),
             None => Ok(Step::End),
         }

@@ -113,7 +113,7 @@ fn damage_is_noticed() {
         read(&without_end, &["a"])
             .unwrap_err()
             .to_string()
-            .contains("before all documents of a")
+            .contains("before the last document of a")
     );
     assert!(read_prelude(&mut Cursor::new(b"nonsense")).is_err());
     assert!(read_prelude(&mut Cursor::new(&MAGIC)).is_err());

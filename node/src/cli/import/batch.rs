@@ -209,7 +209,7 @@ impl Writer {
         match self.conflict {
             Conflict::Fail => Some(Settled::Rejected(self.rejection(
                 row,
-                "DATABASE_DUPLICATE_WRITE: a document with this _id exists already".to_owned(),
+                "DATABASE_DUPLICATE_WRITE: a document with this _id already exists".to_owned(),
                 true,
             ))),
             Conflict::Skip => Some(Settled::Skipped),
@@ -323,7 +323,7 @@ impl Writer {
             .keys()
             .find(|name| name.is_empty() || name.starts_with('$') || name.contains('.'))
         {
-            let reason = format!("its field {name:?} has a name that cannot be merged");
+            let reason = format!("field {name:?} has a name that cannot be merged");
             return Ok(reject(&reason));
         }
         if fields.is_empty() {

@@ -38,7 +38,7 @@ pub(super) fn read_rest(
     let length = usize::try_from(length)
         .ok()
         .filter(|length| (DOCUMENT_BYTES_MIN..=ROW_BYTES_MAX).contains(length))
-        .ok_or_else(|| malformed("there is no BSON document where one should begin"))?;
+        .ok_or_else(|| malformed("expected the start of a BSON document"))?;
     let rest = length - document.len();
     let count = reader.take(rest as u64).read_to_end(document)?;
     Ok(if count == rest {

@@ -10,15 +10,15 @@ const DOUBLE_DIGITS: usize = 15;
 /// One rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Conversion {
-    /// decimal128 becomes a double where it has at most 15 digits, else text
+    /// Convert decimal128 to a double if it has at most 15 digits, otherwise to a string
     Decimal,
-    /// symbol becomes text
+    /// Convert symbol to a string
     Symbol,
-    /// JavaScript code becomes text; code with a scope stays rejected
+    /// Convert JavaScript code to a string; code with a scope is still rejected
     Code,
-    /// undefined becomes null
+    /// Convert undefined to null
     Undefined,
-    /// ObjectId becomes its 24 digits as text, so that the clients of yunbase find documents by it
+    /// Convert ObjectId to a string of 24 hex digits, so that yunbase clients can look up documents by it
     ObjectId,
 }
 

@@ -89,7 +89,7 @@ pub(super) fn document(
 ) -> Result<Document, String> {
     if record.len() > names.len() {
         return Err(format!(
-            "has {} cells, but there are names for {} fields",
+            "has {} cells, but {} field names are defined",
             record.len(),
             names.len()
         ));
@@ -97,7 +97,7 @@ pub(super) fn document(
     let mut document = Document::new();
     for (name, cell) in names.iter().zip(record) {
         let cell =
-            std::str::from_utf8(cell).map_err(|_| format!("its field {name:?} is not UTF-8"))?;
+            std::str::from_utf8(cell).map_err(|_| format!("field {name:?} is not valid UTF-8"))?;
         if !cell.is_empty() {
             let value = if infer_types {
                 inferred(cell)
@@ -121,7 +121,7 @@ fn put(document: &mut Document, path: &str, value: Bson) -> Result<(), String> {
     match inner {
         Bson::Document(inner) => put(inner, rest, value),
         _ => Err(format!(
-            "its field {head:?} is a value and a document at once"
+            "field {head:?} is both a value and a nested document"
         )),
     }
 }

@@ -131,7 +131,7 @@ pub(super) fn parts(
     for wanted in selection.collections {
         let mut targets = parts.iter().flat_map(|part| &part.targets);
         if !targets.any(|target| *target.name == **wanted) {
-            let message = format!("there is no collection {wanted} in {}", path.display());
+            let message = format!("collection {wanted} not found in {}", path.display());
             return Err(CliError::new(Exit::NotFound, message));
         }
     }
@@ -155,7 +155,7 @@ fn database_folder(path: &Path, db: Option<&str>) -> Result<PathBuf, CliError> {
         return if folder.is_dir() {
             Ok(folder)
         } else {
-            let message = format!("there is no database {db} in {}", path.display());
+            let message = format!("database {db} not found in {}", path.display());
             Err(CliError::new(Exit::NotFound, message))
         };
     }
@@ -181,10 +181,10 @@ fn only(mut databases: Vec<String>, path: &Path) -> Result<String, CliError> {
         1 => Ok(databases.remove(0)),
         0 => Err(CliError::new(
             Exit::NotFound,
-            format!("{} holds no collection", path.display()),
+            format!("{} contains no collections", path.display()),
         )),
         _ => Err(CliError::usage(format!(
-            "{} holds several databases; choose one with --db: {}",
+            "{} contains several databases; choose one with --db: {}",
             path.display(),
             databases.join(", ")
         ))),
@@ -277,11 +277,11 @@ fn is_wanted(
     }
     match kind {
         Some(kind @ ("view" | "timeseries")) => {
-            left_out.push(format!("{name}: a {kind} cannot be carried over"));
+            left_out.push(format!("{name}: a {kind} cannot be imported"));
             false
         }
         _ if name.starts_with("system.") => {
-            left_out.push(format!("{name}: belongs to MongoDB itself"));
+            left_out.push(format!("{name}: MongoDB system collection"));
             false
         }
         _ => true,

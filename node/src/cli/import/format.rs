@@ -13,13 +13,13 @@ const GZIP_MAGIC: &[u8] = b"\x1f\x8b\x08";
 /// How a file is written; each may be compressed by gzip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// One JSON object a line.
+    /// One JSON object per line.
     Jsonl,
     /// One JSON array of objects.
     Json,
     /// Comma-separated values; the first line names the fields.
     Csv,
-    /// BSON documents one behind the other, as mongodump writes them.
+    /// Concatenated BSON documents, as written by mongodump.
     Bson,
 }
 

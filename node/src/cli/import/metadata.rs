@@ -61,7 +61,7 @@ impl Metadata {
                 .into_iter()
                 .map(|index| match index {
                     Bson::Document(index) => Ok(index),
-                    _ => Err("has an index that is no document".to_owned()),
+                    _ => Err("has an index that is not a document".to_owned()),
                 })
                 .collect::<Result<_, _>>()?,
             _ => Vec::new(),
@@ -164,7 +164,7 @@ fn translate(index: &Document) -> Result<Option<(Index, bool)>, String> {
                     .is_ok_and(|locale| locale == "simple")
             });
         if !INDEX_MEMBERS.contains(&member.as_str()) && !is_unset(value) && !is_simple_collation {
-            return Err(format!("{member} cannot be carried over"));
+            return Err(format!("{member} is not supported"));
         }
     }
     let mut built: Option<Index> = None;
@@ -174,10 +174,10 @@ fn translate(index: &Document) -> Result<Option<(Index, bool)>, String> {
             Bson::Int64(number) => Order::of(*number < 0),
             Bson::Double(number) => Order::of(*number < 0.0),
             Bson::String(kind) if kind == "2dsphere" => Order::Geo,
-            other => return Err(format!("indexes of kind {other} cannot be carried over")),
+            other => return Err(format!("indexes of kind {other} are not supported")),
         };
         if path.contains("$**") {
-            return Err("indexes on all fields cannot be carried over".to_owned());
+            return Err("wildcard indexes are not supported".to_owned());
         }
         built = Some(match (built, order) {
             (None, Order::Ascending) => Index::ascending(path),
@@ -235,7 +235,7 @@ fn seconds_of(value: &Bson) -> Result<Duration, String> {
     };
     seconds
         .map(Duration::from_secs)
-        .ok_or_else(|| format!("expireAfterSeconds {value} is no number of seconds"))
+        .ok_or_else(|| format!("expireAfterSeconds {value} is not a valid number of seconds"))
 }
 
 /// Whether a member says no more than its absence would.

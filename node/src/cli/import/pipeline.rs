@@ -145,7 +145,7 @@ impl Import {
                 },
                 Some(done) = running.join_next() => {
                     let done = done
-                        .map_err(|error| CliError::failed(format!("a batch was lost: {error}")))??;
+                        .map_err(|error| CliError::failed(format!("batch task failed: {error}")))??;
                     self.finished(&done, position)?;
                 }
             }

@@ -199,7 +199,7 @@ impl<R: BufRead> Rows<R> {
     fn read_next(&mut self) -> io::Result<Option<Result<Read, String>>> {
         let text = &mut self.text;
         text.clear();
-        let cut = || Err("is cut off: the file ends inside it".to_owned());
+        let cut = || Err("is truncated by the end of the file".to_owned());
         let read = match &mut self.source {
             Source::Lines(reader) => loop {
                 text.clear();
@@ -352,13 +352,13 @@ fn with_id(mut document: Document, id_field: Option<&str>) -> Result<Document, S
     let id = document
         .get(field)
         .cloned()
-        .ok_or_else(|| format!("has no field {field:?} to take its _id from"))?;
+        .ok_or_else(|| format!("has no field {field:?} to use as _id"))?;
     if !matches!(
         id,
         Bson::String(_) | Bson::Int32(_) | Bson::Int64(_) | Bson::Double(_) | Bson::ObjectId(_)
     ) {
         return Err(format!(
-            "its field {field:?} is neither text nor a number, so it cannot be the _id"
+            "field {field:?} must be a string or a number to be used as _id"
         ));
     }
     document.insert("_id", id);
@@ -383,7 +383,7 @@ fn reply_bytes(document: &[u8]) -> Result<usize, String> {
         Some(RawBsonRef::Double(number)) if number.is_finite() => 8,
         Some(other) => {
             return Err(format!(
-                "its _id is of type {:?}; the _id is text or a number",
+                "_id has type {:?}; it must be a string or a number",
                 other.element_type()
             ));
         }

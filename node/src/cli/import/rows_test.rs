@@ -99,7 +99,7 @@ fn elements_that_are_no_objects_are_rejected_one_by_one() {
 fn a_file_that_ends_inside_an_element_says_so() {
     let documents = documents(r#"[{"a":1},{"a":"#, Some(Format::Json));
     assert_eq!(documents[0], Ok(doc! {"a": 1}));
-    assert!(documents[1].as_ref().unwrap_err().contains("cut off"));
+    assert!(documents[1].as_ref().unwrap_err().contains("truncated"));
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn bson_with_values_that_are_not_taken_and_a_cut_end() {
     );
     assert!(rows[1].text.contains("$numberDecimal"), "{}", rows[1].text);
     assert!(rows[2].document.as_ref().unwrap_err().contains("_id"));
-    assert!(rows[3].document.as_ref().unwrap_err().contains("cut off"));
+    assert!(rows[3].document.as_ref().unwrap_err().contains("truncated"));
     let convert = RowsOptions {
         convert: vec![Conversion::Decimal],
         ..options(Some(Format::Bson))
@@ -207,7 +207,7 @@ fn ids_are_taken_from_a_field() {
             .document
             .as_ref()
             .unwrap_err()
-            .contains("cannot be the _id")
+            .contains("to be used as _id")
     );
 }
 

@@ -76,7 +76,7 @@ pub(super) fn open(path: &Path, format: Option<Format>, offset: u64) -> io::Resu
     if skipped < offset {
         return Err(io::Error::new(
             io::ErrorKind::UnexpectedEof,
-            "the file is shorter than the part of it that was imported before",
+            "the file is shorter than the part already imported",
         ));
     }
     Ok(source)

@@ -61,7 +61,7 @@ impl FieldType {
         };
         let converted = convert(text.trim(), self.wanted).ok_or_else(|| {
             let wanted = format!("{:?}", self.wanted).to_lowercase();
-            format!("its field {:?} cannot be read as {wanted}", self.field)
+            format!("field {:?} cannot be parsed as {wanted}", self.field)
         })?;
         document.insert(&self.field, converted);
         Ok(())

@@ -21,30 +21,30 @@ const LATE_MS: i64 = 60_000;
 /// Entries that are asked for at one time while following.
 const FOLLOW_PAGE: u32 = 1000;
 
-/// Reads an audit log: who did what, when, from where, and what came of it.
+/// Show an audit log: the actor, action, time, source address and outcome of each entry.
 #[derive(Debug, Args)]
 pub struct AuditCommand {
     #[command(flatten)]
     target: TargetArgs,
     #[command(flatten)]
     output: OutputArgs,
-    /// The log of this environment; without it that of the cluster
+    /// Show the log of this environment [default: the cluster log]
     // Not from YUNBASE_ENV: which log is read shall not depend on a variable that nobody thinks of.
     #[arg(long, short = 'e')]
     env: Option<String>,
-    /// Only from then on: a time such as 2026-01-31T12:00:00Z, or how long ago: 90s, 30m, 2h, 7d
+    /// Show entries since a time such as 2026-01-31T12:00:00Z, or from a recent period: 90s, 30m, 2h, 7d
     #[arg(long, value_parser = parse_since)]
     since: Option<Since>,
-    /// Only what this operator or key did: `alice`, `operator:alice`, `key:AKID…`
+    /// Show only entries by this operator or key: `alice`, `operator:alice`, `key:AKID…`
     #[arg(long, default_value = "")]
     by: String,
-    /// Only this action, or all of a kind: `key.create`, `key`
+    /// Show only this action or category of actions: `key.create`, `key`
     #[arg(long, default_value = "")]
     action: String,
-    /// Print at most this many entries, the newest
+    /// Print at most this many of the newest entries
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=1000))]
     limit: u32,
-    /// Go on with new entries until interrupted
+    /// Print new entries until interrupted
     #[arg(long, short = 'f')]
     follow: bool,
 }
@@ -79,8 +79,10 @@ fn parse_since(text: &str) -> Result<Since, String> {
     if let Ok(time) = bson::DateTime::parse_rfc3339_str(text) {
         return Ok(Since::At(time.timestamp_millis()));
     }
-    let wrong =
-        || "a time such as 2026-01-31T12:00:00Z, or how long ago: 90s, 30m, 2h, 7d".to_owned();
+    let wrong = || {
+        "expected a time such as 2026-01-31T12:00:00Z, or a duration such as 90s, 30m, 2h, 7d"
+            .to_owned()
+    };
     let unit = text.chars().next_back().ok_or_else(wrong)?;
     let seconds = match unit {
         's' => 1,

@@ -179,11 +179,11 @@ async fn a_dry_run_tells_and_changes_nothing() {
         ),
         (
             &["role", "eve", "--role", "owner"],
-            "owner instead of viewer@demo",
+            "from viewer@demo to owner",
         ),
         (&["password", "eve"], "set the password of operator eve"),
         (&["remove", "eve"], "remove operator eve"),
-        (&["sessions", "root", "--end-all"], "end 1 sign-ins"),
+        (&["sessions", "root", "--end-all"], "end 1 sessions"),
     ] {
         let words: Vec<&str> = words.iter().copied().chain(["--dry-run"]).collect();
         let printed = value(run_words(&mut root, &words).await.unwrap());

@@ -45,7 +45,7 @@ impl Connection {
         timeout: Duration,
         credentials: Option<Credentials>,
     ) -> Result<Self, CliError> {
-        let mut last = CliError::new(Exit::NotFound, "the target names no node");
+        let mut last = CliError::new(Exit::NotFound, "the target contains no node address");
         for url in endpoints {
             let endpoint = Endpoint::from_shared(url.clone())
                 .map_err(|error| CliError::usage(format!("{url}: {error}")))?
@@ -61,7 +61,7 @@ impl Connection {
                     });
                 }
                 Err(error) => {
-                    let message = format!("{url} cannot be reached: {error}");
+                    let message = format!("cannot connect to {url}: {error}");
                     last = CliError::new(Exit::Unavailable, message);
                 }
             }
@@ -76,9 +76,9 @@ impl Connection {
                 .duration_since(UNIX_EPOCH)
                 .map_or(0, |elapsed| elapsed.as_secs());
             let value = credentials.authorization(method, now_s, &nonce());
-            let value = value.parse().map_err(|_| {
-                Status::invalid_argument("the key holds characters that no key has")
-            })?;
+            let value = value
+                .parse()
+                .map_err(|_| Status::invalid_argument("the key contains invalid characters"))?;
             request.metadata_mut().insert("authorization", value);
         }
         Ok(request)

@@ -64,7 +64,7 @@ impl CredentialsFile {
         let folder =
             folder.or_else(|| variable("HOME").map(|home| Path::new(&home).join(".config")));
         let folder = folder.ok_or_else(|| {
-            CliError::usage("set HOME or YUNBASE_CREDENTIALS: sign-ins are kept in a file there")
+            CliError::usage("cannot locate the credentials file; set HOME or YUNBASE_CREDENTIALS")
         })?;
         Ok(Self(folder.join("yunbase").join("credentials.json")))
     }
@@ -158,25 +158,28 @@ impl CredentialsFile {
         };
         if meta.permissions().mode() & 0o077 != 0 {
             return Err(CliError::failed(format!(
-                "others may read {0}, which holds tokens: run `chmod 600 {0}`, and sign in anew if somebody may have",
+                "{0} contains tokens and is readable by other users; run `chmod 600 {0}`, and sign in again if it may have been read",
                 self.0.display()
             )));
         }
         if meta.len() > FILE_BYTES_MAX {
-            return Err(self.broken(&io::Error::other("it is too large")));
+            return Err(self.broken(&io::Error::other("the file is too large")));
         }
         let bytes = fs::read(&self.0).map_err(|error| self.broken(&error))?;
         let content: Content = serde_json::from_slice(&bytes)
             .map_err(|error| self.broken(&io::Error::other(error)))?;
         if content.version != VERSION {
-            let message = format!("it has format {}, not {VERSION}", content.version);
+            let message = format!(
+                "the file has format {}, expected {VERSION}",
+                content.version
+            );
             return Err(self.broken(&io::Error::other(message)));
         }
         Ok(content)
     }
 
     fn broken(&self, error: &io::Error) -> CliError {
-        CliError::failed(format!("use {}: {error}", self.0.display()))
+        CliError::failed(format!("cannot use {}: {error}", self.0.display()))
     }
 }
 

@@ -26,22 +26,22 @@ const DEFAULT_OPERATOR: &str = "root";
 /// A token that ends within this is exchanged before it is used.
 const RENEW_BEFORE_MS: i64 = 60_000;
 
-/// Sign in as an operator; later commands with this target are carried out as that one.
+/// Sign in as an operator; later commands for this target run as that operator.
 #[derive(Debug, Args)]
 pub struct LoginCommand {
     #[command(flatten)]
     target: TargetArgs,
     #[command(flatten)]
     output: OutputArgs,
-    /// Name of the operator [default: --operator, else root]
+    /// Operator name [default: --operator, otherwise root]
     #[arg(long)]
     username: Option<String>,
-    /// File whose first line is the password, `-` for standard input [default: YUNBASE_OPERATOR_PASSWORD, else that of dev.json]
+    /// File whose first line is the password, `-` for standard input [default: YUNBASE_OPERATOR_PASSWORD, otherwise the password in dev.json]
     #[arg(long)]
     password_file: Option<PathBuf>,
 }
 
-/// Sign out: ends the sign-in in the cluster and forgets it here.
+/// Sign out: end the session in the cluster and delete the local credentials.
 #[derive(Debug, Args)]
 pub struct LogoutCommand {
     #[command(flatten)]
@@ -50,7 +50,7 @@ pub struct LogoutCommand {
     output: OutputArgs,
 }
 
-/// Say who commands with this target are carried out as.
+/// Show the identity that commands for this target run as.
 #[derive(Debug, Args)]
 pub struct WhoAmICommand {
     #[command(flatten)]
@@ -91,7 +91,7 @@ impl LoginCommand {
             .filter(|operator| operator.username == name);
         dev.map(|operator| operator.password).ok_or_else(|| {
             CliError::usage(format!(
-                "give the password of {name} with --password-file or YUNBASE_OPERATOR_PASSWORD"
+                "provide the password of {name} with --password-file or YUNBASE_OPERATOR_PASSWORD"
             ))
         })
     }
@@ -146,7 +146,10 @@ pub(super) async fn logout(
     operator: Option<&str>,
 ) -> Result<Printed, CliError> {
     let Some(login) = file.find(&target.endpoints, operator)? else {
-        let message = format!("nobody is signed in at {}", target.endpoints.join(", "));
+        let message = format!(
+            "no operator is signed in at {}",
+            target.endpoints.join(", ")
+        );
         return Err(CliError::new(Exit::NotFound, message));
     };
     let ended = async {
@@ -217,7 +220,7 @@ pub(in crate::cli) fn stored(
             Some(operator) => Err(CliError::new(
                 Exit::Auth,
                 format!(
-                    "{operator} is not signed in at {}: run `yunbase login --operator {operator}`",
+                    "{operator} is not signed in at {}; run `yunbase login --operator {operator}`",
                     target.endpoints.join(", ")
                 ),
             )),
@@ -259,7 +262,7 @@ pub(super) async fn renewed(
     let answer = connection.refresh(request).await.map_err(|mut error| {
         if error.exit == Exit::Auth {
             error.message = format!(
-                "the sign-in of {} has ended: run `yunbase login` again, or `yunbase logout` to go on without",
+                "the session of {} has ended; run `yunbase login` again, or `yunbase logout` to continue without it",
                 login.operator
             );
         }

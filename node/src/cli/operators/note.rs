@@ -37,6 +37,6 @@ pub(in crate::cli) async fn note(
         connection.note_movement(request).await
     };
     if let Err(error) = noted.await {
-        eprintln!("warning: not written to the audit log: {error}");
+        eprintln!("warning: cannot write to the audit log: {error}");
     }
 }

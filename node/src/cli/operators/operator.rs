@@ -20,7 +20,7 @@ use crate::cli::users::secret;
 use crate::operators::manage::LAST_OWNER;
 use crate::operators::roles;
 
-/// Who runs the cluster or builds on it.
+/// Manage operators, the accounts of cluster administrators and developers.
 #[derive(Debug, Args)]
 pub struct OperatorCommand {
     #[command(flatten)]
@@ -35,12 +35,12 @@ pub struct OperatorCommand {
 enum Verb {
     /// Add an operator
     Add {
-        /// Its name
+        /// Operator name
         name: String,
-        /// owner, developer or viewer, for one environment as in `developer@shop`; may be repeated
+        /// owner, developer or viewer, optionally for one environment as in `developer@shop`; may be repeated
         #[arg(long = "role", required = true, value_name = "ROLE[@ENV]", value_parser = parse_role)]
         roles: Vec<Role>,
-        /// File whose first line is the password, `-` for standard input; without it one is made up and printed
+        /// File whose first line is the password, `-` for standard input; if omitted, a password is generated and printed
         #[arg(long)]
         password_file: Option<PathBuf>,
         #[command(flatten)]
@@ -48,44 +48,44 @@ enum Verb {
     },
     /// List operators and their roles
     List,
-    /// Give an operator other roles in the place of those that it has
+    /// Replace the roles of an operator
     Role {
-        /// Its name
+        /// Operator name
         name: String,
-        /// As for `add`
+        /// New roles, in the same form as for `add`
         #[arg(long = "role", required = true, value_name = "ROLE[@ENV]", value_parser = parse_role)]
         roles: Vec<Role>,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Set a password and end all sign-ins of the operator
+    /// Set the password of an operator and end all its sessions
     Password {
-        /// Its name
+        /// Operator name
         name: String,
-        /// File whose first line is the new password, `-` for standard input; without it one is made up and printed
+        /// File whose first line is the new password, `-` for standard input; if omitted, a password is generated and printed
         #[arg(long)]
         password_file: Option<PathBuf>,
-        /// File whose first line is the present password: operators need it for their own
+        /// File whose first line is the current password; required to change your own password
         #[arg(long)]
         present_password_file: Option<PathBuf>,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Remove an operator and end all its sign-ins; the last owner stays
+    /// Remove an operator and end all its sessions; the last owner cannot be removed
     Remove {
-        /// Its name
+        /// Operator name
         name: String,
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// List the sign-ins of an operator, or end them
+    /// List or end the sessions of an operator
     Sessions {
-        /// Its name
+        /// Operator name
         name: String,
-        /// End this one
+        /// End this session
         #[arg(long, value_name = "SESSION", conflicts_with = "end_all")]
         end: Option<String>,
-        /// End all of them
+        /// End all sessions
         #[arg(long)]
         end_all: bool,
         #[command(flatten)]
@@ -97,7 +97,7 @@ fn parse_role(text: &str) -> Result<Role, String> {
     let (role, env) = text.split_once('@').unwrap_or((text, ""));
     if roles::Role::of(role).is_none() {
         return Err(
-            "a role is owner, developer or viewer, and `developer@shop` is one for an environment"
+            "role must be owner, developer or viewer, optionally for one environment as in `developer@shop`"
                 .to_owned(),
         );
     }
@@ -135,7 +135,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
             if change.dry_run {
                 let known = operators(connection).await?;
                 if known.iter().any(|known| known.name == name.to_lowercase()) {
-                    let message = format!("there is an operator {name} already");
+                    let message = format!("operator {name} already exists");
                     return Err(CliError::new(Exit::Conflict, message));
                 }
                 let roles = shown_roles(&roles);
@@ -164,7 +164,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
                 let before = known(connection, &name, !stays_owner).await?;
                 let (before, after) = (shown_roles(&before.roles), shown_roles(&roles));
                 return Ok(would(format!(
-                    "make operator {name} {after} instead of {before}"
+                    "change the roles of operator {name} from {before} to {after}"
                 )));
             }
             let request = SetOperatorRolesRequest { name, roles };
@@ -180,7 +180,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
         } => {
             if change.dry_run {
                 return Ok(would(format!(
-                    "set the password of operator {name} and end all its sign-ins"
+                    "set the password of operator {name} and end all its sessions"
                 )));
             }
             let present = present_password_file.as_deref().map(secret::read);
@@ -239,12 +239,12 @@ async fn sessions(
     if let Some(id) = &end
         && !sessions.iter().any(|session| session.id == *id)
     {
-        let message = format!("operator {name} has no sign-in {id}");
+        let message = format!("operator {name} has no session {id}");
         return Err(CliError::new(Exit::NotFound, message));
     }
     if dry_run {
         let count = if end.is_some() { 1 } else { sessions.len() };
-        return Ok(would(format!("end {count} sign-ins of operator {name}")));
+        return Ok(would(format!("end {count} sessions of operator {name}")));
     }
     let request = RevokeOperatorSessionsRequest {
         name,
@@ -279,9 +279,9 @@ async fn known(
     let found = all
         .into_iter()
         .find(|operator| operator.name == name.to_lowercase())
-        .ok_or_else(|| CliError::new(Exit::NotFound, format!("there is no operator {name}")))?;
+        .ok_or_else(|| CliError::new(Exit::NotFound, format!("operator {name} does not exist")))?;
     if ceases && is_owner(&found) && owners == 1 {
-        let message = format!("{LAST_OWNER}: make another operator an owner first");
+        let message = format!("{LAST_OWNER}; make another operator an owner first");
         return Err(CliError::new(Exit::Unsafe, message));
     }
     Ok(found)

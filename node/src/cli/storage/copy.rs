@@ -22,13 +22,13 @@ use crate::cli::output::{Printed, would};
 
 #[derive(Debug, Args)]
 pub(super) struct CopyArgs {
-    /// What to copy, and last where to. A place that ends with `/` is a folder, and so is any to which several are copied
+    /// Sources, followed by the destination. A path is a folder if it ends with `/` or is the destination of several sources
     #[arg(required = true, num_args = 2.., value_name = "PLACE")]
     places: Vec<String>,
-    /// Copy what is below a folder to below the other
+    /// Copy the contents of a folder recursively
     #[arg(long, short = 'r')]
     recursive: bool,
-    /// Media type of what is uploaded [default: by the ending of its name]
+    /// Media type of uploaded files [default: inferred from the file extension]
     #[arg(long)]
     content_type: Option<String>,
     #[command(flatten)]
@@ -57,7 +57,7 @@ impl Sources {
             (0, false, true) => Ok(Self::Local(local)),
             (0, true, false) => Ok(Self::Remote(remote)),
             _ => Err(CliError::usage(
-                "copy files of this machine, or of the environment, or standard input: not several of them with one command",
+                "cannot mix source types; copy either local files, remote files or standard input",
             )),
         }
     }
@@ -89,7 +89,7 @@ impl CopyArgs {
             }
             (Sources::Input | Sources::Local(_), Place::Local(_) | Place::Standard) => {
                 Err(CliError::usage(
-                    "neither of the places is in the environment: put a colon in front of one that is, as in :dir/a.txt",
+                    "neither path is remote; prefix a path in the environment with a colon, as in :dir/a.txt",
                 ))
             }
         }
@@ -138,8 +138,7 @@ impl CopyArgs {
             })?;
             let own_name = || {
                 let name = source.file_name().and_then(|name| name.to_str());
-                let no_name =
-                    || CliError::usage(format!("{} has no name to keep", source.display()));
+                let no_name = || CliError::usage(format!("{} has no file name", source.display()));
                 name.ok_or_else(no_name)
             };
             if there.is_dir() {
@@ -236,7 +235,7 @@ impl CopyArgs {
             return Ok(());
         }
         Err(CliError::usage(format!(
-            "{place} is a folder: add -r to copy what is below it"
+            "{place} is a folder; add -r to copy its contents"
         )))
     }
 
@@ -244,7 +243,7 @@ impl CopyArgs {
     async fn receive(&self, target: &EnvironmentArgs, to: &Remote) -> Result<Outcome, CliError> {
         if to.is_folder() {
             return Err(CliError::usage(
-                "standard input has no name: name the file that it shall become",
+                "specify a destination file name when copying from standard input",
             ));
         }
         let session = Session::of(target, [to])?;
@@ -277,7 +276,7 @@ impl CopyArgs {
     /// Writes files to standard output, one after the other.
     async fn print(&self, target: &EnvironmentArgs, from: &[Remote]) -> Result<Outcome, CliError> {
         if self.recursive || from.iter().any(Remote::is_folder) {
-            return Err(CliError::usage("standard output takes files, not folders"));
+            return Err(CliError::usage("cannot copy a folder to standard output"));
         }
         let session = Session::of(target, from)?;
         for source in from {
@@ -321,7 +320,10 @@ pub(super) fn push_download(plan: &mut Plan, root: &Path, name: &str, file: Stor
 /// The file at `path`.
 pub(super) async fn existing(storage: &Storage, path: &str) -> Result<StoredFile, CliError> {
     storage.stat(path).await?.ok_or_else(|| {
-        let message = format!("there is no file `{path}` in environment {}", storage.env());
+        let message = format!(
+            "file `{path}` does not exist in environment {}",
+            storage.env()
+        );
         CliError::new(Exit::NotFound, message)
     })
 }
@@ -337,14 +339,14 @@ pub(super) async fn below(storage: &Storage, place: &Remote) -> Result<Vec<Store
         files.push(file);
         if files.len() > FILES_MAX {
             return Err(CliError::usage(format!(
-                "there are more than {FILES_MAX} files below :{}: take one of its folders at a time",
+                "more than {FILES_MAX} files under :{}; process one subfolder at a time",
                 place.path
             )));
         }
     }
     if files.is_empty() {
         let message = format!(
-            "there is nothing below `{}` in environment {}",
+            "no files under `{}` in environment {}",
             place.folder(),
             storage.env()
         );

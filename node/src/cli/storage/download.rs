@@ -102,7 +102,7 @@ impl<'a> Arriving<'a> {
         let target = landing.path();
         if target.is_dir() {
             return Err(CliError::failed(format!(
-                "{} is a folder, where a file would be",
+                "{} is a directory, expected a file",
                 target.display()
             )));
         }
@@ -117,9 +117,10 @@ impl<'a> Arriving<'a> {
             .open(&path)
             .map_err(|error| failed(&path, &error))?;
         // What cannot be read says nothing, which is what a new download knows.
-        let state: Option<PartState> = json_file::load(&landing.part_state(), "a download's state")
-            .ok()
-            .flatten();
+        let state: Option<PartState> =
+            json_file::load(&landing.part_state(), "a download state file")
+                .ok()
+                .flatten();
         let there = part
             .metadata()
             .map_err(|error| failed(&path, &error))?
@@ -170,7 +171,7 @@ impl<'a> Arriving<'a> {
         }
         if self.arrived != self.file.bytes {
             return Err(CliError::failed(format!(
-                "{} has {} bytes, of which {} came",
+                "{} has {} bytes, but {} were received",
                 self.file.path, self.file.bytes, self.arrived
             )));
         }

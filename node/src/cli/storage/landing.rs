@@ -32,7 +32,7 @@ impl Landing {
         for name in &names {
             let refuse = |why: &str| {
                 Err(CliError::failed(format!(
-                    "`{}` is not downloaded: {why}",
+                    "cannot download `{}`: {why}",
                     path.escape_debug()
                 )))
             };
@@ -42,13 +42,13 @@ impl Landing {
                 (Some(Component::Normal(part)), None) if part == name.as_str()
             );
             if !is_name {
-                return refuse("its name would lead out of the folder");
+                return refuse("its name points outside the destination directory");
             }
             if name.chars().any(char::is_control) {
-                return refuse("its name has control characters");
+                return refuse("its name contains control characters");
             }
             if is_part(name) {
-                return refuse("its name is one that unfinished downloads have");
+                return refuse("its name is reserved for partial downloads");
             }
         }
         Ok(Self {
@@ -59,11 +59,11 @@ impl Landing {
 
     /// Exactly where the user says.
     pub(super) fn at(path: &Path) -> Result<Self, CliError> {
-        let no_file = || CliError::usage(format!("{} cannot be a file", path.display()));
+        let no_file = || CliError::usage(format!("{} is not a valid file path", path.display()));
         let name = path.file_name().ok_or_else(no_file)?;
         let name = name
             .to_str()
-            .ok_or_else(|| CliError::usage(format!("{} is not Unicode", path.display())))?;
+            .ok_or_else(|| CliError::usage(format!("{} is not valid Unicode", path.display())))?;
         Ok(Self {
             root: path.parent().map(Path::to_owned).unwrap_or_default(),
             names: vec![name.to_owned()],
@@ -111,7 +111,7 @@ impl Landing {
 
     fn make(&self, folders: usize) -> Result<(), CliError> {
         let failed = |path: &Path, error: io::Error| {
-            CliError::failed(format!("cannot make {}: {error}", path.display()))
+            CliError::failed(format!("cannot create {}: {error}", path.display()))
         };
         if !self.root.as_os_str().is_empty() {
             fs::create_dir_all(&self.root).map_err(|error| failed(&self.root, error))?;
@@ -127,7 +127,7 @@ impl Landing {
             let there = fs::symlink_metadata(&path).map_err(|error| failed(&path, error))?;
             if !there.is_dir() {
                 return Err(CliError::failed(format!(
-                    "{} is a link or a file, where a folder would be: nothing is written through it",
+                    "{} is a link or a file, expected a directory; refusing to write through it",
                     path.display()
                 )));
             }

@@ -40,10 +40,12 @@ pub(super) fn walk(root: &Path) -> Result<Walked, CliError> {
         for entry in fs::read_dir(&folder).map_err(failed)? {
             let entry = entry.map_err(failed)?;
             let path = entry.path();
-            let leave_out = |why: &str| format!("{} is left out: {why}", path.display());
+            let leave_out = |why: &str| format!("skipping {}: {why}", path.display());
             let file_name = entry.file_name();
             let Some(name) = file_name.to_str() else {
-                walked.left_out.push(leave_out("its name is not Unicode"));
+                walked
+                    .left_out
+                    .push(leave_out("its name is not valid Unicode"));
                 continue;
             };
             let kind = entry.file_type().map_err(failed)?;
@@ -61,12 +63,14 @@ pub(super) fn walk(root: &Path) -> Result<Walked, CliError> {
                 });
                 if walked.files.len() > FILES_MAX {
                     return Err(CliError::usage(format!(
-                        "{} has more than {FILES_MAX} files: take one of its folders at a time",
+                        "{} has more than {FILES_MAX} files; process one subdirectory at a time",
                         root.display()
                     )));
                 }
             } else {
-                walked.left_out.push(leave_out("it is a link or no file"));
+                walked
+                    .left_out
+                    .push(leave_out("it is a link or not a regular file"));
             }
         }
     }

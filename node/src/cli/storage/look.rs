@@ -18,16 +18,16 @@ use crate::cli::output::Printed;
 
 #[derive(Debug, Args)]
 pub(super) struct ListArgs {
-    /// A folder or a file
+    /// Folder or file path
     #[arg(default_value = ":")]
     place: String,
-    /// Everything below it, instead of one level
+    /// List recursively instead of one level
     #[arg(long, short = 'r')]
     recursive: bool,
-    /// Deleted files that can be restored, at whatever level
+    /// List restorable deleted files, at any depth
     #[arg(long, conflicts_with = "recursive")]
     deleted: bool,
-    /// Print at most this many; 0 = all
+    /// Print at most this many entries; 0 = all
     #[arg(long, default_value_t = 1000)]
     limit: usize,
 }
@@ -66,7 +66,7 @@ impl ListArgs {
             match page.next {
                 Some(next) if rows.len() < limit && next > query.after => query.after = next,
                 Some(_) => {
-                    eprintln!("there are more: --limit 0 prints all");
+                    eprintln!("output truncated; use --limit 0 to print all entries");
                     break;
                 }
                 None => break,
@@ -74,7 +74,7 @@ impl ListArgs {
         }
         rows.truncate(limit);
         if rows.is_empty() && !place.path.is_empty() {
-            let message = format!("there is nothing at `{}`", place.path);
+            let message = format!("no file or folder at `{}`", place.path);
             return Err(CliError::new(Exit::NotFound, message));
         }
         Ok(Outcome::of(Printed::Rows(rows)))
@@ -108,9 +108,9 @@ impl ListArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct RestoreArgs {
-    /// The version of the deleted file
+    /// Version of the deleted file
     version: String,
-    /// Say what would be done, do nothing
+    /// Show what would be done without doing it
     #[arg(long)]
     dry_run: bool,
 }
@@ -140,9 +140,9 @@ fn row(file: &StoredFile) -> Value {
 
 #[derive(Debug, Args)]
 pub(super) struct UrlArgs {
-    /// The file
+    /// File path
     place: String,
-    /// How long it opens the file: 90s, 30m, 2h, 7d [default: as long as the cluster says]
+    /// How long the URL is valid: 90s, 30m, 2h, 7d [default: the cluster default]
     #[arg(long, value_parser = parse_length)]
     life: Option<Duration>,
 }
@@ -158,7 +158,7 @@ impl UrlArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct StatArgs {
-    /// The file
+    /// File path
     place: String,
 }
 
@@ -200,7 +200,7 @@ pub(super) async fn usage(target: &EnvironmentArgs) -> Result<Outcome, CliError>
 
 #[derive(Debug, Args)]
 pub(super) struct VerifyArgs {
-    /// Read and hash every copy, instead of asking nodes whether they have it
+    /// Read and hash every replica instead of only checking that it exists
     #[arg(long)]
     deep: bool,
 }
@@ -239,18 +239,18 @@ impl VerifyArgs {
 fn verdict(report: &VerifyReport) -> String {
     if report.lost_chunks > 0 {
         return format!(
-            "{} chunks have no intact copy on any node that answered: bring back nodes that have been down, or restore the files from a backup",
+            "{} chunks have no intact replica on any node that responded; restart the nodes that are down, or restore the files from a backup",
             report.lost_chunks
         );
     }
     if !report.unreachable.is_empty() {
         let nodes: Vec<String> = report.unreachable.iter().map(u64::to_string).collect();
-        return format!("not all nodes could be asked: {}", nodes.join(", "));
+        return format!("some nodes did not respond: {}", nodes.join(", "));
     }
     if report.missing_copies + report.damaged_copies > 0 {
-        return "some copies are missing or damaged: the cluster makes new ones, check again in a while".to_owned();
+        return "some replicas are missing or corrupt; the cluster restores them automatically, check again later".to_owned();
     }
-    "nodes keep chunks that nothing names: check again in a while".to_owned()
+    "nodes store unreferenced chunks; check again later".to_owned()
 }
 
 #[cfg(test)]
@@ -263,12 +263,12 @@ mod tests {
             unnamed_chunks: 1,
             ..VerifyReport::default()
         };
-        assert!(verdict(&report).contains("nothing names"));
+        assert!(verdict(&report).contains("unreferenced chunks"));
         report.missing_copies = 1;
-        assert!(verdict(&report).contains("new ones"));
+        assert!(verdict(&report).contains("restores them"));
         report.unreachable = vec![3];
         assert!(verdict(&report).contains('3'));
         report.lost_chunks = 2;
-        assert!(verdict(&report).contains("no intact copy"));
+        assert!(verdict(&report).contains("no intact replica"));
     }
 }

@@ -63,7 +63,7 @@ impl Meter {
     pub(super) fn complain(&self, message: &str) {
         match self.errors.fetch_add(1, Ordering::Relaxed) {
             errors if errors < ERRORS_PRINTED => self.say(&format!("error: {message}")),
-            ERRORS_PRINTED => self.say("further errors are only counted"),
+            ERRORS_PRINTED => self.say("further errors are counted but not shown"),
             _ => {}
         }
     }

@@ -34,25 +34,25 @@ use remote::{Remote, environment_of};
 
 /// What the help says of places.
 const PLACES: &str = "\
-Places: a name with a colon in front is a file of the environment, any other is one of this machine.
-  :photos/cat.jpg                     a file of the environment
-  :photos/                            a folder of it; : alone is everything
-  cloud://demo.demo/photos/cat.jpg    a file id as apps have it; names the environment too
-  ./photos/cat.jpg                    a file of this machine
+Paths: a path that starts with a colon is remote (in the environment); any other path is local.
+  :photos/cat.jpg                     a remote file
+  :photos/                            a remote folder; : alone is the root
+  cloud://demo.demo/photos/cat.jpg    a file id as used by apps; also selects the environment
+  ./photos/cat.jpg                    a local file
   -                                   standard input or output (cp)
-Where only the environment can be meant (ls, rm, url, stat), the colon may be left out.";
+The colon is optional for commands that accept only remote paths (ls, rm, url, stat).";
 
 /// Examples of the verbs that move files.
 const EXAMPLES: &str = "\
 Examples:
-  yunbase storage cp report.pdf :reports/        keeps its name
+  yunbase storage cp report.pdf :reports/        keeps the file name
   yunbase storage cp -r ./site :web              ./site/index.html becomes web/index.html
   yunbase storage cp :reports/report.pdf -       to standard output
-  yunbase storage cp :a.txt :b.txt               in the cluster, without moving content
+  yunbase storage cp :a.txt :b.txt               server-side copy, no data transfer
   yunbase storage sync ./site :web --delete --yes
-An interrupted upload or download goes on where it was when the command is given again.";
+To resume an interrupted upload or download, rerun the same command.";
 
-/// Files of an environment.
+/// Manage the files of an environment.
 #[derive(Debug, Args)]
 #[command(after_help = PLACES)]
 pub struct StorageCommand {
@@ -74,10 +74,10 @@ struct Shared {
 /// Flags of what changes many files.
 #[derive(Debug, Args)]
 struct ManyArgs {
-    /// Files at once
+    /// Number of files to process concurrently
     #[arg(long, short = 'j', default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..=64))]
     jobs: u16,
-    /// Say what would be done, do nothing
+    /// Show what would be done without doing it
     #[arg(long)]
     dry_run: bool,
 }
@@ -89,20 +89,20 @@ enum Verb {
     /// Copy files to, from or within the environment
     #[command(after_help = EXAMPLES)]
     Cp(copy::CopyArgs),
-    /// Make a folder equal to another, one of them in the environment: what is equal is not moved
+    /// Synchronize a local directory and a remote folder in either direction, skipping identical files
     #[command(after_help = EXAMPLES)]
     Sync(sync::SyncArgs),
     /// Delete files
     Rm(remove::RemoveArgs),
-    /// Bring a deleted file back, by the version that `ls --deleted` tells
+    /// Restore a deleted file, using the version shown by `ls --deleted`
     Restore(look::RestoreArgs),
-    /// Print an address that opens a file to anybody who has it, for a while
+    /// Print a temporary URL that gives anyone who has it access to a file
     Url(look::UrlArgs),
-    /// Show a file: size, type, chunks, where its copies are, how much of it is stored once
+    /// Show the size, type, chunks, replica locations and deduplication of a file
     Stat(look::StatArgs),
-    /// Show how many files there are and how large they are together, and the same of deleted ones that can be restored
+    /// Show the number and total size of files, and of restorable deleted files
     Usage,
-    /// Check that every file is on enough nodes and intact, and that nothing else is kept
+    /// Check that every file is intact and fully replicated, and that no unreferenced chunks are stored
     Verify(look::VerifyArgs),
 }
 

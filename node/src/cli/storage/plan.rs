@@ -44,7 +44,7 @@ impl Plan {
         let deletions = self.tasks.iter().filter(|task| task.is_deletion()).count();
         if deletions > 0 && !yes {
             let message = format!(
-                "this would delete {deletions} files of {place}: look at them with --dry-run, and add --yes if you mean it"
+                "this would delete {deletions} files of {place}; review them with --dry-run, and add --yes to confirm"
             );
             return Err(CliError::new(Exit::Unsafe, message));
         }
@@ -72,7 +72,7 @@ impl Plan {
         if tally.failed == 0 {
             tally.run(deletions, storage, &meter, jobs).await;
         } else if !deletions.is_empty() {
-            meter.say("nothing is deleted, since not everything else could be done");
+            meter.say("skipping deletions because other operations failed");
         }
         meter.finish();
         let Tally { done, failed, .. } = tally;
@@ -84,7 +84,7 @@ impl Plan {
             None => Ok(()),
             Some(error) if tally.is_alone => Err(error),
             Some(_) if tally.is_interrupted => Err(CliError::failed(
-                "interrupted: the same command goes on where this one was",
+                "interrupted; rerun the same command to resume",
             )),
             Some(error) => Err(CliError::new(error.exit, format!("{failed} files failed"))),
         };

@@ -37,7 +37,7 @@ impl Place {
             return Ok(Self::Remote(Remote::of_path(path)));
         }
         if text.is_empty() {
-            return Err(CliError::usage("an empty name is no place"));
+            return Err(CliError::usage("path must not be empty"));
         }
         Ok(Self::Local(PathBuf::from(text)))
     }
@@ -69,7 +69,7 @@ impl Remote {
         let env = authority.split_once('.').map_or(authority, |(env, _)| env);
         if env.is_empty() {
             return Err(CliError::usage(format!(
-                "`{text}` names no environment: it has the form cloud://environment.bucket/path"
+                "`{text}` has no environment; expected cloud://environment.bucket/path"
             )));
         }
         Ok(Self {
@@ -120,7 +120,7 @@ pub(super) fn environment_of<'a>(
             (None, _) => is_left_out = true,
             (Some(env), Some(other)) if env != other => {
                 return Err(CliError::usage(format!(
-                    "`{other}` and `{env}` are two environments: a command is about one"
+                    "`{other}` and `{env}` are different environments; a command can use only one"
                 )));
             }
             (Some(env), _) => named = Some(env),
@@ -128,7 +128,7 @@ pub(super) fn environment_of<'a>(
     }
     if is_left_out && named.is_some() {
         return Err(CliError::usage(
-            "name the environment in all of the places or in none, with --env",
+            "specify the environment in every remote path, or in none of them and use --env",
         ));
     }
     Ok(named)

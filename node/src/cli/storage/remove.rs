@@ -12,13 +12,13 @@ use crate::cli::failure::CliError;
 
 #[derive(Debug, Args)]
 pub(super) struct RemoveArgs {
-    /// The files
+    /// Files to delete
     #[arg(required = true, value_name = "PLACE")]
     places: Vec<String>,
-    /// Delete everything below a folder too
+    /// Delete folders recursively
     #[arg(long, short = 'r')]
     recursive: bool,
-    /// With -r: really delete
+    /// With -r: confirm the deletion
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -39,7 +39,7 @@ impl RemoveArgs {
                     .extend(files.into_iter().map(|file| delete(file.path)));
             } else if place.path.is_empty() {
                 return Err(CliError::usage(
-                    "this is everything: add -r if you mean to delete it",
+                    "this path refers to all files; add -r to delete them",
                 ));
             } else {
                 // Whoever misspells a name wants to know it before other files are gone.

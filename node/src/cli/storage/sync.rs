@@ -20,14 +20,14 @@ use crate::cli::failure::CliError;
 
 #[derive(Debug, Args)]
 pub(super) struct SyncArgs {
-    /// The folder to be like
+    /// Source folder
     source: String,
-    /// The folder to make so
+    /// Destination folder
     destination: String,
-    /// Delete in the destination what the source does not have
+    /// Delete destination files that are not in the source
     #[arg(long)]
     delete: bool,
-    /// Really delete
+    /// Confirm the deletion
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -61,7 +61,7 @@ impl SyncArgs {
             }
             _ => {
                 return Err(CliError::usage(
-                    "sync takes one folder of this machine and one of the environment, such as ./site and :web",
+                    "sync requires one local directory and one remote folder, such as ./site and :web",
                 ));
             }
         };
@@ -127,7 +127,7 @@ impl SyncArgs {
         let there = listed(storage, &from.folder()).await?;
         if there.is_empty() {
             // Else a name that is misspelt would empty a folder.
-            let message = format!("there is nothing below `{}`", from.folder());
+            let message = format!("no files under `{}`", from.folder());
             return Err(CliError::new(Exit::NotFound, message));
         }
         let mut plan = Plan::default();
@@ -206,7 +206,7 @@ async fn listed(storage: &Storage, prefix: &str) -> Result<BTreeMap<String, Stor
         files.insert(name.to_owned(), file);
         if files.len() > FILES_MAX {
             return Err(CliError::usage(format!(
-                "there are more than {FILES_MAX} files below :{prefix}: take one of its folders at a time"
+                "more than {FILES_MAX} files under :{prefix}; process one subfolder at a time"
             )));
         }
     }

@@ -17,7 +17,7 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::Exit;
 use crate::cli::failure::{CliError, conclude};
 
-/// What the sign-in of an environment's users needs.
+/// Configure sign-in for the end users of an environment.
 #[derive(Debug, Args)]
 pub struct AuthCommand {
     #[command(flatten)]
@@ -28,25 +28,25 @@ pub struct AuthCommand {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Keys that a server of your own signs login tickets with
+    /// Manage the keys that your own server uses to sign login tickets
     #[command(subcommand)]
     TicketKey(TicketKeyVerb),
-    /// Mini Programs whose users sign in
+    /// Manage the Mini Programs whose users can sign in
     #[command(subcommand)]
     Wechat(WechatVerb),
-    /// Withdraw the key that access tokens are signed with; clients refresh theirs
+    /// Rotate the access token signing key; clients then refresh their tokens
     RotateSigningKey,
 }
 
 #[derive(Debug, Subcommand)]
 enum TicketKeyVerb {
-    /// Make a key pair and print the key file, once
+    /// Create a key pair and print the key file; it is printed only once
     Create,
     /// Print the ids of all ticket keys
     List,
-    /// Withdraw a ticket key
+    /// Revoke a ticket key
     Delete {
-        /// Its `private_key_id`
+        /// The `private_key_id` of the key
         private_key_id: String,
     },
 }
@@ -55,20 +55,20 @@ enum TicketKeyVerb {
 enum WechatVerb {
     /// Set the secret of a Mini Program
     Set {
-        /// Its appid
+        /// The appid of the Mini Program
         appid: String,
         /// File whose first line is the app's secret, `-` for standard input
         #[arg(long)]
         secret_file: PathBuf,
-        /// Where WeChat is reached, for a proxy or a stand-in [default: https://api.weixin.qq.com]
+        /// Base URL of the WeChat API, for a proxy or a mock server [default: https://api.weixin.qq.com]
         #[arg(long, default_value = "")]
         base_url: String,
     },
     /// Print the appids of all Mini Programs
     List,
-    /// Let nobody sign in through a Mini Program any more
+    /// Remove a Mini Program, disabling sign-in through it
     Remove {
-        /// Its appid
+        /// The appid of the Mini Program
         appid: String,
     },
 }
@@ -87,7 +87,7 @@ impl AuthCommand {
             Verb::TicketKey(verb) => ticket_key(&mut connection, &target, &shared, verb).await,
             Verb::Wechat(verb) => wechat(&mut connection, &target, &shared, verb).await,
             Verb::RotateSigningKey => {
-                if shared.only_say(&target, "withdraw the signing key") {
+                if shared.only_say(&target, "rotate the signing key") {
                     return Ok(());
                 }
                 let env = target.env.clone();
@@ -108,7 +108,7 @@ async fn ticket_key(
     let env = target.env.clone();
     match verb {
         TicketKeyVerb::Create => {
-            if shared.only_say(target, "make a ticket key") {
+            if shared.only_say(target, "create a ticket key") {
                 return Ok(());
             }
             let request = CreateTicketKeyRequest { env: env.clone() };
@@ -129,7 +129,7 @@ async fn ticket_key(
             shared.output.documents(keys.collect())
         }
         TicketKeyVerb::Delete { private_key_id } => {
-            let what = format!("withdraw the ticket key {private_key_id}");
+            let what = format!("revoke the ticket key {private_key_id}");
             if shared.only_say(target, &what) {
                 return Ok(());
             }
@@ -138,7 +138,7 @@ async fn ticket_key(
                 private_key_id: private_key_id.clone(),
             };
             if !connection.delete_ticket_key(request).await?.deleted {
-                let message = format!("there is no ticket key {private_key_id}");
+                let message = format!("ticket key {private_key_id} does not exist");
                 return Err(CliError::new(Exit::NotFound, message));
             }
             let result = json!({ "private_key_id": private_key_id, "deleted": true });

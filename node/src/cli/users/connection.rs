@@ -33,10 +33,10 @@ impl Connection {
         let credentials = target.credentials().ok_or_else(|| {
             CliError::new(
                 Exit::Auth,
-                "set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY to a key that opens the environment",
+                "set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY to a key that is valid for the environment",
             )
         })?;
-        let mut last = CliError::new(Exit::NotFound, "the target names no node");
+        let mut last = CliError::new(Exit::NotFound, "the target contains no node address");
         for url in target.endpoints() {
             let endpoint = Endpoint::from_shared(url.clone())
                 .map_err(|error| CliError::usage(format!("{url}: {error}")))?
@@ -51,7 +51,7 @@ impl Connection {
                     });
                 }
                 Err(error) => {
-                    let message = format!("{url} cannot be reached: {error}");
+                    let message = format!("cannot connect to {url}: {error}");
                     last = CliError::new(Exit::Unavailable, message);
                 }
             }
@@ -67,7 +67,7 @@ impl Connection {
         let value = self.credentials.authorization(&method, now_s, &nonce());
         let value = value
             .parse()
-            .map_err(|_| Status::invalid_argument("the key holds characters that no key has"))?;
+            .map_err(|_| Status::invalid_argument("the key contains invalid characters"))?;
         let mut request = Request::new(message);
         request.metadata_mut().insert("authorization", value);
         Ok(request)

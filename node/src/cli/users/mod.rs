@@ -24,7 +24,7 @@ struct Shared {
     target: EnvironmentArgs,
     #[command(flatten)]
     output: OutputArgs,
-    /// Say what would change, change nothing
+    /// Show what would change without changing anything
     #[arg(long, global = true)]
     dry_run: bool,
 }

@@ -25,7 +25,7 @@ pub(in crate::cli) fn read(path: &Path) -> Result<String, CliError> {
         std::fs::File::open(path)
             .and_then(|file| file.take(SECRET_BYTES_MAX).read_to_string(&mut text))
     };
-    read.map_err(|error| CliError::failed(format!("read {}: {error}", path.display())))?;
+    read.map_err(|error| CliError::failed(format!("cannot read {}: {error}", path.display())))?;
     match text.lines().next() {
         Some(line) if !line.is_empty() => Ok(line.to_owned()),
         _ => Err(CliError::usage(format!("{} is empty", path.display()))),

@@ -19,7 +19,7 @@ use crate::cli::failure::{CliError, conclude};
 /// Users that are printed unless told otherwise.
 const LIST_USERS_DEFAULT: u32 = 100;
 
-/// The end users of an environment.
+/// Manage the end users of an environment.
 #[derive(Debug, Args)]
 pub struct UserCommand {
     #[command(flatten)]
@@ -30,19 +30,19 @@ pub struct UserCommand {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Print users, in order of their ids
+    /// List users, ordered by id
     List(ListArgs),
-    /// Create a user with a name and a password
+    /// Create a user with a username and a password
     Create(CreateArgs),
-    /// Keep a user from signing in, and end all its sessions
+    /// Prevent a user from signing in and end all their sessions
     Disable(Who),
-    /// Let a user sign in again
+    /// Allow a disabled user to sign in again
     Enable(Who),
-    /// Remove a user with all sessions and ways to sign in; its documents stay
+    /// Delete a user with all their sessions and sign-in methods; their documents are kept
     Delete(Who),
     /// Set a new password and end all sessions
     ResetPassword(ResetArgs),
-    /// Print the sessions of a user that are in force
+    /// List the active sessions of a user
     Sessions(Who),
     /// End the sessions of a user
     Revoke(RevokeArgs),
@@ -50,7 +50,7 @@ enum Verb {
 
 #[derive(Debug, Args)]
 struct ListArgs {
-    /// Only the user of this name
+    /// List only the user with this username
     #[arg(long)]
     username: Option<String>,
     /// Continue after the user with this id
@@ -63,12 +63,12 @@ struct ListArgs {
 
 #[derive(Debug, Args)]
 struct CreateArgs {
-    /// The name to sign in with
+    /// Username for signing in
     username: String,
-    /// Shown name
+    /// Display name
     #[arg(long, default_value = "")]
     name: String,
-    /// File whose first line is the password, `-` for standard input; without it one is made up and printed
+    /// File whose first line is the password, `-` for standard input; if omitted, a password is generated and printed
     #[arg(long)]
     password_file: Option<PathBuf>,
 }
@@ -77,7 +77,7 @@ struct CreateArgs {
 struct ResetArgs {
     #[command(flatten)]
     who: Who,
-    /// File whose first line is the password, `-` for standard input; without it one is made up and printed
+    /// File whose first line is the password, `-` for standard input; if omitted, a password is generated and printed
     #[arg(long)]
     password_file: Option<PathBuf>,
 }
@@ -86,16 +86,16 @@ struct ResetArgs {
 struct RevokeArgs {
     #[command(flatten)]
     who: Who,
-    /// Only this session
+    /// End only this session
     #[arg(long, default_value = "")]
     session: String,
 }
 
 #[derive(Debug, Args)]
 struct Who {
-    /// Name of the user, or with --id its id
+    /// Username, or user id with --id
     user: String,
-    /// USER is an id
+    /// Treat USER as a user id
     #[arg(long)]
     id: bool,
 }
@@ -159,7 +159,7 @@ impl Session {
         };
         let page = self.connection.list_users(request).await?;
         if let (true, Some(last)) = (page.more, page.users.last()) {
-            eprintln!("there are more: continue with --after {}", last.uid);
+            eprintln!("output truncated; continue with --after {}", last.uid);
         }
         let users = page.users.iter().map(shown).collect();
         self.shared.output.documents(users)
@@ -222,7 +222,7 @@ impl Session {
     }
 
     async fn reset_password(&mut self, args: ResetArgs) -> Result<(), CliError> {
-        let what = format!("set a new password of the user {}", args.who.user);
+        let what = format!("reset the password of the user {}", args.who.user);
         if self.shared.only_say(&self.target, &what) {
             return Ok(());
         }
