@@ -12,7 +12,7 @@ use std::process::ExitCode;
 use clap::{Args, Parser, Subcommand};
 use jepsen_style_tests::{nemesis, workload};
 
-/// Breaks real clusters on purpose and judges what clients saw
+/// Injects faults into real clusters and checks the recorded client histories
 #[derive(Debug, Parser)]
 #[command(name = "jepsen-style-tests", version)]
 struct Cli {
@@ -22,87 +22,87 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Workloads and nemeses, and which of them are not available here
+    /// List workloads and nemeses, marking those unavailable on this machine
     List,
-    /// One run
+    /// Run one workload
     Run(RunArguments),
-    /// The short suite, at most 8 minutes
+    /// Run the short suite (at most 8 minutes)
     Suite(Common),
-    /// Rotates workloads and faults with fresh seeds
+    /// Cycle through workloads and faults with new seeds
     Soak {
-        /// For how long
+        /// Total duration in minutes
         #[arg(long, default_value_t = 60)]
         minutes: u64,
-        /// Seed of the first run; each next has the next
+        /// Seed of the first run; incremented for each later run
         #[arg(long, default_value_t = 1)]
         seed: u64,
-        /// Seconds of a run
+        /// Duration of each run in seconds
         #[arg(long, default_value_t = 45)]
         time: u64,
-        /// Only these workloads
+        /// Run only these workloads
         #[arg(long, value_delimiter = ',')]
         workload: Vec<String>,
         #[command(flatten)]
         common: Common,
     },
-    /// Each deliberate bug, which must be caught (build both programs with `--features mutants`)
+    /// Check that every injected bug is detected (build both programs with `--features mutants`)
     Mutants {
-        /// Only these
+        /// Run only these mutants
         #[arg(long, value_delimiter = ',')]
         only: Vec<String>,
         #[command(flatten)]
         common: Common,
     },
-    /// Consensus alone, on a simulated network, clock and disk
+    /// Test consensus alone, with a simulated network, clock and disk
     Simulate {
-        /// The only seed, shown event by event; or the first
+        /// Single seed to run with an event trace, or the first seed with --seeds
         #[arg(long, default_value_t = 1)]
         seed: u64,
-        /// How many seeds
+        /// Number of seeds
         #[arg(long)]
         seeds: Option<u64>,
     },
-    /// Judges and draws a run again from its folder
+    /// Recheck a recorded run and regenerate its report
     Render {
-        /// The folder
+        /// Directory of the run
         folder: PathBuf,
     },
 }
 
 #[derive(Debug, Clone, Args)]
 struct Common {
-    /// Where files go
+    /// Output directory
     #[arg(long, default_value = "target/chaos")]
     out: PathBuf,
-    /// The `yunbase` to run; without it, the one that was built beside this program
+    /// The `yunbase` binary to test [default: the one built next to this program]
     #[arg(long, env = "YUNBASE_BIN")]
     binary: Option<PathBuf>,
-    /// All nodes on 127.0.0.1, as without root: leaves out what happens between hosts
+    /// Run all nodes on 127.0.0.1, as when not root; skips faults between hosts
     #[arg(long)]
     loopback: bool,
-    /// How many clients
+    /// Number of clients
     #[arg(long, default_value_t = 10)]
     clients: u64,
 }
 
 #[derive(Debug, Args)]
 struct RunArguments {
-    /// What clients do
+    /// Workload that the clients run
     #[arg(long)]
     workload: String,
-    /// What breaks the cluster, in turn
+    /// Faults to inject, in rotation
     #[arg(long, value_delimiter = ',')]
     nemesis: Vec<String>,
-    /// How many nodes
+    /// Number of nodes
     #[arg(long, default_value_t = 3)]
     nodes: usize,
-    /// Seconds
+    /// Duration in seconds
     #[arg(long, default_value_t = 60)]
     time: u64,
-    /// Fixes what clients and faults do
+    /// Random seed for client operations and faults
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// A deliberate bug, for a `yunbase` that was built with them
+    /// Injected bug to enable; requires a `yunbase` built with the mutants feature
     #[arg(long)]
     mutant: Option<String>,
     #[command(flatten)]

@@ -32,12 +32,12 @@ impl Common {
         if let Some(binary) = &self.binary {
             return Ok(binary.clone());
         }
-        let own = std::env::current_exe().context("find this program")?;
+        let own = std::env::current_exe().context("cannot locate the current executable")?;
         let beside = own.with_file_name("yunbase");
         match beside.exists() {
             true => Ok(beside),
             false => bail!(
-                "there is no yunbase beside this program: cargo build --release -p yunbase, or name one with --binary"
+                "no yunbase binary next to this program; run `cargo build --release -p yunbase`, or specify one with --binary"
             ),
         }
     }
@@ -174,10 +174,10 @@ fn is_possible(name: &str, mode: Mode) -> bool {
 fn kept_lines(file: &Path) -> anyhow::Result<Vec<Line>> {
     match std::fs::read(file) {
         Ok(text) => {
-            serde_json::from_slice(&text).with_context(|| format!("read {}", file.display()))
+            serde_json::from_slice(&text).with_context(|| format!("cannot read {}", file.display()))
         }
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
-        Err(error) => Err(error).with_context(|| format!("read {}", file.display())),
+        Err(error) => Err(error).with_context(|| format!("cannot read {}", file.display())),
     }
 }
 
@@ -187,7 +187,7 @@ fn workloads(only: &[String]) -> anyhow::Result<Vec<String>> {
     let mut names: Vec<String> = all.iter().map(|one| one.name().to_owned()).collect();
     if let Some(unknown) = only.iter().find(|name| !names.contains(name)) {
         bail!(
-            "there is no workload '{unknown}'; there are {}",
+            "unknown workload '{unknown}'; available workloads: {}",
             names.join(", ")
         );
     }
@@ -224,7 +224,7 @@ pub(super) fn soak(
             break;
         }
         let (workload, chosen) =
-            rotation(seed, &workloads, &nemeses).context("there is no workload to run")?;
+            rotation(seed, &workloads, &nemeses).context("no workload to run")?;
         let name = format!("{seed:05}-{workload}");
         let usual = if seed % 4 == 3 { 5 } else { 3 };
         let needed = chosen
@@ -292,7 +292,7 @@ pub(super) fn mutants(only: &[String], common: &Common) -> anyhow::Result<bool> 
 pub(super) fn render(folder: &Path) -> anyhow::Result<bool> {
     let mut run = Run::read(folder)?;
     let workload = workload::by_name(&run.workload)
-        .with_context(|| format!("there is no workload '{}'", run.workload))?;
+        .with_context(|| format!("unknown workload '{}'", run.workload))?;
     judge_again(&mut run, &*workload);
     run.render(folder)?;
     tell(&run, folder);

@@ -41,7 +41,7 @@ pub(super) fn one(seed: u64) -> anyhow::Result<bool> {
         show_failure(&outcome);
     }
     println!(
-        "{:?}, service {:?} after the faults",
+        "{:?}, service resumed {:?} after the faults",
         outcome.counts, outcome.served_after
     );
     Ok(outcome.is_valid())
@@ -59,12 +59,12 @@ pub(super) fn many(first: u64, count: u64) -> anyhow::Result<bool> {
         }
         if shown.elapsed() > SHOW_EVERY {
             shown = Instant::now();
-            eprintln!("{done} of {count} seeds, {:.0} an hour", an_hour(done));
+            eprintln!("{done} of {count} seeds, {:.0} per hour", an_hour(done));
         }
         true
     })?;
     println!(
-        "{} seeds, {} failed, {:.0} an hour; {} commands acknowledged, {} reads, {} snapshots restored, {:?} of virtual time, service at most {:?} after the faults",
+        "{} seeds, {} failed, {:.0} per hour; {} commands acknowledged, {} reads, {} snapshots restored, {:?} of virtual time, service resumed at most {:?} after the faults",
         summary.seeds,
         summary.failed,
         an_hour(summary.seeds),
@@ -79,7 +79,7 @@ pub(super) fn many(first: u64, count: u64) -> anyhow::Result<bool> {
 
 /// The invariant by which a process of this program that has the bug finds it, and the seed.
 pub(super) fn catches(mutant: &Mutant) -> anyhow::Result<Option<String>> {
-    let own = std::env::current_exe().context("find this program")?;
+    let own = std::env::current_exe().context("cannot locate the current executable")?;
     let mut process = Command::new(own)
         .args(["simulate", "--seed", "1", "--seeds"])
         .arg(MUTANT_SEEDS.to_string())
@@ -87,7 +87,10 @@ pub(super) fn catches(mutant: &Mutant) -> anyhow::Result<Option<String>> {
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()?;
-    let said = process.stdout.take().context("hear what it says")?;
+    let said = process
+        .stdout
+        .take()
+        .context("cannot capture the output of the simulation")?;
     let (mut caught, mut is_done) = (None, false);
     for line in BufReader::new(said).lines() {
         let line = line?;
@@ -103,7 +106,7 @@ pub(super) fn catches(mutant: &Mutant) -> anyhow::Result<Option<String>> {
     // A program that cannot run at all catches nothing, and misses nothing either.
     ensure!(
         caught.is_some() || is_done,
-        "the simulation did not run to its end"
+        "the simulation did not complete"
     );
     Ok(caught)
 }
@@ -122,6 +125,6 @@ mod tests {
     fn only_failures_tell_of_a_failure() {
         let failed = "seed 7: log matching: node 1 wrote: twice";
         assert_eq!(failure(failed), Some(("7", "log matching")));
-        assert_eq!(failure("300 seeds, 0 failed, 9 an hour"), None);
+        assert_eq!(failure("300 seeds, 0 failed, 9 per hour"), None);
     }
 }

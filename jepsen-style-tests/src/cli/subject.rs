@@ -13,20 +13,20 @@ const DIGEST_FILE: &str = "yunbase.b3";
 pub(super) fn claim(folder: &Path, binary: &Path) -> anyhow::Result<String> {
     let digest = File::open(binary)
         .and_then(|file| Ok(blake3::Hasher::new().update_reader(file)?.finalize()))
-        .with_context(|| format!("read {}", binary.display()))?
+        .with_context(|| format!("cannot read {}", binary.display()))?
         .to_string();
     let file = folder.join(DIGEST_FILE);
     match fs::read_to_string(&file) {
         Ok(kept) => ensure!(
             kept.trim() == digest,
-            "{} has runs of another build than {}: name a new folder with --out",
+            "{} contains runs of a different build than {}; specify a new directory with --out",
             folder.display(),
             binary.display()
         ),
         Err(error) if error.kind() == ErrorKind::NotFound => {
             fs::write(&file, format!("{digest}\n"))?;
         }
-        Err(error) => return Err(error).with_context(|| format!("read {}", file.display())),
+        Err(error) => return Err(error).with_context(|| format!("cannot read {}", file.display())),
     }
     Ok(digest)
 }
@@ -44,6 +44,6 @@ mod tests {
         assert_eq!(claim(folder.path(), &binary).unwrap(), digest);
         fs::write(&binary, "two").unwrap();
         let refusal = claim(folder.path(), &binary).unwrap_err().to_string();
-        assert!(refusal.contains("another build"), "{refusal}");
+        assert!(refusal.contains("a different build"), "{refusal}");
     }
 }
