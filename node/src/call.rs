@@ -237,7 +237,7 @@ pub fn check_collection(caller: &Caller, op: &Op) -> Result<(), Failure> {
     if *caller != Caller::System && (concerns_system(op) || joins_system(op)?) {
         return Err(Failure::new(
             "DATABASE_PERMISSION_DENIED",
-            "collections whose names begin with `_sys.` or `_cluster.` belong to the system: use the calls that manage them",
+            "collections whose names begin with `_sys.` or `_cluster.` are reserved for the system; use the corresponding management API",
             Retry::Never,
         ));
     }
@@ -249,7 +249,7 @@ pub fn check_environment(caller: &Caller, env: &str) -> Result<(), Failure> {
     if env == CLUSTER_ENV && *caller != Caller::System {
         return Err(Failure::new(
             "INVALID_ENV",
-            format!("there is no environment `{env}`"),
+            format!("environment `{env}` does not exist"),
             Retry::Never,
         ));
     }

@@ -27,7 +27,7 @@ pub fn check(env: &str, op: &Op, now_ms: i64) -> Result<(), Failure> {
     }
     Err(Failure::new(
         "DATABASE_PERMISSION_DENIED",
-        "the audit log is append-only: entries are neither changed nor removed before their time",
+        "the audit log is append-only: entries cannot be changed, or removed before they expire",
         Retry::Never,
     ))
 }

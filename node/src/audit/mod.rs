@@ -100,7 +100,7 @@ impl Audit {
                 outcome = record.outcome,
                 request_id = record.request_id,
                 %failure,
-                "an act could not be written to the audit log"
+                "failed to write an audit log entry"
             );
         }
     }
@@ -182,7 +182,7 @@ fn is_missing(failure: &Failure) -> bool {
 
 fn raw(record: &AuditRecord) -> Result<RawDocumentBuf, Failure> {
     bson::serialize_to_raw_document_buf(record).map_err(|error| {
-        let message = format!("encode an entry of the audit log: {error}");
+        let message = format!("failed to encode an audit log entry: {error}");
         Failure::new("SYS_ERR", message, crate::call::Retry::Never)
     })
 }

@@ -48,7 +48,7 @@ impl Audit {
                         .map_err(|error| broken(&error.to_string()))
                 })
                 .collect(),
-            Ok(_) => Err(broken("the database answered with another kind of reply")),
+            Ok(_) => Err(broken("unexpected reply type from the database")),
             // Nothing has happened yet.
             Err(failure) if is_missing(&failure) => Ok(Vec::new()),
             Err(failure) => Err(failure),
@@ -99,7 +99,7 @@ fn raw(document: &Document) -> Result<RawDocumentBuf, Failure> {
 fn broken(reason: &str) -> Failure {
     Failure::new(
         "SYS_ERR",
-        format!("read the audit log: {reason}"),
+        format!("failed to read the audit log: {reason}"),
         Retry::Never,
     )
 }

@@ -34,7 +34,7 @@ impl AuditService {
 
     fn require_env(&self, env: &str) -> Result<(), Status> {
         if env == CLUSTER_ENV || !self.door.keys().has_env(env) {
-            let message = format!("there is no environment `{env}`");
+            let message = format!("environment `{env}` does not exist");
             return Err(Status::not_found(message));
         }
         Ok(())
@@ -121,9 +121,9 @@ impl AuditRpc for AuditService {
         let asked = request.into_inner();
         self.require_env(&asked.env)?;
         let detail = if asked.begins {
-            "begins, as the caller says".to_owned()
+            "started (reported by the client)".to_owned()
         } else {
-            format!("{} documents, as the caller says", asked.documents)
+            format!("{} documents (reported by the client)", asked.documents)
         };
         let act = Act::new(action, asked.collection).with(detail);
         let audit = self.door.operators().audit();

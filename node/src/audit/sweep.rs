@@ -43,9 +43,9 @@ pub async fn run(
             }
             match audit.remove_older(&env, days).await {
                 Ok(0) => {}
-                Ok(removed) => tracing::info!(env, removed, "old entries of the audit log removed"),
+                Ok(removed) => tracing::info!(env, removed, "removed expired audit log entries"),
                 Err(failure) => {
-                    tracing::warn!(env, %failure, "remove old entries of the audit log");
+                    tracing::warn!(env, %failure, "failed to remove expired audit log entries");
                 }
             }
         }

@@ -63,7 +63,7 @@ impl Auth {
         };
         let token = key.sign(&claims).map_err(AuthError::internal)?;
         if token.len() > self.limits.access_token_bytes_max {
-            return Err(AuthError::internal("an access token is too long"));
+            return Err(AuthError::internal("the access token is too long"));
         }
         Ok(token)
     }

@@ -24,7 +24,7 @@ impl<'a> Named<'a> {
         match (uid.is_empty(), username.is_empty()) {
             (false, _) => Ok(Self::Uid(uid)),
             (true, false) => Ok(Self::Username(username)),
-            (true, true) => Err(AuthError::argument("name a user by id or by user name")),
+            (true, true) => Err(AuthError::argument("specify a user by id or by user name")),
         }
     }
 }
@@ -121,7 +121,7 @@ impl Auth {
             }
             _ => {
                 return Err(AuthError::argument(
-                    "name a user by `uuid`, or by `platform` (USERNAME, CUSTOM, OPENID or UNIONID) and `platformId`",
+                    "specify a user by `uuid`, or by `platform` (USERNAME, CUSTOM, OPENID or UNIONID) and `platformId`",
                 ));
             }
         };

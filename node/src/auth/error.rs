@@ -168,7 +168,7 @@ impl AuthError {
         tracing::error!(%cause, "login failed");
         Self::new(
             Reason::Internal,
-            "the server failed: its log tells why under this request id",
+            "internal server error; search the server log for this request id",
         )
     }
 

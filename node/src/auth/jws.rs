@@ -111,7 +111,7 @@ fn install() {
     };
     ONCE.call_once(|| {
         if PROVIDER.install_default().is_err() {
-            tracing::debug!("another part of the process has chosen how tokens are signed");
+            tracing::debug!("a JWT crypto provider is already installed in this process");
         }
     });
 }

@@ -117,7 +117,7 @@ impl Auth {
     ) -> AuthResult<Scope> {
         if env == CLUSTER_ENV || !self.map.has_env(env) {
             return Err(AuthError::argument(
-                "there is no environment of this name: check the client's `env`",
+                "the environment does not exist; check the client's `env`",
             ));
         }
         Ok(Scope {
@@ -162,7 +162,7 @@ impl Auth {
                     drawn
                 } else {
                     let other = self.store.get(scope, SETTINGS, SETTINGS_ID).await?;
-                    other.ok_or_else(|| AuthError::internal("the login settings vanished"))?
+                    other.ok_or_else(|| AuthError::internal("the login settings were not found"))?
                 }
             }
         };

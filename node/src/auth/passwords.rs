@@ -84,14 +84,14 @@ impl Passwords {
         let busy = |_| {
             AuthError::new(
                 Reason::Unavailable,
-                "the server checks as many passwords as it may: try again shortly",
+                "too many concurrent password checks; retry later",
             )
         };
         let waiting = self.waiting.clone().try_acquire_owned().map_err(busy)?;
         let working = self.working.clone().acquire_owned().await.map_err(|_| {
             AuthError::new(
                 Reason::Unavailable,
-                "the server is stopping: ask another node",
+                "the server is shutting down; use another node",
             )
         })?;
         // The permits go along, so that requests whose clients gave up still count until their work is done.
@@ -113,7 +113,7 @@ pub(super) fn check_new(password: &str, limits: &AuthLimits) -> AuthResult<()> {
         return Ok(());
     }
     Err(AuthError::argument(format!(
-        "a password needs {} to {} characters, at least one letter and one digit",
+        "a password must have {} to {} characters, including at least one letter and one digit",
         limits.password_chars.start(),
         limits.password_chars.end()
     )))

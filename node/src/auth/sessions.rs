@@ -111,7 +111,7 @@ pub(crate) fn equal(a: &[u8], b: &[u8]) -> bool {
 fn invalid_grant() -> AuthError {
     AuthError::new(
         Reason::InvalidGrant,
-        "the refresh token is not valid any more: sign in again",
+        "the refresh token is no longer valid; sign in again",
     )
 }
 
@@ -183,7 +183,7 @@ impl Auth {
         }
         Err(AuthError::new(
             Reason::Unavailable,
-            "several requests use this refresh token at one time: try again",
+            "the refresh token is in use by concurrent requests; try again",
         ))
     }
 
@@ -247,7 +247,7 @@ impl Auth {
             env = scope.env,
             uid = session.uid,
             session = session.id,
-            "a refresh token was used twice: its session has ended"
+            "a refresh token was used twice; session revoked"
         );
         Err(invalid_grant())
     }
@@ -311,7 +311,7 @@ impl Auth {
         self.live_session(scope, &user.session)
             .await?
             .filter(|session| session.uid == user.uid)
-            .ok_or_else(|| AuthError::unauthenticated("the sign-in has been ended: sign in again"))
+            .ok_or_else(|| AuthError::unauthenticated("the session has ended; sign in again"))
     }
 
     /// Ends one session; whether there was one makes no difference.
@@ -398,7 +398,7 @@ impl Auth {
         match changed {
             Some(_) => Ok(token),
             None => Err(AuthError::unauthenticated(
-                "the sign-in has been ended: sign in again",
+                "the session has ended; sign in again",
             )),
         }
     }
@@ -414,6 +414,6 @@ impl Auth {
 pub(super) fn blocked() -> AuthError {
     AuthError::new(
         Reason::UserBlocked,
-        "the user has been disabled: ask an administrator",
+        "the user has been disabled; contact an administrator",
     )
 }

@@ -165,7 +165,7 @@ impl Auth {
     ) -> AuthResult<Credentials> {
         if new.password.is_none() {
             return Err(AuthError::argument(
-                "signing up needs `username` and `password`",
+                "sign-up requires `username` and `password`",
             ));
         }
         check_username(&new.username, &self.limits)?;
@@ -200,7 +200,7 @@ impl Auth {
             .ok_or_else(|| {
                 AuthError::new(
                     Reason::AlreadyExists,
-                    "another user has this name: choose another",
+                    "the user name is already taken; choose another",
                 )
             })?;
         if new.profile == Profile::default() {
@@ -223,7 +223,7 @@ impl Auth {
         if !user.anonymous {
             return Err(AuthError::new(
                 Reason::FailedPrecondition,
-                "the user of `anonymous_token` is not anonymous any more: sign in",
+                "the user of `anonymous_token` is no longer anonymous; sign in",
             ));
         }
         self.rename_user(scope, &user, &new.username).await?;

@@ -44,7 +44,7 @@ impl Auth {
             let from = scope.now_ms + self.limits.signing_key_lead_ms;
             // The present key goes on signing, so a sign-in does not fail for this.
             if let Err(error) = self.succeed(scope, current, from).await {
-                tracing::warn!(env = scope.env, %error, "make a new signing key");
+                tracing::warn!(env = scope.env, %error, "failed to create a new signing key");
             }
         }
         self.private_key(scope, &current.kid).await
@@ -122,8 +122,9 @@ impl Auth {
                 continue;
             }
             let number = newest.map_or(1, |newest| newest.number + 1);
-            let (private_key, public_key) = SigningKey::generate()
-                .ok_or_else(|| AuthError::internal("no random bytes for a signing key"))?;
+            let (private_key, public_key) = SigningKey::generate().ok_or_else(|| {
+                AuthError::internal("failed to generate random bytes for a signing key")
+            })?;
             let record = SigningKeyRecord {
                 kid: format!("k{number}"),
                 number,
@@ -138,7 +139,7 @@ impl Auth {
         }
         Err(AuthError::new(
             Reason::Unavailable,
-            "other nodes make signing keys at this moment: try again",
+            "other nodes are creating signing keys; try again",
         ))
     }
 
@@ -201,7 +202,7 @@ impl Auth {
             .map_err(|_| {
                 AuthError::new(
                     Reason::Unavailable,
-                    "this node does not follow the cluster's own group at this moment: try again",
+                    "this node is not in sync with the cluster metadata group; try again",
                 )
             })
     }
@@ -215,7 +216,7 @@ impl Auth {
             self.store.get(scope, KEYS, kid).await?.ok_or_else(|| {
                 AuthError::new(
                     Reason::Unavailable,
-                    "the signing key is being changed: try again",
+                    "the signing key is being rotated; try again",
                 )
             })?;
         let key = Arc::new(SigningKey::new(kid, &record.private_key));

@@ -38,7 +38,7 @@ pub async fn run(auth: Arc<Auth>, router: Arc<Router>, mut stop: watch::Receiver
                 continue;
             };
             if let Err(error) = auth.sweep(&scope).await {
-                tracing::warn!(env, %error, "remove ended sessions");
+                tracing::warn!(env, %error, "failed to remove expired sessions");
             }
         }
     }

@@ -189,7 +189,7 @@ impl Auth {
 /// A counter that could not be lowered is one too high, which only the next failure will feel.
 fn told(outcome: AuthResult<()>) {
     if let Err(error) = outcome {
-        tracing::debug!(%error, "give back a try");
+        tracing::debug!(%error, "failed to decrement the attempt counter");
     }
 }
 
@@ -210,7 +210,7 @@ fn wait(wait_ms: i64) -> AuthError {
     let seconds = u64::try_from(wait_ms).unwrap_or(0).div_ceil(1000).max(1);
     AuthError {
         reason: Reason::ResourceExhausted,
-        message: format!("too many tries: wait {seconds} s"),
+        message: format!("too many attempts; wait {seconds} s"),
         retry_after_s: Some(seconds),
     }
 }

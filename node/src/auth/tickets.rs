@@ -89,10 +89,10 @@ impl Auth {
         }
         let (key_id, token) = text
             .split_once(SEPARATOR)
-            .ok_or_else(|| refused("it names no key"))?;
+            .ok_or_else(|| refused("it has no key id"))?;
         let key: Option<TicketKeyRecord> = self.store.get(scope, TICKET_KEYS, key_id).await?;
         let key = key.ok_or_else(|| {
-            refused("its key is not one of this environment; make one with `yunbase auth ticket-key create`")
+            refused("its key does not belong to this environment; create one with `yunbase auth ticket-key create`")
         })?;
         let ticket: Ticket = jws::verify_rs256(token, &key.public_key)
             .map_err(|_| refused("its signature does not match its key"))?;
@@ -102,19 +102,21 @@ impl Auth {
         }
         // JSON has no number that is neither more nor less than another, so plain comparisons leave no gap.
         if ticket.exp + skew <= now {
-            return Err(refused("it has expired: make a new one"));
+            return Err(refused("it has expired; create a new one"));
         }
         if ticket.iat.is_some_and(|iat| iat > now + skew) {
             return Err(refused(
-                "it is from the future: check the clock of the machine that made it",
+                "its issue time is in the future; check the clock of the machine that created it",
             ));
         }
         if ticket.expire.is_some_and(|expire| expire <= now) {
-            return Err(refused("the login that it grants has ended"));
+            return Err(refused("the login that it grants has expired"));
         }
         let fits = |c: char| c.is_ascii_alphanumeric() || CUSTOM_ID_MARKS.contains(c);
         if !CUSTOM_ID_CHARS.contains(&ticket.uid.len()) || !ticket.uid.chars().all(fits) {
-            return Err(refused("its uid needs 4 to 32 plain characters"));
+            return Err(refused(
+                "its uid must be 4 to 32 letters, digits or permitted punctuation characters",
+            ));
         }
         Ok(ticket)
     }
@@ -125,7 +127,7 @@ impl Auth {
             return Err(AuthError::new(
                 Reason::ResourceExhausted,
                 format!(
-                    "the environment has {} ticket keys, the most there may be: delete one",
+                    "the environment has reached the limit of {} ticket keys; delete one",
                     self.limits.ticket_keys_max
                 ),
             ));

@@ -107,7 +107,7 @@ impl Auth {
         identity: &Identity,
     ) -> AuthResult<Option<UserRecord>> {
         if !self.store.insert(scope, USERS, user).await? {
-            return Err(AuthError::internal("a new user id exists already"));
+            return Err(AuthError::internal("the generated user id already exists"));
         }
         let claimed = self.claim(scope, identity, &user.uid).await;
         if matches!(claimed, Ok(true)) {
@@ -135,7 +135,7 @@ impl Auth {
         self.user_by(scope, identity).await?.ok_or_else(|| {
             AuthError::new(
                 Reason::Unavailable,
-                "the user is being changed at this moment: try again",
+                "the user is being modified by another request; try again",
             )
         })
     }
@@ -230,7 +230,7 @@ impl Auth {
         if !self.claim(scope, &identity, &user.uid).await? {
             return Err(AuthError::new(
                 Reason::AlreadyExists,
-                "another user has this name: choose another",
+                "the user name is already taken; choose another",
             ));
         }
         let set = doc! { "username": username, "anonymous": false };
@@ -345,7 +345,7 @@ impl Auth {
 }
 
 pub(super) fn no_user() -> AuthError {
-    AuthError::new(Reason::UserNotFound, "there is no such user")
+    AuthError::new(Reason::UserNotFound, "the user does not exist")
 }
 
 /// User names are short and plain, and cannot be taken for a phone number or an e-mail address.
@@ -358,7 +358,7 @@ pub(super) fn check_username(name: &str, limits: &AuthLimits) -> AuthResult<()> 
         return Ok(());
     }
     Err(AuthError::argument(format!(
-        "a user name needs {} to {} letters, digits, `_`, `-` and `.`, at least one letter",
+        "a user name must consist of {} to {} letters, digits, `_`, `-` and `.`, including at least one letter",
         limits.username_chars.start(),
         limits.username_chars.end()
     )))

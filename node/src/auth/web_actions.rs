@@ -68,7 +68,9 @@ impl Action<'_> {
             | "auth.sendPhoneCode"
             | "auth.linkOrUpdatePhoneNumber" => Err(AuthError::new(
                 Reason::ProviderNotEnabled,
-                format!("{action} needs an SMS or e-mail sender, and this version has none"),
+                format!(
+                    "{action} requires an SMS or e-mail sender, which this version does not support"
+                ),
             )),
             other => {
                 let shown: String = other
@@ -78,7 +80,7 @@ impl Action<'_> {
                     .collect();
                 Err(AuthError::new(
                     Reason::Unimplemented,
-                    format!("the action `{shown}` is not part of this version"),
+                    format!("the action `{shown}` is not supported by this version"),
                 ))
             }
         }
@@ -88,7 +90,7 @@ impl Action<'_> {
         match self.params.get(name) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.as_str()).filter(|text| !text.is_empty())),
-            Some(_) => Err(AuthError::argument(format!("`{name}` needs a text"))),
+            Some(_) => Err(AuthError::argument(format!("`{name}` must be a string"))),
         }
     }
 
@@ -100,7 +102,7 @@ impl Action<'_> {
     async fn owner(&self) -> AuthResult<(&EndUser, UserRecord)> {
         let caller = self
             .caller
-            .ok_or_else(|| AuthError::unauthenticated("this needs an access token: sign in"))?;
+            .ok_or_else(|| AuthError::unauthenticated("an access token is required; sign in"))?;
         let user = self.auth.user(self.scope, &caller.uid).await?;
         let user = user.ok_or_else(|| AuthError::unauthenticated("the user has been deleted"))?;
         Ok((caller, user))
@@ -135,7 +137,7 @@ impl Action<'_> {
                 let method = self.text("signMethod")?.unwrap_or("SIGNIN");
                 if !matches!(method, "SIGNIN" | "SIGNUP") {
                     return Err(AuthError::argument(
-                        "`signMethod` needs SIGNIN or SIGNUP with a user name",
+                        "`signMethod` must be SIGNIN or SIGNUP when a user name is given",
                     ));
                 }
                 if method == "SIGNUP" {
@@ -172,10 +174,10 @@ impl Action<'_> {
             }
             "EMAIL" | "PHONE" => Err(AuthError::new(
                 Reason::ProviderNotEnabled,
-                "signing in by e-mail or phone needs a sender, and this version has none",
+                "sign-in by e-mail or phone requires a sender, which this version does not support",
             )),
             _ => Err(AuthError::argument(
-                "`loginType` needs USERNAME or WECHAT-OPEN",
+                "`loginType` must be USERNAME or WECHAT-OPEN",
             )),
         }
     }
@@ -278,7 +280,7 @@ impl Action<'_> {
         if !self.auth.claim(self.scope, &identity, &uid).await? {
             return Err(AuthError::new(
                 Reason::AlreadyExists,
-                "the ticket's user exists already and cannot be linked: sign in with the ticket",
+                "the ticket's user already exists and cannot be linked; sign in with the ticket",
             ));
         }
         let set = bson::doc! { "custom_id": custom_id, "anonymous": false };

@@ -77,7 +77,7 @@ impl WechatClient {
     async fn code_to_session(&self, app: &WechatRecord, code: &str) -> AuthResult<WechatUser> {
         let Ok(_turn) = self.turns.try_acquire() else {
             return Err(unavailable(
-                "the server asks WeChat as often as it may: try again shortly",
+                "too many concurrent requests to WeChat; retry later",
             ));
         };
         let query = form_urlencoded::Serializer::new(String::new())
@@ -89,11 +89,11 @@ impl WechatClient {
         let base = app.base_url.trim_end_matches('/');
         let uri: http::Uri = format!("{base}/sns/jscode2session?{query}")
             .parse()
-            .map_err(|_| misconfigured("its base URL is not a URL"))?;
+            .map_err(|_| misconfigured("its base URL is not a valid URL"))?;
         let asked = async {
             let response = self.http.get(uri).await.map_err(|error| {
                 // The error says which step failed and holds no part of the URL.
-                tracing::warn!(%error, "reach WeChat");
+                tracing::warn!(%error, "failed to reach WeChat");
                 unavailable("WeChat cannot be reached: try again")
             })?;
             let status = response.status();
@@ -101,18 +101,20 @@ impl WechatClient {
             let body = body
                 .collect()
                 .await
-                .map_err(|_| unavailable("the answer of WeChat broke off or is too large"))?;
+                .map_err(|_| unavailable("the response from WeChat is incomplete or too large"))?;
             if !status.is_success() {
-                tracing::warn!(status = status.as_u16(), "WeChat refuses");
-                return Err(unavailable("WeChat refuses at this moment: try again"));
+                tracing::warn!(status = status.as_u16(), "WeChat returned an error status");
+                return Err(unavailable(
+                    "WeChat is temporarily rejecting requests; try again",
+                ));
             }
             Ok(body.to_bytes())
         };
         let body = tokio::time::timeout(self.timeout, asked)
             .await
-            .map_err(|_| unavailable("WeChat did not answer in time: try again"))??;
+            .map_err(|_| unavailable("the request to WeChat timed out; try again"))??;
         let answer: Answer = serde_json::from_slice(&body)
-            .map_err(|_| unavailable("the answer of WeChat cannot be read"))?;
+            .map_err(|_| unavailable("cannot parse the response from WeChat"))?;
         user_of(answer)
     }
 }
@@ -122,7 +124,7 @@ impl WechatClient {
 pub(crate) fn tls() -> Result<rustls::ClientConfig, rustls::Error> {
     let found = rustls_native_certs::load_native_certs();
     for error in &found.errors {
-        tracing::warn!(%error, "read the machine's certificate authorities");
+        tracing::warn!(%error, "failed to load the system CA certificates");
     }
     let mut roots = rustls::RootCertStore::empty();
     roots.add_parsable_certificates(found.certs);
@@ -143,7 +145,7 @@ fn user_of(answer: Answer) -> AuthResult<WechatUser> {
                 .filter(|id| !id.is_empty() && id.len() <= 128),
         }),
         (40_029 | 40_163 | 41_008, _) => Err(AuthError::argument(
-            "the login code is not valid or was used: call wx.login again",
+            "the login code is invalid or already used; call wx.login again",
         )),
         (40_226, _) => Err(AuthError::new(
             Reason::UserBlocked,
@@ -151,14 +153,16 @@ fn user_of(answer: Answer) -> AuthResult<WechatUser> {
         )),
         (45_011, _) => Err(AuthError::new(
             Reason::ResourceExhausted,
-            "WeChat sees too many logins of this user: try again in a minute",
+            "WeChat reports too many logins for this user; try again in a minute",
         )),
         (40_013 | 40_125 | 41_002 | 41_004, _) => {
-            Err(misconfigured("WeChat does not accept its appid or secret"))
+            Err(misconfigured("WeChat rejected its appid or secret"))
         }
         (errcode, _) => {
-            tracing::warn!(errcode, "WeChat refuses a login code");
-            Err(unavailable("WeChat refuses at this moment: try again"))
+            tracing::warn!(errcode, "WeChat rejected a login code");
+            Err(unavailable(
+                "WeChat is temporarily rejecting requests; try again",
+            ))
         }
     }
 }
@@ -171,7 +175,7 @@ fn misconfigured(what: &str) -> AuthError {
     AuthError::new(
         Reason::FailedPrecondition,
         format!(
-            "the Mini Program is set up wrongly: {what}; an administrator runs `yunbase auth wechat set`"
+            "the Mini Program is misconfigured: {what}; an administrator must run `yunbase auth wechat set`"
         ),
     )
 }
@@ -191,14 +195,14 @@ impl Auth {
     ) -> AuthResult<String> {
         if code.is_empty() || code.len() > self.limits.credential_bytes_max {
             return Err(AuthError::argument(
-                "`provider_code` needs the code that wx.login gave",
+                "`provider_code` must be the code returned by wx.login",
             ));
         }
         let user = self.wechat_user(scope, appid, code).await?;
         if by_union && user.unionid.is_none() {
             return Err(AuthError::new(
                 Reason::FailedPrecondition,
-                "WeChat gives no unionid: bind the Mini Program to an open platform account, or sign in by openid",
+                "WeChat returned no unionid; bind the Mini Program to an Open Platform account, or sign in by openid",
             ));
         }
         let token = random::hex::<32>(&*self.random);
@@ -225,7 +229,7 @@ impl Auth {
         let app = app.ok_or_else(|| {
             AuthError::new(
                 Reason::ProviderNotEnabled,
-                "this Mini Program is not set up in the environment: an administrator runs `yunbase auth wechat set`",
+                "this Mini Program is not configured in the environment; an administrator must run `yunbase auth wechat set`",
             )
         })?;
         self.wechat.code_to_session(&app, code).await
@@ -235,7 +239,7 @@ impl Auth {
     pub(super) async fn take_grant(&self, scope: &Scope, token: &str) -> AuthResult<GrantRecord> {
         let refused = || {
             AuthError::argument(
-                "the provider token is not valid, was used or has expired: ask for a new one",
+                "the provider token is invalid, already used or expired; request a new one",
             )
         };
         let id = grant_id(token);
@@ -306,7 +310,7 @@ impl Auth {
         let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
         if appid.is_empty() || appid.len() > 64 || !appid.chars().all(fits) {
             return Err(AuthError::argument(
-                "an appid has up to 64 letters and digits, for example wx0123456789abcdef",
+                "an appid must be at most 64 letters and digits, for example wx0123456789abcdef",
             ));
         }
         if secret.is_empty() {
@@ -324,7 +328,7 @@ impl Auth {
             .is_ok_and(|uri| uri.host().is_some() && uri.query().is_none());
         if !well_formed || !(base_url.starts_with("https://") || base_url.starts_with("http://")) {
             return Err(AuthError::argument(
-                "the base URL needs a form such as https://api.weixin.qq.com",
+                "the base URL must have a form such as https://api.weixin.qq.com",
             ));
         }
         let record = WechatRecord {

@@ -70,8 +70,7 @@ async fn refuse_hosts_of_envs(
     match env_of_host(&parts).filter(|env| (console.has_env)(env)) {
         Some(env) => {
             let message = format!(
-                "This address belongs to the functions of the environment `{env}`. Open the console at the address of a node, or at a \
-                 host name that does not begin with the name of an environment."
+                "This host name is reserved for the functions of environment `{env}`. Open the console at the address of a node, or at a host name that does not begin with an environment name."
             );
             (StatusCode::NOT_FOUND, message).into_response()
         }

@@ -38,7 +38,7 @@ impl Admitted {
         if self.env.as_ref().is_some_and(|own| own != env) {
             return Err(Failure::new(
                 "PERMISSION_DENIED",
-                format!("this key does not open environment `{env}`"),
+                format!("this key is not authorized for environment `{env}`"),
                 Retry::Never,
             ));
         }
@@ -46,7 +46,7 @@ impl Admitted {
         if env == CLUSTER_ENV || !keys.has_env(env) {
             return Err(Failure::new(
                 "INVALID_ENV",
-                format!("there is no environment `{env}`"),
+                format!("environment `{env}` does not exist"),
                 Retry::Never,
             ));
         }
@@ -77,7 +77,7 @@ pub fn admit(
     let value = metadata
         .get("authorization")
         .and_then(|value| value.to_str().ok())
-        .ok_or_else(|| Status::unauthenticated("the call carries no `authorization` metadata"))?;
+        .ok_or_else(|| Status::unauthenticated("the request has no `authorization` metadata"))?;
     let parsed =
         Authorization::parse(value).map_err(|error| Status::unauthenticated(error.to_string()))?;
     let refused = || Status::unauthenticated("the key or its signature is not valid");
@@ -98,7 +98,7 @@ pub fn admit(
                 .map_or(0, |elapsed| elapsed.as_secs());
             if now_s.abs_diff(signed.timestamp_s) > SIGNATURE_AGE_S_MAX {
                 return Err(Status::unauthenticated(
-                    "the signature is too old: check the clock of this machine",
+                    "the signature has expired; check the client's clock",
                 ));
             }
             let key = keys.find(signed.secret_id);
@@ -110,7 +110,7 @@ pub fn admit(
     match key {
         // There is no place for its token here, and without it a temporary key must open nothing.
         Some(key) if proven && key.session_token.is_some() => Err(Status::unauthenticated(
-            "a temporary key opens `POST /admin` only: use a permanent one",
+            "a temporary key is valid only for `POST /admin`; use a permanent key",
         )),
         Some(key) if proven => Ok(Admitted {
             caller: Caller::Administrator {

@@ -157,7 +157,7 @@ impl DataService {
         let op = request.op.ok_or_else(|| {
             Failure::new(
                 "INVALID_ACTION",
-                "the request names no operation that this node knows",
+                "the request specifies no operation that this node supports",
                 Retry::Never,
             )
         })?;

@@ -87,7 +87,7 @@ impl Watches {
             let failure = match ended.await {
                 Ok(Err(failure)) => failure,
                 Ok(Ok(never)) => match never {},
-                Err(_) => interrupted("the watch broke off"),
+                Err(_) => interrupted("the watch was interrupted"),
             };
             Err(status_of(failure, &request_id))
         });
@@ -137,13 +137,13 @@ impl Watch {
             let steps = tokio::select! {
                 read = read.recv() => match read {
                     Some(steps) => steps?,
-                    None => return Err(interrupted("following the data broke off")),
+                    None => return Err(interrupted("the change stream was interrupted")),
                 },
                 () = tokio::time::sleep(STANDING_INTERVAL) => Vec::new(),
-                () = events.closed() => return Err(interrupted("the caller has gone")),
+                () = events.closed() => return Err(interrupted("the client disconnected")),
                 // An error means that the node has gone, which comes to the same.
                 _ = stopping.wait_for(|stopping| *stopping) => {
-                    return Err(interrupted("the node stops"));
+                    return Err(interrupted("the node is shutting down"));
                 }
             };
             self.check().await?;
@@ -171,7 +171,7 @@ impl Watch {
 
 async fn send(events: &mpsc::Sender<WatchEvent>, event: WatchEvent) -> Result<(), Failure> {
     let sent = events.send_timeout(event, TAKE_TIMEOUT).await;
-    sent.map_err(|_| interrupted("the caller took nothing for too long"))
+    sent.map_err(|_| interrupted("timed out waiting for the client to read events"))
 }
 
 /// Events that tell `changes`: one, or several where they are large. None at all are one event too.

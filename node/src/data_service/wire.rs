@@ -115,7 +115,7 @@ fn create_index(op: proto::CreateIndex) -> Result<Op, Failure> {
     if places.next().is_some() {
         return Err(Failure::new(
             "INVALID_PARAM",
-            "an index has at most one field with GeoJSON",
+            "an index may have at most one GeoJSON field",
             Retry::Never,
         ));
     }

@@ -56,7 +56,7 @@ pub(super) async fn answer(
     if action == ws_sign::ACTION {
         // A socket is not behind the gate, so what a role allows would not count there.
         if identity.access.operator().is_some() {
-            let message = "watching needs a key: operators may not open a socket";
+            let message = "watching requires a key; operators may not open a WebSocket";
             return Err(Failure::new(
                 codes::PERMISSION_DENIED,
                 message,

@@ -59,7 +59,7 @@ async fn read_unhurried(
         let frame = frame.map_err(|_| {
             Failure::new(
                 codes::INVALID_PARAM,
-                "the body ended before its time",
+                "the request body is incomplete",
                 Retry::Safe,
             )
         })?;
@@ -104,7 +104,7 @@ fn hold(
             bytes: Vec::new(),
             _share: None,
         };
-        let message = "the server holds as many request bodies as it may: try again shortly";
+        let message = "too many request bodies are being buffered; retry later";
         return Err(Failure::new(
             codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
             message,
@@ -190,7 +190,7 @@ impl<'a> Members<'a> {
         // Two members of one name could let the signature cover one and the action read the other.
         if let Some(pair) = names.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(invalid(format!(
-                "the body has the member `{}` twice",
+                "the body contains the member `{}` twice",
                 pair[0]
             )));
         }

@@ -277,7 +277,7 @@ impl Door {
         work: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
         let Ok(_permit) = self.requests.try_acquire() else {
-            let message = "the server works on as many requests as it may: try again shortly";
+            let message = "too many concurrent requests; retry later";
             return Err(Failure::new(
                 codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
                 message,
@@ -297,11 +297,12 @@ impl Door {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(_panic)) => {
                 tracing::error!(request_id, "a request panicked");
-                let message = format!("the server failed: report the request id {request_id}");
+                let message = format!("internal server error; report the request id {request_id}");
                 Err(Failure::new(codes::SYS_ERR, message, Retry::SameSequence))
             }
             Err(_elapsed) => {
-                let message = "the server did not finish in time: if this was a write, it may or may not have happened";
+                let message =
+                    "the request timed out; if it was a write, it may or may not have been applied";
                 Err(Failure::new(
                     codes::SERVER_TIMEOUT,
                     message,
@@ -371,7 +372,7 @@ fn log(
                 caller,
                 duration_us,
                 answer_bytes,
-                "request answered"
+                "request completed"
             );
         }
         Err(failure) => {
@@ -383,7 +384,7 @@ fn log(
                 caller,
                 duration_us,
                 code,
-                "request refused"
+                "request rejected"
             );
         }
     }

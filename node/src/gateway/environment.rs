@@ -43,7 +43,7 @@ impl Named {
             .or(self.by_host)
             .or_else(|| state.keys.only_env());
         env.ok_or_else(|| {
-            let message = "the request names no environment and there are several: pass `env` to init, or use a key that is made for one";
+            let message = "the request does not specify an environment and several exist; pass `env` to init, or use a key scoped to one environment";
             Failure::new(codes::INVALID_ENV, message, Retry::Never)
         })
     }
@@ -52,7 +52,8 @@ impl Named {
 /// Refuses an environment that a key made for `own` does not open, and one that is not there.
 pub(super) fn check(state: &GatewayState, env: &str, own: Option<&str>) -> Result<(), Failure> {
     if own.is_some_and(|own| own != env) {
-        let message = "the key does not open this environment: use a key that was made for it";
+        let message =
+            "the key is not authorized for this environment; use a key for that environment";
         return Err(Failure::new(
             codes::PERMISSION_DENIED,
             message,
@@ -61,7 +62,7 @@ pub(super) fn check(state: &GatewayState, env: &str, own: Option<&str>) -> Resul
     }
     let is_name = env.len() <= state.limits.name_bytes_max && env != CLUSTER_ENV;
     if !is_name || !state.keys.has_env(env) {
-        let message = "there is no environment of this name: check `env`";
+        let message = "the environment does not exist; check `env`";
         return Err(Failure::new(codes::INVALID_ENV, message, Retry::Never));
     }
     Ok(())

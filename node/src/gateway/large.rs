@@ -52,7 +52,7 @@ impl LargeRequests {
             Some(Err(error)) if error.is_panic() => resume_unwind(error.into_panic()),
             _ => Err(Failure::new(
                 codes::SYS_ERR,
-                "the node stops: ask another",
+                "the node is shutting down; use another node",
                 Retry::SameSequence,
             )),
         }

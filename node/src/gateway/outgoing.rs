@@ -47,7 +47,7 @@ impl Outgoing {
             return Err(Failure::new(
                 codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
                 format!(
-                    "the answer of {size} bytes has no room beside others that are being sent: ask for less, or try again shortly"
+                    "not enough buffer space for a response of {size} bytes while other responses are being sent; request less data, or retry later"
                 ),
                 Retry::SameSequence,
             ));

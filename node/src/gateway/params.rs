@@ -59,8 +59,12 @@ impl<'a> Params<'a> {
         }
         match self.raw("envName") {
             Some(raw) if raw.starts_with('{') => {
-                let envs: PerService = serde_json::from_str(raw)
-                    .map_err(|_| wrong("envName", "a string, or strings for services"))?;
+                let envs: PerService = serde_json::from_str(raw).map_err(|_| {
+                    wrong(
+                        "envName",
+                        "a string, or an object with one string per service",
+                    )
+                })?;
                 let of_files = self
                     .raw("action")
                     .is_some_and(|raw| raw.starts_with("\"storage."));
@@ -79,14 +83,14 @@ impl<'a> Params<'a> {
     /// The name of the action.
     pub(crate) fn action(&self) -> Result<String, Failure> {
         self.text("action")?
-            .ok_or_else(|| wrong("action", "the name of an action"))
+            .ok_or_else(|| wrong("action", "an action name"))
     }
 
     /// The name of a collection, within the bounds of any name; the database judges the rest.
     pub(crate) fn collection(&self) -> Result<String, Failure> {
         let name = self
             .text("collectionName")?
-            .ok_or_else(|| wrong("collectionName", "the name of a collection"))?;
+            .ok_or_else(|| wrong("collectionName", "a collection name"))?;
         if name.len() > self.limits.name_bytes_max {
             return Err(wrong(
                 "collectionName",
@@ -117,7 +121,7 @@ impl<'a> Params<'a> {
         });
         whole
             .map(Some)
-            .ok_or_else(|| wrong(name, "a whole number that is not negative"))
+            .ok_or_else(|| wrong(name, "a non-negative integer"))
     }
 
     /// A document, from a string of EJSON or a JSON object.
@@ -136,8 +140,8 @@ impl<'a> Params<'a> {
         if !raw.starts_with('[') {
             return Ok(vec![self.document_of(name, raw)?]);
         }
-        let elements: Vec<&RawValue> =
-            serde_json::from_str(raw).map_err(|error| wrong(name, &error.to_string()))?;
+        let elements: Vec<&RawValue> = serde_json::from_str(raw)
+            .map_err(|error| wrong(name, &format!("a JSON array: {error}")))?;
         if elements.is_empty() || elements.len() > self.limits.insert_documents_max {
             return Err(wrong(
                 name,
@@ -317,7 +321,7 @@ fn order_step(step: &RawDocument) -> Option<(&str, i32)> {
 pub(crate) fn wrong(name: &str, expected: &str) -> Failure {
     Failure::new(
         codes::INVALID_PARAM,
-        format!("`{name}` needs {expected}"),
+        format!("invalid `{name}`: expected {expected}"),
         Retry::Never,
     )
 }

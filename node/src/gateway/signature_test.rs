@@ -194,9 +194,9 @@ fn any_change_of_a_signed_part_is_noticed() {
 #[test]
 fn members_that_are_acted_on_must_be_signed() {
     let unsigned = tc3().in_body(r#""wxCloudApiToken":"""#, r#""transactionId":"t""#);
-    assert!(assert_refused(&unsigned, "unsigned member").contains("leaves out"));
+    assert!(assert_refused(&unsigned, "unsigned member").contains("does not cover"));
     let shorter = tc3().in_header("authorization", "action;", "");
-    assert!(assert_refused(&shorter, "unsigned action").contains("leaves out"));
+    assert!(assert_refused(&shorter, "unsigned action").contains("does not cover"));
     assert!(
         tc3()
             .in_body(r#""wxCloudApiToken":"""#, r#""eventId":"e""#)
@@ -384,7 +384,7 @@ fn where_the_whole_body_must_be_signed_named_members_are_not_enough() {
     };
     let refused = authenticate(&request, &Keys, sample.now_unix_ms, &limits).unwrap_err();
     assert!(
-        refused.message.contains("as a whole"),
+        refused.message.contains("the whole body"),
         "{}",
         refused.message
     );

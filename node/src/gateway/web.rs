@@ -44,7 +44,7 @@ pub(super) async fn answer(
         return login(auth, &scope, &action, body, None).await;
     }
     let token = token.ok_or_else(|| {
-        let message = "the request carries no access token: sign in first";
+        let message = "the request has no access token; sign in first";
         Failure::new(codes::CHECK_LOGIN_FAILED, message, Retry::Never)
     })?;
     let identity = bearer::identify(state, &token, named, now_unix_ms)?;

@@ -26,7 +26,7 @@ pub(super) fn answer(
     now_unix_ms: i64,
 ) -> Result<Answer, Failure> {
     let url = socket_url(parts).ok_or_else(|| {
-        let message = "the request's Host header names no host to reach the socket at";
+        let message = "cannot build the WebSocket URL: the request has no valid Host header";
         Failure::new(codes::INVALID_PARAM, message, Retry::Never)
     })?;
     let ticket = state

@@ -69,7 +69,7 @@ impl InsightService {
         self.authorize(request, method, action, place).await?;
         if !env.is_empty() && !self.door.keys().has_env(env) {
             return Err(Status::not_found(format!(
-                "there is no environment `{env}`"
+                "environment `{env}` does not exist"
             )));
         }
         Ok(())

@@ -111,8 +111,8 @@ impl Views {
         let mut shortages: BTreeSet<String> = self.chunks.get().problems.into_iter().collect();
         let room = match self.host.disk_room() {
             DiskRoom::Enough => None,
-            DiskRoom::Low => Some("the disk of the database is nearly full: it refuses writes"),
-            DiskRoom::Full => Some("the disk of the database is full: it stores nothing"),
+            DiskRoom::Low => Some("the database disk is nearly full; writes are rejected"),
+            DiskRoom::Full => Some("the database disk is full; no data can be stored"),
         };
         shortages.extend(room.map(str::to_owned));
         let map = self.map.get();

@@ -47,10 +47,14 @@ impl Answer {
                 Some(Ok(frame)) => frame,
                 Some(Err(error)) => {
                     return Err(Status::unavailable(format!(
-                        "the answer broke off: {error}"
+                        "the response was interrupted: {error}"
                     )));
                 }
-                None => return Err(Status::internal("the service did not end its answer")),
+                None => {
+                    return Err(Status::internal(
+                        "the service did not complete its response",
+                    ));
+                }
             };
             match frame.into_data() {
                 Ok(data) => self.arrived.extend_from_slice(&data),

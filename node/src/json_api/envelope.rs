@@ -12,7 +12,7 @@ pub(super) const END: u8 = 2;
 
 /// A message that is larger than allowed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a message of {bytes} bytes is larger than the {bytes_max} allowed")]
+#[error("message size of {bytes} bytes exceeds the limit of {bytes_max} bytes")]
 pub(super) struct TooLarge {
     bytes: usize,
     bytes_max: usize,

@@ -56,7 +56,7 @@ impl<'a> Reader<'a> {
             if let Some(other) = chosen {
                 let other = other.json_name();
                 return Err(Invalid::new(format!(
-                    "`{other}` and `{name}` exclude each other"
+                    "`{other}` and `{name}` are mutually exclusive"
                 )));
             }
             let value = self
@@ -98,7 +98,9 @@ impl<'a> Reader<'a> {
     fn value(&mut self, field: &FieldDescriptor, text: &str) -> Result<Value, Invalid> {
         self.values += 1;
         if self.values > VALUES_MAX {
-            let reason = format!("the request has more than {VALUES_MAX} values: send several");
+            let reason = format!(
+                "the request has more than {VALUES_MAX} values; split it into several requests"
+            );
             return Err(Invalid::new(reason));
         }
         Ok(match field.kind() {
@@ -147,7 +149,7 @@ fn number<T: FromStr>(text: &str) -> Result<T, Invalid> {
 }
 
 fn string(text: &str) -> Result<Cow<'_, str>, Invalid> {
-    crate::gateway::string_of(text).ok_or_else(|| Invalid::new("expected a text"))
+    crate::gateway::string_of(text).ok_or_else(|| Invalid::new("expected a string"))
 }
 
 /// The number of an enumeration's value, which is given by name or as that number.

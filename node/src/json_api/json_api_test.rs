@@ -142,7 +142,7 @@ async fn bad_requests_are_refused_by_name() {
             "Execute",
             r#"{"find": {}, "count": {}}"#,
             400,
-            "exclude each other",
+            "mutually exclusive",
         ),
         (
             "Execute",
@@ -164,8 +164,8 @@ async fn bad_requests_are_refused_by_name() {
         ),
         ("Execute", &deep, 400, "levels deep"),
         ("Watch", "{}", 400, "application/connect+json"),
-        ("Call", "{}", 501, "by gRPC"),
-        ("Nonsense", "{}", 501, "no method"),
+        ("Call", "{}", 501, "over gRPC"),
+        ("Nonsense", "{}", 501, "does not exist"),
     ] {
         let (answered, error) = call(method, body).await;
         let message = error["message"].as_str().unwrap();

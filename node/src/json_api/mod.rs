@@ -87,7 +87,7 @@ impl JsonApi {
     /// Reads the descriptors that the client library was built with.
     pub fn new() -> anyhow::Result<Arc<Self>> {
         let pool = DescriptorPool::decode(FILE_DESCRIPTOR_SET)
-            .context("read the descriptors of the protocol")?;
+            .context("failed to read the protocol descriptors")?;
         let services: Vec<_> = pool.services().collect();
         let methods = services.iter().flat_map(|service| service.methods());
         Ok(Arc::new(Self {
@@ -127,14 +127,14 @@ impl JsonApi {
         let method = self
             .methods
             .get(path)
-            .ok_or_else(|| Status::unimplemented(format!("there is no method `{path}`")))?;
+            .ok_or_else(|| Status::unimplemented(format!("method `{path}` does not exist")))?;
         if method.is_client_streaming() {
-            let reason = format!("`{path}` takes a stream of messages: call it by gRPC");
+            let reason = format!("`{path}` takes a stream of messages; call it over gRPC");
             return Err(Status::unimplemented(reason));
         }
         if method.is_server_streaming() != streams {
             let wanted = if streams { JSON } else { JSON_STREAM };
-            let reason = format!("`{path}` wants `content-type: {wanted}`");
+            let reason = format!("`{path}` requires `content-type: {wanted}`");
             return Err(Status::invalid_argument(reason));
         }
         Ok(method)
@@ -171,8 +171,9 @@ impl JsonApi {
     /// A message of an answer as JSON.
     fn answer(&self, descriptor: MessageDescriptor, message: Bytes) -> Result<String, Status> {
         aside(message.len(), || {
-            let message = DynamicMessage::decode(descriptor, message)
-                .map_err(|error| Status::internal(format!("the answer cannot be read: {error}")))?;
+            let message = DynamicMessage::decode(descriptor, message).map_err(|error| {
+                Status::internal(format!("cannot decode the response: {error}"))
+            })?;
             Writer::write(&self.forms, &message, ANSWER_BYTES_MAX).map_err(|error| match error {
                 Unwritable::TooLarge(_) => Status::resource_exhausted(error.to_string()),
                 Unwritable::Damaged(..) => Status::internal(error.to_string()),
@@ -188,7 +189,7 @@ impl JsonApi {
         let answer = services.run(grpc(parts, message)).await;
         let mut answer = Answer::new(answer, ANSWER_BYTES_MAX);
         let Some(message) = answer.next().await? else {
-            return Err(Status::internal("the service gave no answer"));
+            return Err(Status::internal("the service returned no response"));
         };
         // A call can fail after its message, too.
         answer.next().await?;
@@ -206,7 +207,7 @@ impl JsonApi {
                 json
             }
             _ => {
-                let reason = "the request must be one message in its envelope, not compressed";
+                let reason = "the request must be exactly one enveloped, uncompressed message";
                 return Err(Status::invalid_argument(reason));
             }
         };

@@ -18,16 +18,12 @@ const PACKAGE: &str = "yunbase.v1";
 /// Place of the `syntax` line in a file descriptor: the comment above it is about the whole file.
 const SYNTAX_PATH: [i32; 1] = [12];
 
-const ABOUT: &str = "\
-Every node serves this on its HTTP port. It is the gRPC API of `client/proto/yunbase/v1` on the same paths, by the Connect \
-protocol (https://connectrpc.com/docs/protocol).
+const ABOUT: &str = "Every node serves this API on its HTTP port. It exposes the gRPC API of `client/proto/yunbase/v1` on the same paths, using the Connect protocol (https://connectrpc.com/docs/protocol).
 
-* 64-bit integers are JSON numbers; none that a node gives is above 2^53.
-* BSON documents are Extended JSON: canonical in answers, canonical or relaxed in requests.
-* Fields that a request leaves out have their default: an empty text, 0, `false`, no documents.
-* Operations with `x-stream` answer with any number of messages. Request and answers are `application/connect+json`: each message \
-in an envelope of one byte of flags and four of length, big-endian. The last envelope has flag 2 and holds `{}`, or `{\"error\": …}` \
-with the schema `Error`.";
+* 64-bit integers are JSON numbers; a node never returns one above 2^53.
+* BSON documents are Extended JSON: canonical in responses, canonical or relaxed in requests.
+* Fields omitted from a request take their default value: an empty string, 0, `false` or no documents.
+* Operations marked `x-stream` return any number of messages. The request and responses are `application/connect+json`: each message is in an envelope with a one-byte flags field and a four-byte big-endian length. The last envelope has flag 2 and contains `{}`, or `{\"error\": …}` with the schema `Error`.";
 
 /// Describes every service of the protocol in `pool`.
 pub fn document(pool: &DescriptorPool) -> Value {
@@ -68,7 +64,7 @@ pub fn document(pool: &DescriptorPool) -> Value {
                 "description": "The access token of an operator (`Operators.SignIn`), or an API key, `<secretId>.<secretKey>`.",
             } },
             "responses": { "Error": {
-                "description": "Why there is no answer.",
+                "description": "The request failed.",
                 "content": { "application/json": { "schema": reference("Error") } },
             } },
             "schemas": schemas.all(pool),
@@ -145,7 +141,7 @@ impl Schemas {
             json!({ "required": true, "content": content(&method.input(), Direction::Request) });
         operation["responses"] = json!({
             "200": {
-                "description": if streams { "One message for each event." } else { "The answer." },
+                "description": if streams { "One message for each event." } else { "The response." },
                 "content": content(&method.output(), Direction::Answer),
             },
             "default": { "$ref": "#/components/responses/Error" },
@@ -211,7 +207,7 @@ impl Schemas {
                 .fields()
                 .map(|field| format!("`{}`", field.json_name()))
                 .collect();
-            about.push(format!("At most one of {} is there.", names.join(", ")));
+            about.push(format!("At most one of {} may be set.", names.join(", ")));
         }
         let mut schema = json!({ "type": "object" });
         if !about.is_empty() {
@@ -298,17 +294,16 @@ fn error() -> Value {
                     "unimplemented", "internal", "unavailable", "data_loss", "unauthenticated",
                 ],
             },
-            "message": { "type": "string", "description": "What is wrong and what to do about it." },
-            "requestId": { "type": "string", "description": "By which logs know the request." },
+            "message": { "type": "string", "description": "A description of the error and how to fix it." },
+            "requestId": { "type": "string", "description": "The id that identifies the request in the logs." },
             "reason": {
                 "type": "string",
-                "description": "The code that the CloudBase clients know, such as `DATABASE_COLLECTION_NOT_EXIST`.",
+                "description": "The error code used by the CloudBase clients, such as `DATABASE_COLLECTION_NOT_EXIST`.",
             },
             "retry": {
                 "type": "string",
                 "enum": ["never", "safe", "same-sequence"],
-                "description": "`never`: the same request fails again. `safe`: nothing happened, send it again after a pause. \
-                                `same-sequence`: it may have happened.",
+                "description": "`never`: the same request will fail again. `safe`: the request had no effect and can be retried after a delay. `same-sequence`: the request may have been applied.",
             },
         },
         "required": ["code", "message"],

@@ -12,7 +12,7 @@ use crate::gateway::ejson::{Dialect, write_document, write_json_string};
 /// Why a message cannot be told in JSON.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unwritable {
-    #[error("the answer is larger than {0} bytes as JSON: ask for less")]
+    #[error("the response is larger than {0} bytes as JSON; request less data")]
     TooLarge(usize),
     #[error("`{0}` cannot be read: {1}")]
     Damaged(String, String),
@@ -107,7 +107,7 @@ impl<'a> Writer<'a> {
                 let mut entries: Vec<(&MapKey, &Value)> = entries.iter().collect();
                 entries.sort_unstable_by_key(|(key, _)| *key);
                 let Kind::Message(entry) = field.kind() else {
-                    return Err(damaged(field, "it is no map"));
+                    return Err(damaged(field, "it is not a map"));
                 };
                 let value_field = entry.map_entry_value_field();
                 self.out.push('{');

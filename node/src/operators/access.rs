@@ -40,15 +40,15 @@ impl Access {
         match (self, place) {
             (Self::Key { env: None, .. }, _) => Ok(()),
             (Self::User, _) => Err(denied(format!(
-                "`{}` needs a secret key or an operator: end users may not do it",
+                "`{}` requires a secret key or an operator and is not available to end users",
                 action.name()
             ))),
             (Self::Key { env: Some(own), .. }, Place::Environment(env)) if own == env => Ok(()),
             (Self::Key { .. }, Place::Environment(env)) => Err(denied(format!(
-                "this key does not open environment `{env}`"
+                "this key is not authorized for environment `{env}`"
             ))),
             (Self::Key { env: Some(own), .. }, _) => Err(denied(format!(
-                "managing the cluster needs a key for all environments; this one opens `{own}` only"
+                "managing the cluster requires a key for all environments; this key is authorized for `{own}` only"
             ))),
             (Self::Operator(operator), place) => {
                 if permits(&operator.grants, action, place) {
@@ -61,10 +61,10 @@ impl Access {
                     Place::Anywhere => String::new(),
                 };
                 Err(denied(format!(
-                    "operator `{}` ({}) may not do `{}`{place}: ask an owner for a role that may",
+                    "operator `{}` ({}) may not perform `{}`{place}; ask an owner for a role with this permission",
                     operator.name,
                     if roles.is_empty() {
-                        "without a role".to_owned()
+                        "no role".to_owned()
                     } else {
                         roles.join(", ")
                     },

@@ -65,13 +65,13 @@ impl Operators {
             self.store.kept_one(OPERATOR_SETUP, SETUP_ID).await?;
         let presented = hash(code.trim().as_bytes());
         let Some(setup) = setup.filter(|setup| equal(&presented, &setup.record.code_hash)) else {
-            let act = Act::new("operator.add", "").with("by a set-up code");
+            let act = Act::new("operator.add", "").with("with a setup code");
             self.audit
                 .record(CLUSTER_ENV, origin, act, "INVALID_CREDENTIALS")
                 .await;
             return Err(AuthError::new(
                 Reason::InvalidPassword,
-                "the set-up code is wrong: it stands in the log and in the data folder (`setup-code`) of one of the nodes",
+                "the setup code is wrong; find it in the log or in the data directory (`setup-code`) of one of the nodes",
             ));
         };
         self.auth.give_back(&scope, charged).await;
@@ -90,7 +90,8 @@ impl Operators {
             ..origin.clone()
         };
         let (session, refresh) = self.new_session(&operator, &origin.from);
-        let act = Act::new("operator.add", &operator.name).with("owner, by the set-up code");
+        let act =
+            Act::new("operator.add", &operator.name).with("owner, created with the setup code");
         let mut changes = Changes::default();
         changes.expect(OPERATOR_SETUP, setup)?;
         changes.remove(OPERATOR_SETUP, SETUP_ID);
@@ -157,13 +158,16 @@ pub async fn run(
                 // The one secret that is meant to be seen in a log: it makes the first operator and nothing else, and a browser
                 // does not send what stands behind the `#`.
                 tracing::info!(
-                    "there is no operator yet: set this cluster up at http://{http_address}/console/setup#{code}"
+                    "no operator exists yet; set up this cluster at http://{http_address}/console/setup#{code}"
                 );
                 is_told = true;
             }
             Ok(Some(_)) => {}
             Err(error) => {
-                tracing::debug!(error = format!("{error:#}"), "look after the set-up code");
+                tracing::debug!(
+                    error = format!("{error:#}"),
+                    "failed to check or create the setup code"
+                );
             }
         }
         tokio::select! {
@@ -176,7 +180,7 @@ pub async fn run(
 fn not_first() -> AuthError {
     AuthError::new(
         Reason::FailedPrecondition,
-        "there is an operator already: sign in, or ask an owner to add you",
+        "an operator already exists; sign in, or ask an owner to add you",
     )
 }
 

@@ -122,7 +122,7 @@ impl Gate {
             told.await.unwrap_or_else(|error| {
                 Err(Failure::new(
                     "SYS_ERR",
-                    format!("the operation broke off: {error}"),
+                    format!("the operation was interrupted: {error}"),
                     crate::call::Retry::SameSequence,
                 ))
             })

@@ -125,7 +125,7 @@ impl Door {
             .and_then(|value| value.to_str().ok())
             .and_then(|value| value.strip_prefix("Bearer "))
             .ok_or_else(|| {
-                AuthError::unauthenticated("this needs an operator's access token: sign in")
+                AuthError::unauthenticated("an operator access token is required; sign in")
             })?;
         self.operators.authenticate(token.trim()).await
     }
@@ -143,7 +143,7 @@ impl Door {
         let outcome = match self.requests.try_acquire() {
             Ok(_permit) => work(&origin).await,
             Err(_) => Err(super::unavailable(
-                "the server signs in as many operators as it may: try again shortly",
+                "too many concurrent operator sign-ins; retry later",
             )),
         };
         let no_store = [(header::CACHE_CONTROL, "no-store")];

@@ -54,7 +54,7 @@ impl Operators {
             let most = self.limits.operators_max;
             return Err(AuthError::new(
                 Reason::ResourceExhausted,
-                format!("a cluster has at most {most} operators: remove one first"),
+                format!("a cluster may have at most {most} operators; remove one first"),
             ));
         }
         let record = self.new_record(name, password, grants).await?;
@@ -64,7 +64,7 @@ impl Operators {
         }
         Err(AuthError::new(
             Reason::AlreadyExists,
-            "there is an operator of this name already: choose another",
+            "an operator with this name already exists; choose another name",
         ))
     }
 
@@ -80,7 +80,8 @@ impl Operators {
         }
         let name = name.to_lowercase();
         let record = self.new_record(name, password, vec![OWNER]).await?;
-        let act = Act::new("operator.add", &record.name).with("owner, by the configuration");
+        let act =
+            Act::new("operator.add", &record.name).with("owner, created from the configuration");
         // Should another node have been faster, it was asked for the same.
         self.insert(origin, &act, &record).await.map(drop)
     }
@@ -182,7 +183,7 @@ impl Operators {
         }
         Err(AuthError::new(
             Reason::InvalidPassword,
-            "the present password is wrong",
+            "the current password is wrong",
         ))
     }
 
@@ -247,7 +248,10 @@ fn last_owner() -> AuthError {
 
 fn no_such(name: &str) -> AuthError {
     let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
-    AuthError::new(Reason::NotFound, format!("there is no operator `{shown}`"))
+    AuthError::new(
+        Reason::NotFound,
+        format!("operator `{shown}` does not exist"),
+    )
 }
 
 /// Roles in words, such as `developer@shop, viewer`.
@@ -266,7 +270,7 @@ pub fn check_name(name: &str, limits: &OperatorLimits) -> AuthResult<()> {
         return Ok(());
     }
     Err(AuthError::argument(format!(
-        "the name of an operator has 1 to {} letters, digits, `-`, `_` and `.`, and begins with a letter or digit",
+        "an operator name must consist of 1 to {} letters, digits, `-`, `_` and `.`, and begin with a letter or digit",
         limits.name_bytes_max
     )))
 }
@@ -278,7 +282,7 @@ pub fn check_password(password: &str, limits: &OperatorLimits) -> AuthResult<()>
         return Ok(());
     }
     Err(AuthError::argument(format!(
-        "the password of an operator has at least {} characters and at most {} bytes",
+        "an operator password must have at least {} characters and at most {} bytes",
         limits.password_chars_min, limits.password_bytes_max
     )))
 }
@@ -290,7 +294,7 @@ fn check_grants(
 ) -> AuthResult<()> {
     if grants.is_empty() || grants.len() > limits.grants_max {
         return Err(AuthError::argument(format!(
-            "an operator has 1 to {} roles",
+            "an operator must have 1 to {} roles",
             limits.grants_max
         )));
     }
@@ -298,12 +302,12 @@ fn check_grants(
         match &grant.env {
             Some(_) if grant.role == Role::Owner => {
                 return Err(AuthError::argument(
-                    "an owner is one for the whole cluster: leave the environment out, or make it a developer",
+                    "the owner role applies to the whole cluster; omit the environment, or use the developer role",
                 ));
             }
             Some(env) if env.starts_with('_') || !environments.has_env(env) => {
                 let shown: String = env.chars().filter(|c| !c.is_control()).take(64).collect();
-                let message = format!("there is no environment `{shown}`");
+                let message = format!("environment `{shown}` does not exist");
                 return Err(AuthError::new(Reason::NotFound, message));
             }
             _ => {}

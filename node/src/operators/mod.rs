@@ -144,7 +144,7 @@ fn unavailable(message: &str) -> AuthError {
 /// What the clients get for a change that another one came in between of again and again.
 fn busy<T>() -> AuthResult<T> {
     Err(unavailable(
-        "others change operators at this moment: try again",
+        "operators are being modified by another request; try again",
     ))
 }
 

@@ -58,14 +58,14 @@ fn parse(text: &str) -> Option<(&str, Secret)> {
 fn ended() -> AuthError {
     AuthError::new(
         Reason::NotFound,
-        "there is no such scan any more: let the browser show a new code",
+        "the QR code is unknown or has expired; display a new code in the browser",
     )
 }
 
 fn answered() -> AuthError {
     AuthError::new(
         Reason::FailedPrecondition,
-        "somebody has answered this scan already: let the browser show a new code",
+        "the QR code has already been used; display a new code in the browser",
     )
 }
 
@@ -79,7 +79,7 @@ impl Operators {
     ) -> AuthResult<Begun> {
         if browser.chars().count() > self.limits.browser_chars_max {
             return Err(AuthError::argument(format!(
-                "the name of a browser has at most {} characters",
+                "a browser name may have at most {} characters",
                 self.limits.browser_chars_max
             )));
         }
@@ -106,7 +106,7 @@ impl Operators {
             let Some(&place) = place else {
                 return Err(AuthError::new(
                     Reason::ResourceExhausted,
-                    "too many browsers of your network wait for a scan: sign in by password, or wait two minutes",
+                    "too many QR code sign-ins are pending from your network; sign in with a password, or wait two minutes",
                 ));
             };
             let scan = ScanRecord {
@@ -237,7 +237,7 @@ impl Operators {
         // Or whoever gets hold of one sign-in could go on for ever without a password.
         session.ends_at_ms = session.ends_at_ms.min(confirming.record.ends_at_ms);
         session.expires_at_ms = session.expires_at_ms.min(session.ends_at_ms);
-        let act = Act::new("operator.sign_in", &name).with("by a scan");
+        let act = Act::new("operator.sign_in", &name).with("by QR code");
         let mut changes = Changes::default();
         changes.expect(OPERATOR_SCANS, scan)?;
         changes.remove(OPERATOR_SCANS, &scan.record.id);

@@ -61,7 +61,9 @@ impl OperatorsService {
     ) -> Result<(Arc<Operator>, Origin), Status> {
         let admitted = self.door.admit(request, &full(method)).await?;
         let operator = admitted.access.operator().cloned().ok_or_else(|| {
-            Status::failed_precondition("this is for operators who are signed in: a key is none")
+            Status::failed_precondition(
+                "this method requires a signed-in operator and cannot be called with a key",
+            )
         })?;
         Ok((operator, admitted.origin(&crate::gateway::request_id())))
     }
@@ -85,7 +87,7 @@ impl OperatorsService {
         let origin = self.manage(request, method, action).await?;
         if name.is_empty() {
             return Err(Status::invalid_argument(
-                "name the operator: a key is none itself",
+                "an operator name is required when calling with a key",
             ));
         }
         Ok((name.to_lowercase(), origin, None))
@@ -157,7 +159,7 @@ fn let_in(outcome: AuthResult<SignedIn>) -> Result<Response<proto::SignInRespons
 fn grants(roles: Vec<proto::Role>) -> Result<Vec<Grant>, Status> {
     let grant = |role: proto::Role| {
         let known = Role::of(&role.role).ok_or_else(|| {
-            Status::invalid_argument("a role is `owner`, `developer` or `viewer`")
+            Status::invalid_argument("the role must be `owner`, `developer` or `viewer`")
         })?;
         Ok(Grant {
             role: known,

@@ -47,13 +47,13 @@ fn access_secret(seed: &[u8], refresh: &[u8; 32]) -> [u8; 32] {
 }
 
 fn ended() -> AuthError {
-    AuthError::unauthenticated("the sign-in has ended: run `yunbase login` again")
+    AuthError::unauthenticated("the session has ended; run `yunbase login` again")
 }
 
 fn wrong() -> AuthError {
     AuthError::new(
         Reason::InvalidUsernameOrPassword,
-        "there is no such operator, or the password is wrong",
+        "the operator does not exist or the password is wrong",
     )
 }
 

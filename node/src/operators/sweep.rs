@@ -28,7 +28,7 @@ pub async fn run(operators: Arc<Operators>, router: Arc<Router>, mut stop: watch
             .group(GroupId(0))
             .is_some_and(|group| group.is_leader());
         if leads && let Err(error) = operators.sweep().await {
-            tracing::warn!(%error, "remove ended sign-ins of operators");
+            tracing::warn!(%error, "failed to remove expired operator sessions");
         }
     }
 }

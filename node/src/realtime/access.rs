@@ -72,7 +72,7 @@ impl Access for KeysOnly {
                 "this version has no access rules: end users may not watch",
             )),
             Caller::Administrator { .. } if system => Err(denied(
-                "collections whose names begin with `_sys.` or `_cluster.` belong to the system",
+                "collections whose names begin with `_sys.` or `_cluster.` are reserved for the system",
             )),
             Caller::Administrator { .. } | Caller::System => Ok(Grant::default()),
         };

@@ -38,12 +38,12 @@ impl Ending {
         match self {
             Self::Rules { env, collection } => {
                 (query.env == *env && query.collection == *collection).then(|| {
-                    let message = "what the caller may read has changed: open the watch anew";
+                    let message = "the caller's read permissions have changed; reopen the watch";
                     Failure::new("QUERYID_INVALID_ERROR", message, Retry::Never)
                 })
             }
             Self::Session { env, id } => (query.env == *env && user.session == *id).then(|| {
-                let message = "the sign-in has been ended: sign in again";
+                let message = "the session has ended; sign in again";
                 Failure::new("COLLECTION_PERMISSION_DENIED", message, Retry::Never)
             }),
         }

@@ -222,7 +222,7 @@ impl Images {
             .after
             .as_ref()
             .or(self.before.as_ref())
-            .ok_or_else(|| Error::internal("a change of a document has no image"))?;
+            .ok_or_else(|| Error::internal("a change record has no document image"))?;
         let image = match (&self.after, data, queue) {
             (None, ..) => Image::Nothing,
             (Some(after), DataType::Update, QueueType::Update | QueueType::Dequeue) => {

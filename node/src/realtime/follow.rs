@@ -184,9 +184,11 @@ impl Follower {
             Err(error) => {
                 match error {
                     ChangesError::TooOld { .. } => {
-                        tracing::info!("the change log was cut before watches had read it");
+                        tracing::info!("the change log was truncated before watches had read it");
                     }
-                    ChangesError::Storage(error) => tracing::warn!(%error, "read the change log"),
+                    ChangesError::Storage(error) => {
+                        tracing::warn!(%error, "failed to read the change log")
+                    }
                 }
                 // Their subscribers drop, so all are told to resume.
                 self.registry = Registry::default();
@@ -214,7 +216,7 @@ impl Follower {
         let concerned = match self.registry.concerned(&change) {
             Ok(concerned) => concerned,
             Err(error) => {
-                tracing::warn!(%error, "read a change");
+                tracing::warn!(%error, "failed to read a change record");
                 return;
             }
         };
@@ -320,7 +322,7 @@ pub(crate) fn follow(
         ChangeKind::DropCollection | ChangeKind::RenameCollection
             if position > evaluation.position =>
         {
-            let message = "the collection that is watched was dropped or renamed";
+            let message = "the watched collection was dropped or renamed";
             return Err(Failure::new(
                 "DATABASE_COLLECTION_NOT_EXIST",
                 message,

@@ -170,7 +170,7 @@ impl Hub {
                     .as_ref()
                     .is_none_or(|name| *name == id.collection)
             })
-            .ok_or_else(|| resync("the queryID was not given out for this collection"))?;
+            .ok_or_else(|| resync("the queryID was not issued for this collection"))?;
         let mut query = WatchQuery {
             env: opening.env.clone(),
             collection: id.collection,
@@ -183,7 +183,7 @@ impl Hub {
         let grant = self.admit(&opening, &query).await?;
         if fingerprint(&grant.restriction) != id.restriction {
             return Err(resync(
-                "what the caller may read has changed since the watch began",
+                "the caller's read permissions have changed since the watch began",
             ));
         }
         query.restriction.clone_from(&grant.restriction);
@@ -205,12 +205,14 @@ impl Hub {
                 answer,
             })?;
             answered.await.map_err(|_| {
-                let message = "resuming the watch broke off; try again";
+                let message = "resuming the watch was interrupted; try again";
                 Failure::new("SYS_ERR", message, Retry::Safe)
             })??
         };
         if self.changed(&opening, &query, &grant).await?.is_some() {
-            return Err(resync("what the caller may read has changed meanwhile"));
+            return Err(resync(
+                "the caller's read permissions have changed in the meantime",
+            ));
         }
         let answer = |watch: &Watch, last, list: &str| {
             opening.outbox.answer(message::next_event(
@@ -238,7 +240,7 @@ impl Hub {
                 opening.outbox.resume(&watch);
                 watch
             }
-            Replayed::Beyond => return Err(resync("the eventID has not been given out")),
+            Replayed::Beyond => return Err(resync("the eventID was never issued")),
             Replayed::TooOld => {
                 let last = asked.event_id.saturating_add(1);
                 let first = self
@@ -247,7 +249,9 @@ impl Hub {
                     })
                     .await?;
                 if self.changed(&opening, &query, &grant).await?.is_some() {
-                    return Err(resync("what the caller may read has changed meanwhile"));
+                    return Err(resync(
+                        "the caller's read permissions have changed in the meantime",
+                    ));
                 }
                 let list = if first.told.is_empty() {
                     let nothing: Texts = Arc::new([NOTHING.into(), NOTHING_ENDS.into()]);
@@ -294,7 +298,7 @@ impl Hub {
         if self.access.standing(&opening.caller, &opening.env).await == Standing::Ended {
             return Err(Failure::new(
                 "COLLECTION_PERMISSION_DENIED",
-                "the sign-in has been ended: sign in again",
+                "the session has ended; sign in again",
                 Retry::Never,
             ));
         }
@@ -344,7 +348,7 @@ impl Hub {
         let permit = tokio::time::timeout_at(deadline.into(), self.first_results.acquire())
             .await
             .map_err(|_| {
-                let message = "too many watches open at one time: try again shortly";
+                let message = "too many watches are being opened at once; retry later";
                 Failure::new("EXCEED_CONCURRENT_REQUEST_LIMIT", message, Retry::Safe)
             })?;
         source.barrier(deadline).await?;
@@ -406,17 +410,17 @@ fn numbered(before: u64, texts: &Texts) -> (u64, String) {
 }
 
 fn rules_change_too_often() -> Failure {
-    let message = "the access rules of the collection keep changing: try again shortly";
+    let message = "the access rules of the collection keep changing; retry later";
     Failure::new("SERVER_TIMEOUT", message, Retry::Safe)
 }
 
 fn resync(why: &str) -> Failure {
     let mut message = why.to_owned();
-    let _ = write!(message, ": open the watch anew");
+    let _ = write!(message, "; reopen the watch");
     Failure::new("QUERYID_INVALID_ERROR", message, Retry::Never)
 }
 
 fn not_founded() -> Failure {
-    let message = "this node does not know its cluster yet; try again shortly";
+    let message = "this node has not loaded the cluster metadata yet; retry later";
     Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
 }

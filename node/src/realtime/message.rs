@@ -92,7 +92,7 @@ pub(crate) fn filter(
     };
     match ejson::decode(&text, &context) {
         Ok(Root::Document(filter)) => Ok(filter),
-        Ok(Root::Array(_)) => Err(invalid("`query` needs an object, not an array".into())),
+        Ok(Root::Array(_)) => Err(invalid("`query` must be an object, not an array".into())),
         Err(error) => Err(invalid(format!("`query` is not valid: {error}"))),
     }
 }
@@ -106,12 +106,12 @@ pub(crate) fn order(
         let direction = match direction.as_str() {
             Some("asc") => 1,
             Some("desc") => -1,
-            _ => return Err(invalid("`orderBy` needs directions asc or desc".into())),
+            _ => return Err(invalid("`orderBy` directions must be asc or desc".into())),
         };
         let path: &bson::raw::CStr = path
             .as_str()
             .try_into()
-            .map_err(|_| invalid("`orderBy` needs paths without U+0000".into()))?;
+            .map_err(|_| invalid("`orderBy` paths must not contain U+0000".into()))?;
         sort.append(path, direction);
     }
     Ok(sort)
@@ -130,7 +130,7 @@ pub(crate) fn limit(
     match whole.and_then(|whole| usize::try_from(whole).ok()) {
         Some(whole) if (1..=limits.documents_max).contains(&whole) => Ok(Some(whole)),
         _ => Err(invalid(format!(
-            "`limit` of a watch needs a number from 1 to {}",
+            "`limit` of a watch must be a number from 1 to {}",
             limits.documents_max
         ))),
     }

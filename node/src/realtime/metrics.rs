@@ -34,12 +34,12 @@ impl Counters {
         for (name, help, number) in [
             (
                 "realtime_sockets",
-                "Open sockets of watching clients",
+                "Open realtime WebSocket connections",
                 &self.sockets,
             ),
             (
                 "realtime_watches",
-                "Watches of these sockets",
+                "Active watches on realtime connections",
                 &self.watches,
             ),
         ] {
@@ -51,12 +51,12 @@ impl Counters {
             ("realtime_events", "Events sent to watches", &self.events),
             (
                 "realtime_dropped_events",
-                "Events dropped because a socket was too slow; its watch resumed",
+                "Events dropped because a connection was too slow; the watch was then resumed",
                 &self.dropped,
             ),
             (
                 "realtime_resumptions",
-                "Watches resumed after a lost socket or dropped events",
+                "Watches resumed after a lost connection or dropped events",
                 &self.resumed,
             ),
         ] {

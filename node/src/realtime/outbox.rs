@@ -127,7 +127,7 @@ impl Outbox {
             fits
         };
         if !fits {
-            self.close(1013, "too much waits for this socket");
+            self.close(1013, "the send queue of this socket is full");
         }
         self.ready.notify_one();
         fits

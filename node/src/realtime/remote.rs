@@ -90,7 +90,7 @@ impl ChangeSource for Remote {
         let asked = self.router.ask_leader(self.group, "", body, late);
         let unread = |reason: String| {
             ChangesError::Storage(StorageError::io(
-                "read the changes of another node",
+                "failed to read changes from another node",
                 std::io::Error::other(reason),
             ))
         };
@@ -105,7 +105,7 @@ impl ChangeSource for Remote {
                 has_more,
             }),
             Ok(ForwardResponse::TooOld { oldest }) => Err(ChangesError::TooOld { oldest }),
-            Ok(_) => Err(unread("the leader answered something else".to_owned())),
+            Ok(_) => Err(unread("unexpected reply type from the leader".to_owned())),
             Err(failure) => Err(unread(failure.to_string())),
         }
     }
@@ -132,7 +132,7 @@ impl ChangeSource for Remote {
             } => Ok((documents, position)),
             _ => Err(Failure::new(
                 "SYS_ERR",
-                "the leader answered something else",
+                "unexpected reply type from the leader",
                 Retry::Never,
             )),
         }
@@ -192,6 +192,6 @@ fn read(group: &GroupRuntime, env: &str, body: ForwardBody, deadline: Instant) -
                 Failure::from(yunbase_docdb::Error::from(error)).into()
             }
         },
-        _ => Failure::new("SYS_ERR", "not a read of a watch", Retry::Never).into(),
+        _ => Failure::new("SYS_ERR", "the request is not a watch read", Retry::Never).into(),
     }
 }

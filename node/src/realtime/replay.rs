@@ -81,7 +81,7 @@ pub(crate) fn pass(source: &dyn ChangeSource, limits: &Limits, replays: Vec<Repl
     let late = Instant::now() + PASS_TIMEOUT;
     while !registry.is_empty() {
         if Instant::now() >= late {
-            let message = "the change log could not be read in time; try again";
+            let message = "timed out reading the change log; try again";
             fail_all(
                 registry,
                 &Failure::new("SERVER_TIMEOUT", message, Retry::Safe),

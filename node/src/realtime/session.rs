@@ -86,7 +86,7 @@ impl Session {
         let inbound: Inbound<'_> = match serde_json::from_str(text) {
             Ok(inbound) => inbound,
             Err(error) => {
-                let failure = message::invalid(format!("the message cannot be read: {error}"));
+                let failure = message::invalid(format!("cannot parse the message: {error}"));
                 self.fail(None, "", &failure);
                 return;
             }
@@ -95,7 +95,7 @@ impl Session {
         let too_long = |name: &str| name.len() > NAME_BYTES_MAX;
         if too_long(&inbound.request_id) || watch_id.is_some_and(too_long) {
             let failure = message::invalid(format!(
-                "watchId and requestId have at most {NAME_BYTES_MAX} bytes"
+                "watchId and requestId may have at most {NAME_BYTES_MAX} bytes"
             ));
             self.fail(None, "", &failure);
             return;
@@ -119,9 +119,7 @@ impl Session {
             }
             other => {
                 let shown: String = other.chars().take(32).collect();
-                Err(message::invalid(format!(
-                    "the message type `{shown}` is not known"
-                )))
+                Err(message::invalid(format!("unknown message type `{shown}`")))
             }
         };
         if let Err(failure) = outcome {
@@ -170,7 +168,7 @@ impl Session {
         if logins.len() >= logins_max && !logins.contains_key(&env) {
             return Err(Failure::new(
                 "EXCEED_REQUEST_LIMIT",
-                format!("a socket logs in to at most {logins_max} environments"),
+                format!("a socket may log in to at most {logins_max} environments"),
                 Retry::Never,
             ));
         }
@@ -185,14 +183,14 @@ impl Session {
             .or_else(|| self.hub.keys.only_env())
             .filter(|env| self.hub.keys.has_env(env))
             .ok_or_else(|| {
-                let message = "there is no environment of this name: check `env`";
+                let message = "the environment does not exist; check `env`";
                 Failure::new("INVALIID_ENV", message, Retry::Never)
             })
     }
 
     fn caller_in(&self, env: &str) -> Result<Caller, Failure> {
         self.logins.lock().get(env).cloned().ok_or_else(|| {
-            let message = "LOGIN comes first";
+            let message = "LOGIN must be sent first";
             Failure::new(LOGIN_FIRST, message, Retry::Never)
         })
     }
@@ -219,7 +217,7 @@ impl Session {
             deadline: Instant::now() + self.hub.limits.answer_timeout,
         };
         let task = self.tasks.clone().try_acquire_owned();
-        let task = task.map_err(|_| too_many("watches are being opened on this socket"))?;
+        let task = task.map_err(|_| too_many("watches being opened on this socket"))?;
         let turn = self.reserve(&watch_id)?;
         let (session, text, request_id) =
             (self.clone(), text.to_owned(), inbound.request_id.clone());
@@ -249,7 +247,7 @@ impl Session {
         tokio::time::timeout_at(late, work)
             .await
             .unwrap_or_else(|_| {
-                let message = "the watch could not be opened in time; try again";
+                let message = "timed out opening the watch; try again";
                 Err(Failure::new("SERVER_TIMEOUT", message, Retry::Safe))
             })
     }
@@ -293,7 +291,7 @@ impl Session {
                     watches.remove(watch_id);
                 }
                 drop(watches);
-                tracing::debug!(code = %failure.code, reason = failure.message, "watch refused");
+                tracing::debug!(code = %failure.code, reason = failure.message, "watch rejected");
                 self.fail(Some(watch_id), request_id, &failure);
             }
         }

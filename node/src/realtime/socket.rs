@@ -17,14 +17,14 @@ use super::outbox::{Next, Outbox};
 use super::session::Session;
 
 /// The server stops; every code but 3050 makes clients connect again, to this node or another.
-const CLOSE_RESTART: (u16, &str) = (1012, "the node stops");
-const CLOSE_IDLE: (u16, &str) = (4008, "nothing came for too long");
-const CLOSE_NO_LOGIN: (u16, &str) = (4001, "no LOGIN came");
+const CLOSE_RESTART: (u16, &str) = (1012, "the node is shutting down");
+const CLOSE_IDLE: (u16, &str) = (4008, "idle timeout");
+const CLOSE_NO_LOGIN: (u16, &str) = (4001, "LOGIN timeout");
 
 /// `GET /realtime`.
 pub(super) async fn upgrade(State(hub): State<Arc<Hub>>, upgrade: WebSocketUpgrade) -> Response {
     let Ok(permit) = hub.sockets.clone().try_acquire_owned() else {
-        let message = "this node has as many sockets as it may: try again shortly";
+        let message = "this node has reached its socket limit; retry later";
         return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
     };
     let bytes_max = hub.limits.message_bytes_max;
@@ -94,7 +94,7 @@ async fn read(hub: &Hub, session: &Arc<Session>, stream: &mut SplitStream<WebSoc
             Some(Ok(Message::Binary(bytes))) => match std::str::from_utf8(&bytes) {
                 Ok(text) => session.take(text),
                 Err(_) => {
-                    session.outbox.close(1007, "messages are JSON");
+                    session.outbox.close(1007, "messages must be JSON");
                     return;
                 }
             },
@@ -104,10 +104,10 @@ async fn read(hub: &Hub, session: &Arc<Session>, stream: &mut SplitStream<WebSoc
                 return;
             }
             Some(Err(error)) => {
-                tracing::debug!(%error, "a socket of a watching client broke");
+                tracing::debug!(%error, "realtime connection failed");
                 session
                     .outbox
-                    .close(1009, "the message cannot be read or is too large");
+                    .close(1009, "the message is malformed or too large");
                 return;
             }
         }

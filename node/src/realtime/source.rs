@@ -120,7 +120,7 @@ pub(crate) fn find_in(
     let OpReply::Found { documents, .. } = reply else {
         return Err(Failure::new(
             "SYS_ERR",
-            "the database answered with another kind of reply",
+            "unexpected reply type from the database",
             Retry::Never,
         ));
     };

@@ -89,12 +89,12 @@ impl Drop for First {
 
 /// The end of a watch that would go on if it were opened anew.
 pub(crate) fn interrupted(why: &str) -> Failure {
-    let message = format!("{why}: open the watch anew");
+    let message = format!("{why}; reopen the watch");
     Failure::new("WATCH_INTERRUPTED", message, Retry::Safe)
 }
 
 fn too_many() -> Failure {
-    let message = "too many watches on this node: close some, or ask another node";
+    let message = "too many watches on this node; close some, or use another node";
     Failure::new("EXCEED_CONCURRENT_REQUEST_LIMIT", message, Retry::Safe)
 }
 
@@ -108,7 +108,7 @@ impl Hub {
         let limits = &self.limits;
         if asked.filter.as_bytes().len() > limits.query_bytes_max {
             let bytes_max = limits.query_bytes_max;
-            let message = format!("the filter of a watch has at most {bytes_max} bytes");
+            let message = format!("the filter of a watch may have at most {bytes_max} bytes");
             return Err(invalid(message));
         }
         if asked
@@ -116,7 +116,7 @@ impl Hub {
             .is_some_and(|limit| limit > limits.documents_max)
         {
             let documents_max = limits.documents_max;
-            let message = format!("the limit of a watch is at most {documents_max}");
+            let message = format!("the limit of a watch may be at most {documents_max}");
             return Err(invalid(message));
         }
         let place = |places: &Arc<Semaphore>| places.clone().try_acquire_owned();
@@ -281,10 +281,10 @@ impl Reader {
         let read = self.source.changes(self.position, &self.limits);
         let read = read.map_err(|error| match error {
             ChangesError::TooOld { .. } => {
-                interrupted("the change log was cut before this watch had read it")
+                interrupted("the change log was truncated before this watch had read it")
             }
             ChangesError::Storage(error) => {
-                tracing::warn!(%error, "read the change log");
+                tracing::warn!(%error, "failed to read the change log");
                 interrupted("the change log could not be read")
             }
         })?;

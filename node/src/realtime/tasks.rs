@@ -65,7 +65,7 @@ impl GroupTasks {
     /// Has a watch resume; its answer comes through its own channel.
     pub(crate) fn replay(&self, replay: Replay) -> Result<(), Failure> {
         self.replays.try_send(replay).map_err(|_| {
-            let message = "too many watches resume at one time: try again shortly";
+            let message = "too many watches are resuming at once; retry later";
             Failure::new("EXCEED_CONCURRENT_REQUEST_LIMIT", message, Retry::Safe)
         })
     }
@@ -113,7 +113,7 @@ async fn follow(
         })
         .await;
         (follower, has_more) = worked.unwrap_or_else(|error| {
-            tracing::error!(%error, "following the change log broke off; its watches resume");
+            tracing::error!(%error, "change log reader failed; resuming its watches");
             (Follower::new(source.clone(), limits.clone()), false)
         });
     }
@@ -134,7 +134,7 @@ async fn resume(
         let (source, limits) = (source.clone(), limits.clone());
         let pass = tokio::task::spawn_blocking(move || replay::pass(&*source, &limits, replays));
         if let Err(error) = pass.await {
-            tracing::error!(%error, "resuming watches broke off");
+            tracing::error!(%error, "task that resumes watches failed");
         }
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn issue(
         Caller::Administrator { key_id } => Holder::Administrator(key_id.clone()),
         Caller::User(user) => Holder::User((**user).clone()),
         Caller::System => {
-            let message = "the node itself watches without a ticket";
+            let message = "watch tickets are not issued to the system caller";
             return Err(Failure::new("SYS_ERR", message, Retry::Never));
         }
     };
@@ -42,7 +42,7 @@ pub(crate) fn issue(
     let payload = serde_json::to_vec(&ticket)
         .map_err(|error| Failure::new("SYS_ERR", error.to_string(), Retry::Never))?;
     seal.seal(Kind::Ticket, env, &payload).ok_or_else(|| {
-        let message = "this node does not know its cluster yet; try again shortly";
+        let message = "this node has not loaded the cluster metadata yet; retry later";
         Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
     })
 }
@@ -50,11 +50,12 @@ pub(crate) fn issue(
 /// Who holds a ticket for `env` that is in force at `now_ms`.
 pub(crate) fn check(seal: &Seal, env: &str, text: &str, now_ms: i64) -> Result<Caller, Failure> {
     if text.is_empty() {
-        let message = "LOGIN carries no signStr: ask auth.wsWebSign for one";
+        let message = "LOGIN has no signStr; call auth.wsWebSign to get one";
         return Err(Failure::new("SIGN_PARAM_INVALID", message, Retry::Never));
     }
     let invalid = || {
-        let message = "the signStr was not given out for this environment: ask auth.wsWebSign anew";
+        let message =
+            "signStr was not issued for this environment; call auth.wsWebSign to get a new one";
         Failure::new("SIGN_INVALID_ERROR", message, Retry::Never)
     };
     if text.len() > TICKET_BYTES_MAX {
@@ -63,7 +64,7 @@ pub(crate) fn check(seal: &Seal, env: &str, text: &str, now_ms: i64) -> Result<C
     let payload = seal.open(Kind::Ticket, env, text).ok_or_else(invalid)?;
     let ticket: Ticket = serde_json::from_slice(&payload).map_err(|_| invalid())?;
     if now_ms >= ticket.expires_at_ms {
-        let message = "the signStr has expired: ask auth.wsWebSign anew";
+        let message = "signStr expired; call auth.wsWebSign to get a new one";
         return Err(Failure::new("SIGN_EXPIRED_ERROR", message, Retry::Never));
     }
     Ok(match ticket.holder {

@@ -117,7 +117,7 @@ impl Rules {
             .find(|key| !matches!(key.as_str(), "mode" | "rule"))
         {
             return Err(form(format!(
-                "the access document has the member `{other}`; it has `mode` and for CUSTOM `rule`"
+                "the access document has the unknown member `{other}`; expected `mode` and, for CUSTOM, `rule`"
             )));
         }
         let rules = match access.get("mode").and_then(Bson::as_str) {
@@ -128,19 +128,22 @@ impl Rules {
             Some("CUSTOM") => {
                 let Some(Bson::Document(rule)) = access.get("rule") else {
                     return Err(form(
-                        "CUSTOM needs `rule`, an object of rules such as {\"read\": true}".into(),
+                        "CUSTOM requires `rule`, an object of rules such as {\"read\": true}"
+                            .into(),
                     ));
                 };
                 return Ok(Self::Custom(Box::new(CustomRules::parse(rule)?)));
             }
             _ => {
                 return Err(form(
-                    "`mode` is one of READONLY, PRIVATE, ADMINWRITE, ADMINONLY, CUSTOM".into(),
+                    "`mode` must be one of READONLY, PRIVATE, ADMINWRITE, ADMINONLY, CUSTOM".into(),
                 ));
             }
         };
         if access.contains_key("rule") {
-            return Err(form("`rule` is for mode CUSTOM; leave it out".into()));
+            return Err(form(
+                "`rule` is only valid with mode CUSTOM; omit it".into(),
+            ));
         }
         Ok(rules)
     }
@@ -181,7 +184,7 @@ impl CustomRules {
             )
         }) {
             return Err(AccessError::Form(format!(
-                "`rule` has the member `{other}`; it has read, write, create, update, delete"
+                "`rule` has the unknown member `{other}`; expected read, write, create, update or delete"
             )));
         }
         // Parsed even where the finer rules leave it without effect, so that a mistake in it is found.
@@ -214,7 +217,7 @@ impl Rule {
                 }),
             },
             Some(_) => Err(AccessError::Form(format!(
-                "rule `{name}` is neither a boolean nor an expression in a string"
+                "rule `{name}` must be a boolean or a string containing an expression"
             ))),
         }
     }
@@ -270,7 +273,7 @@ mod tests {
         for (access, part) in [
             (rawdoc! { "mode": "OPEN" }, "READONLY"),
             (rawdoc! { "mode": "CUSTOM" }, "rule"),
-            (rawdoc! { "mode": "PRIVATE", "rule": {} }, "leave it out"),
+            (rawdoc! { "mode": "PRIVATE", "rule": {} }, "omit it"),
             (rawdoc! { "mode": "PRIVATE", "x": 1 }, "`x`"),
             (
                 rawdoc! { "mode": "CUSTOM", "rule": { "reed": true } },

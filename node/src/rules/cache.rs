@@ -48,7 +48,7 @@ impl RuleCache {
         }
         let rules = Arc::new(Rules::parse(access).map_err(|error| {
             denied(format!(
-                "the rules of collection '{collection}' are not understood here: {error}"
+                "this node cannot parse the rules of collection '{collection}': {error}"
             ))
         })?);
         self.compiled.insert(key, rules.clone());

@@ -76,7 +76,7 @@ pub fn subject_of(op: &Op) -> Result<(Action, &str), Failure> {
         Op::Remove { collection, .. } => (Action::Delete, collection),
         _ => {
             return Err(denied(
-                "this operation is for administrators; use a secret key or a cloud function",
+                "this operation is restricted to administrators; use a secret key or a cloud function",
             ));
         }
     };
@@ -87,7 +87,7 @@ pub fn subject_of(op: &Op) -> Result<(Action, &str), Failure> {
 fn check_collection(collection: &str) -> Result<(), Failure> {
     if is_system(collection) {
         return Err(denied(format!(
-            "collection '{collection}' belongs to the system"
+            "collection '{collection}' is reserved for the system"
         )));
     }
     Ok(())
@@ -172,7 +172,7 @@ pub async fn enforce(
                 multi,
             }
         }
-        _ => return Err(denied("this operation is for administrators")),
+        _ => return Err(denied("this operation is restricted to administrators")),
     };
     let (op, guard) = (Box::new(op), Box::new(guard));
     Ok(if joined.is_empty() {
@@ -361,7 +361,7 @@ impl<'a> Judge<'a> {
                 Err(Stop::Fetch(key)) => {
                     if self.fetched.len() >= REQUEST_GETS_MAX {
                         return Err(denied(format!(
-                            "rule `{}` of collection '{}' reads more than {REQUEST_GETS_MAX} documents for this request; send less at once",
+                            "rule `{}` of collection '{}' reads more than {REQUEST_GETS_MAX} documents for this request; split the request",
                             action.as_str(),
                             self.collection
                         )));
@@ -373,7 +373,7 @@ impl<'a> Judge<'a> {
                 Err(Stop::Unfixed(path)) => {
                     let Some(id) = fixed.get("_id").cloned() else {
                         return Err(denied(format!(
-                            "rule `{}` of collection '{}' reads a document named by `doc.{path}`: the query must fix that field with an equality",
+                            "rule `{}` of collection '{}' reads a document identified by `doc.{path}`; the query must have an equality condition on that field",
                             action.as_str(),
                             self.collection
                         )));
@@ -389,7 +389,7 @@ impl<'a> Judge<'a> {
                 }
                 Err(Stop::Senseless(reason) | Stop::Unclear(reason)) => {
                     return Err(denied(format!(
-                        "rule `{}` of collection '{}' does not fit this request: {reason}",
+                        "rule `{}` of collection '{}' cannot be evaluated for this request: {reason}",
                         action.as_str(),
                         self.collection
                     )));
@@ -410,7 +410,7 @@ impl<'a> Judge<'a> {
             Err(missing) => missing.map_or(source.root.span, |test| test.span),
         };
         Err(denied(format!(
-            "the query must contain the condition `{}` that a rule of collection '{}' demands",
+            "the query must contain the condition `{}` required by a rule of collection '{}'",
             missing.of(&source.source),
             self.collection
         )))
@@ -529,7 +529,7 @@ impl<'a> Judge<'a> {
 
     fn closed(&self, action: Action) -> Failure {
         denied(format!(
-            "collection '{}' allows no `{}` by end users ({})",
+            "collection '{}' does not allow `{}` by end users ({})",
             self.collection,
             action.as_str(),
             self.rules.mode()
@@ -538,7 +538,7 @@ impl<'a> Judge<'a> {
 
     fn refused(&self, action: Action, expression: &Expression) -> Failure {
         denied(format!(
-            "rule `{}` of collection '{}' does not hold for this request: {}",
+            "rule `{}` of collection '{}' is not satisfied by this request: {}",
             action.as_str(),
             self.collection,
             expression.source

@@ -235,7 +235,7 @@ impl<'a> Folder<'a> {
                         Value::Lost => Bson::Undefined,
                         Value::Field(path) => {
                             return Err(Stop::Senseless(format!(
-                                "`doc.{path}` stands in a list that is compared as a whole; use `in`"
+                                "`doc.{path}` appears in a list that is compared as a whole; use `in`"
                             )));
                         }
                     });
@@ -252,7 +252,7 @@ impl<'a> Folder<'a> {
             },
             Kind::Get { path, field } => self.get(path, field)?,
             Kind::Not(_) | Kind::And(_) | Kind::Or(_) | Kind::Compare(..) | Kind::In(..) => {
-                return Err(Stop::Senseless("a condition stands for a value".to_owned()));
+                return Err(Stop::Senseless("a condition is used as a value".to_owned()));
             }
         })
     }
@@ -266,7 +266,7 @@ impl<'a> Folder<'a> {
                     && let Some(other) = changes.other_at(path)
                 {
                     return Err(Stop::Unclear(format!(
-                        "`request.data.{}` is what an update sets, and this one changes '{other}' in another way; use `set`",
+                        "`request.data.{}` refers to a value that an update sets, but this update changes '{other}' with another operator; use `set`",
                         path.join(".")
                     )));
                 }
@@ -296,7 +296,7 @@ impl<'a> Folder<'a> {
             Some(Bson::String(path)) => path,
             _ => {
                 return Err(Stop::Senseless(
-                    "the path of a get() is not a text for this request".to_owned(),
+                    "the path of a get() is not a string for this request".to_owned(),
                 ));
             }
         };
@@ -355,7 +355,7 @@ impl<'a> Folder<'a> {
                     Some(Bson::Int64(value)) => text.push_str(&value.to_string()),
                     _ => {
                         return Err(Stop::Senseless(
-                            "a value in a template is neither text nor a whole number for this request"
+                            "a value in a template is neither a string nor an integer for this request"
                                 .to_owned(),
                         ));
                     }

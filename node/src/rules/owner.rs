@@ -81,7 +81,7 @@ pub fn check_update(update: &RawDocument) -> Result<(), Failure> {
 
 fn forged() -> Failure {
     denied(format!(
-        "field `{OWNER}` says whose a document is and is set by the server; leave it out"
+        "field `{OWNER}` identifies the document's owner and is set by the server; omit it"
     ))
 }
 

@@ -410,7 +410,8 @@ impl Parser {
             if !valid {
                 return Err(Mistake {
                     at: path.span.start,
-                    message: "expected 'database.<collection>.<id>' with a collection that is not the system's".to_owned(),
+                    message: "expected 'database.<collection>.<id>' with a non-system collection"
+                        .to_owned(),
                 });
             }
         }
@@ -435,8 +436,7 @@ impl Parser {
                     TokenKind::Integer(index) if indexes => index.to_string(),
                     TokenKind::Integer(_) | TokenKind::Float(_) => {
                         self.at -= 1;
-                        return self
-                            .expected("a field name: elements of arrays are asked for with `in`");
+                        return self.expected("a field name (use `in` to test array elements)");
                     }
                     _ => {
                         self.at -= 1;

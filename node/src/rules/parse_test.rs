@@ -98,7 +98,7 @@ fn mistakes_are_placed_and_say_what_was_expected() {
         ),
         (
             "doc.a.0 == 1",
-            "at character 7: expected a field name: elements",
+            "at character 7: expected a field name (use `in`",
         ),
         ("doc['$a'] == 1", "expected the name of a field"),
         ("docs.a == 1", "at character 1: expected a value: `auth`"),
@@ -123,24 +123,21 @@ fn mistakes_are_placed_and_say_what_was_expected() {
         ("!doc.a == 1", "write `!(a == b)`"),
         (
             "doc.a == 'x",
-            "at character 10: expected the end of the text",
+            "at character 10: expected the end of the string",
         ),
         ("doc.a in [1, 2", "expected `,` or `]`, found the end"),
-        ("doc.a == 'a' + 'b'", "join texts in a template"),
+        ("doc.a == 'a' + 'b'", "concatenate strings with a template"),
         (
             "get('users.1').a == 1",
             "at character 5: expected 'database.<collection>.<id>'",
         ),
-        ("get('database._sys.x').a == 1", "not the system's"),
+        ("get('database._sys.x').a == 1", "non-system collection"),
         ("get(`database.u.${auth.uid`).a == 1", "expected `}`"),
         (
             "get(`database.u.${auth.uid now}`).a == 1",
             "expected `}`, found `now`",
         ),
-        (
-            "doc.a == 99999999999999999999",
-            "expected a number of 64 bits",
-        ),
+        ("doc.a == 99999999999999999999", "expected a 64-bit number"),
         ("doc.a == #", "found `#`"),
     ] {
         let error = mistake(source);

@@ -70,21 +70,21 @@ impl RulesService {
         reader: Reader,
     ) -> Result<TryRulesResponse, Failure> {
         let place = self.trials.clone().try_acquire_owned().map_err(|_| {
-            let message = "too many rules are tried on this node: try again shortly";
+            let message = "too many concurrent rule tests on this node; retry later";
             Failure::new("EXCEED_CONCURRENT_REQUEST_LIMIT", message, Retry::Safe)
         })?;
         if is_system(&asked.collection) && asked.collection != FILES {
-            return Ok(refused("the collection belongs to the system"));
+            return Ok(refused("the collection is reserved for the system"));
         }
         let Some(user) = user_of(asked.user.unwrap_or_default())? else {
             return Ok(refused(
-                "whoever has not signed in, if only anonymously, is refused before any rule",
+                "callers who are not signed in, at least anonymously, are denied before any rule is evaluated",
             ));
         };
         let action = Action::ALL
             .into_iter()
             .find(|action| action.as_str() == asked.action)
-            .ok_or_else(|| invalid("`action` is read, create, update or delete"))?;
+            .ok_or_else(|| invalid("`action` must be read, create, update or delete"))?;
         let rules = match given("access", asked.access)? {
             Some(access) => access,
             None => reader.access(&asked.collection).await?,
@@ -158,7 +158,7 @@ fn refused(reason: &str) -> TryRulesResponse {
 
 fn shown(subject: &str, part: Part) -> RulePart {
     let (value, problem) = match part.value {
-        Ok(Bson::Undefined) => (None, "there is nothing at this path".to_owned()),
+        Ok(Bson::Undefined) => (None, "nothing exists at this path".to_owned()),
         Ok(value) => match RawDocumentBuf::try_from(&doc! { "": value }) {
             Ok(value) => (Some(value), String::new()),
             Err(error) => (None, error.to_string()),
@@ -175,7 +175,7 @@ fn shown(subject: &str, part: Part) -> RulePart {
 }
 
 fn too_slow() -> Failure {
-    let message = "the trial took longer than a request may: try smaller documents";
+    let message = "the rule test exceeded the request timeout; use smaller documents";
     Failure::new("SERVER_TIMEOUT", message, Retry::Never)
 }
 
@@ -199,7 +199,7 @@ fn user_of(asked: TrialUser) -> Result<Option<EndUser>, Failure> {
             .into_iter()
             .find(|known| known.as_str() == name)
             .ok_or_else(|| {
-                invalid("`login_type` is ANONYMOUS, USERNAME, EMAIL, PHONE, CUSTOM or WECHAT")
+                invalid("`login_type` must be ANONYMOUS, USERNAME, EMAIL, PHONE, CUSTOM or WECHAT")
             })?,
     };
     let or = |one: &String, other: &String| if one.is_empty() { other } else { one }.clone();
@@ -225,7 +225,7 @@ fn checked(name: &str, document: RawDocumentBuf) -> Result<RawDocumentBuf, Failu
         return Err(Failure::new(
             "EXCEED_REQUEST_SIZE_LIMIT",
             format!(
-                "`{name}` is larger than {TRIED_DOCUMENT_BYTES_MAX} bytes: rules are tried on smaller documents"
+                "`{name}` is larger than {TRIED_DOCUMENT_BYTES_MAX} bytes; test rules with smaller documents"
             ),
             Retry::Never,
         ));
@@ -287,7 +287,7 @@ impl Reader {
     /// The document of the collection whose `_id` is that of `{"": _id}`.
     async fn before(&self, collection: &str, id: &RawDocument) -> Result<RawDocumentBuf, Failure> {
         let id = id.get("").ok().flatten();
-        let id = id.ok_or_else(|| invalid("`before_id` is `{\"\": _id}`"))?;
+        let id = id.ok_or_else(|| invalid("`before_id` must have the form `{\"\": _id}`"))?;
         let filter = rawdoc! { "_id": { "$eq": bson::RawBson::from(id) } };
         let found = self.find(collection, filter).await?;
         found.ok_or_else(|| invalid("there is no document with the `_id` of `before_id`"))
@@ -314,7 +314,7 @@ impl Reader {
             }
             _ => Err(Failure::new(
                 "SYS_ERR",
-                "the database answered something else",
+                "unexpected reply type from the database",
                 Retry::Never,
             )),
         }

@@ -34,7 +34,7 @@ impl fmt::Display for TokenKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Name(name) => write!(f, "`{name}`"),
-            Self::Text(_) => f.write_str("a text"),
+            Self::Text(_) => f.write_str("a string"),
             Self::Integer(_) | Self::Float(_) => f.write_str("a number"),
             Self::Template(_) => f.write_str("a template"),
             Self::Symbol(symbol) => write!(f, "`{symbol}`"),
@@ -151,7 +151,7 @@ impl<'a> Reader<'a> {
                 Ok(TokenKind::Symbol(symbol))
             }
             None if first == '+' => mistake(
-                "expected an operator of rules, found `+`: join texts in a template, `a${b}`"
+                "expected a rule operator, found `+`; concatenate strings with a template, `a${b}`"
                     .to_owned(),
             ),
             None => mistake(format!("expected a value or an operator, found `{first}`")),
@@ -174,7 +174,7 @@ impl<'a> Reader<'a> {
         let text = &self.source[start..self.at];
         let wrong = || Mistake {
             at: start,
-            message: "expected a number of 64 bits".to_owned(),
+            message: "expected a 64-bit number".to_owned(),
         };
         if text.contains('.') {
             text.parse().map(TokenKind::Float).map_err(|_| wrong())
@@ -187,7 +187,7 @@ impl<'a> Reader<'a> {
     fn character(&mut self, start: usize) -> Result<char, Mistake> {
         let endless = || Mistake {
             at: start,
-            message: "expected the end of the text that begins here".to_owned(),
+            message: "expected the end of the string that begins here".to_owned(),
         };
         let character = self.peek().ok_or_else(endless)?;
         self.at += character.len_utf8();

@@ -54,7 +54,7 @@ impl<'a> Trial<'a> {
         let missing = |what: &str| {
             Failure::new(
                 "INVALID_PARAM",
-                format!("`{}` needs the document {what}", self.action.as_str()),
+                format!("`{}` requires the `{what}` document", self.action.as_str()),
                 crate::call::Retry::Never,
             )
         };
@@ -90,11 +90,14 @@ pub async fn test(
     if let (Action::Update, Some(before), Some(after)) = (trial.action, trial.before, trial.after)
         && before.get(OWNER).ok() != after.get(OWNER).ok()
     {
-        return verdict(false, format!("`{OWNER}` never changes"));
+        return verdict(false, format!("`{OWNER}` cannot be changed"));
     }
     match rules.permission(trial.action) {
-        Permission::Everyone => verdict(true, format!("{mode} allows `{action}` to everyone")),
-        Permission::Nobody => verdict(false, format!("{mode} allows `{action}` to no end user")),
+        Permission::Everyone => verdict(true, format!("{mode} allows `{action}` for everyone")),
+        Permission::Nobody => verdict(
+            false,
+            format!("{mode} does not allow `{action}` for end users"),
+        ),
         Permission::Owner => {
             let owns = subjects.iter().all(|(_, document)| {
                 document
@@ -104,7 +107,9 @@ pub async fn test(
             let is_or_not = if owns { "is" } else { "is not" };
             verdict(
                 owns,
-                format!("{mode} allows `{action}` to the owner, which the caller {is_or_not}"),
+                format!(
+                    "{mode} allows `{action}` for the owner, and the caller {is_or_not} the owner"
+                ),
             )
         }
         Permission::When(expression) => {
@@ -121,7 +126,7 @@ pub async fn test(
                     Err(reason) => {
                         return verdict(
                             false,
-                            format!("rule `{action}` does not fit the {name}: {reason}"),
+                            format!("rule `{action}` cannot be evaluated for the {name}: {reason}"),
                         );
                     }
                 }

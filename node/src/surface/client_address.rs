@@ -28,7 +28,9 @@ impl TrustedProxies {
             IpNet::from_str(text)
                 .or_else(|_| IpAddr::from_str(text).map(IpNet::from))
                 .map_err(|_| {
-                    format!("`{text}` is no address or network such as 10.0.0.1 or 10.0.0.0/24")
+                    format!(
+                        "`{text}` is not an IP address or network such as 10.0.0.1 or 10.0.0.0/24"
+                    )
                 })
         };
         texts

@@ -81,7 +81,7 @@ pub async fn serve(
             accepted = listener.accept() => match accepted {
                 Ok(accepted) => accepted,
                 Err(error) => {
-                    tracing::warn!(%error, "accept a client connection");
+                    tracing::warn!(%error, "failed to accept a client connection");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                     continue;
                 }
@@ -89,7 +89,7 @@ pub async fn serve(
             () = stopped(&mut stop) => break,
         };
         if let Err(error) = stream.set_nodelay(true) {
-            tracing::debug!(%error, "set TCP_NODELAY");
+            tracing::debug!(%error, "failed to set TCP_NODELAY");
         }
         let proxies = proxies.clone();
         let service = router
@@ -130,7 +130,7 @@ pub async fn serve_inside(stream: TcpStream, router: Router, host: PublicHost) {
     let builder = builder(HttpLimits::default());
     let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
     if let Err(error) = connection.await {
-        tracing::debug!(%error, "connection of a function ended");
+        tracing::debug!(%error, "function connection ended");
     }
 }
 

@@ -46,7 +46,7 @@ pub fn split(listener: TcpListener) -> Lanes {
             let (stream, _) = match listener.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => {
-                    tracing::warn!(%error, "accept a connection of a peer");
+                    tracing::warn!(%error, "failed to accept a peer connection");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                     continue;
                 }
@@ -58,9 +58,9 @@ pub fn split(listener: TcpListener) -> Lanes {
                     Ok(Ok((stream, true))) => drop(to_bulk.send(Ok(stream)).await),
                     Ok(Ok((stream, false))) => drop(to_prompt.send(Ok(stream)).await),
                     Ok(Err(error)) => {
-                        tracing::debug!(%error, "a connection of a peer broke at once");
+                        tracing::debug!(%error, "peer connection failed before sending data");
                     }
-                    Err(_) => tracing::debug!("a connection of a peer said nothing"),
+                    Err(_) => tracing::debug!("peer connection sent no data"),
                 }
             });
         }

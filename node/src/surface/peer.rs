@@ -46,7 +46,7 @@ impl MemberDoor {
             .flat_map(|certificates| certificates.iter())
             .next()
             .and_then(|certificate| node_of(certificate))
-            .ok_or_else(|| Status::unauthenticated("this needs a node's certificate"))?;
+            .ok_or_else(|| Status::unauthenticated("a node certificate is required"))?;
         self.check(node)
     }
 
@@ -172,8 +172,8 @@ impl PeerCalls {
         let connected = tokio::time::timeout(INSPECT_TIMEOUT, endpoint.connect()).await;
         match connected {
             Ok(Ok(channel)) => Ok(MembershipClient::new(channel)),
-            Ok(Err(error)) => Err(format!("node {node} does not answer: {error}")),
-            Err(_) => Err(format!("node {node} does not answer")),
+            Ok(Err(error)) => Err(format!("node {node} is not responding: {error}")),
+            Err(_) => Err(format!("node {node} is not responding")),
         }
     }
 
@@ -215,7 +215,7 @@ impl PeerCalls {
                 Ok(ReplicaState { applied, digest })
             }
             Ok(Err(status)) => Err(status.message().to_owned()),
-            Err(_) => Err(format!("node {node} gives no digest in time")),
+            Err(_) => Err(format!("timed out waiting for a digest from node {node}")),
         }
     }
 }

@@ -105,7 +105,7 @@ pub(super) async fn edit(auth: &Auth, request: &Request) -> AuthResult<Value> {
             return Err(AuthError::new(
                 Reason::ProviderNotEnabled,
                 format!(
-                    "`{member}` has to be verified, which needs an SMS or e-mail sender, and this version has none"
+                    "`{member}` requires verification by SMS or e-mail, which this version does not support"
                 ),
             ));
         }
@@ -151,7 +151,7 @@ pub(super) async fn sudo(auth: &Auth, request: &Request) -> AuthResult<Value> {
     if request.text("verification_token")?.is_some() {
         return Err(AuthError::new(
             Reason::InvalidVerificationCode,
-            "verification codes need an SMS or e-mail sender, and this version has none: send `password`",
+            "verification codes require an SMS or e-mail sender, which this version does not support; send `password`",
         ));
     }
     let password = request.text("password")?.unwrap_or_default();
@@ -180,7 +180,7 @@ async fn prove_again(
     }
     Err(AuthError::new(
         Reason::PermissionDenied,
-        "this needs the password once more: get a `sudo_token` from /auth/v1/user/sudo",
+        "this operation requires password confirmation; get a `sudo_token` from /auth/v1/user/sudo",
     ))
 }
 
@@ -225,13 +225,13 @@ pub(super) async fn query(auth: &Auth, request: &Request) -> AuthResult<Value> {
     if caller.login_type == crate::call::LoginType::Anonymous {
         return Err(AuthError::new(
             Reason::PermissionDenied,
-            "looking up users needs a user who is not anonymous",
+            "anonymous users may not look up users",
         ));
     }
     let ids = request.asked_all("id");
     if ids.len() > QUERY_USERS_MAX {
         return Err(AuthError::argument(format!(
-            "one query names at most {QUERY_USERS_MAX} users"
+            "a query may specify at most {QUERY_USERS_MAX} users"
         )));
     }
     let mut found = Vec::new();

@@ -61,7 +61,7 @@ async fn answer(State(door): State<Arc<Door>>, request: HttpRequest) -> Response
         .take(80)
         .collect();
     match &outcome {
-        Ok(_) => tracing::debug!(request_id, path, duration_us, "login request answered"),
+        Ok(_) => tracing::debug!(request_id, path, duration_us, "login request completed"),
         Err(error) => {
             let error = error.reason.name();
             tracing::info!(
@@ -69,7 +69,7 @@ async fn answer(State(door): State<Arc<Door>>, request: HttpRequest) -> Response
                 path,
                 duration_us,
                 error,
-                "login request refused"
+                "login request rejected"
             );
         }
     }
@@ -81,7 +81,7 @@ impl Door {
         let Ok(_permit) = self.requests.try_acquire() else {
             return Err(AuthError::new(
                 Reason::Unavailable,
-                "the server works on as many sign-ins as it may: try again shortly",
+                "too many concurrent sign-in requests; retry later",
             ));
         };
         let AuthLimits {
@@ -97,7 +97,7 @@ impl Door {
             Ok(Err(_panic)) => Err(AuthError::internal("a login request panicked")),
             Err(_elapsed) => Err(AuthError::new(
                 Reason::Unavailable,
-                "the server did not finish in time: try again",
+                "the request timed out; try again",
             )),
         }
     }
@@ -148,7 +148,7 @@ async fn dispatch(auth: &Auth, request: &Request) -> AuthResult<Value> {
 
 /// What a request that is not carried out asks for: each names what it would take.
 fn missing(method: &Method, action: &str) -> AuthError {
-    let sender = "it needs an SMS or e-mail sender, and this version has none";
+    let sender = "it requires an SMS or e-mail sender, which this version does not support";
     let (reason, why) = match action {
         "verification"
         | "verification/verify"
@@ -158,11 +158,11 @@ fn missing(method: &Method, action: &str) -> AuthError {
         | "user/contact" => (Reason::ProviderNotEnabled, sender),
         "captcha/init" | "captcha/data" | "captcha/data/verify" => (
             Reason::ProviderNotEnabled,
-            "it needs a captcha service, and this version has none: it asks for none either",
+            "this version has no captcha service and never requires a captcha",
         ),
         "provider/uri" => (
             Reason::ProviderNotEnabled,
-            "it needs an OAuth provider with pages of its own, and this version has none",
+            "it requires an OAuth provider with its own sign-in pages, which this version does not support",
         ),
         "signin/username" | "signin/publickey" | "signin/publichkey" => (
             Reason::Unimplemented,
@@ -170,16 +170,19 @@ fn missing(method: &Method, action: &str) -> AuthError {
         ),
         "token/clientCredential" => (
             Reason::Unimplemented,
-            "servers sign their requests with a secret key instead",
+            "servers must sign their requests with a secret key instead",
         ),
-        _ => (Reason::Unimplemented, "it is not part of this version"),
+        _ => (
+            Reason::Unimplemented,
+            "it is not implemented in this version",
+        ),
     };
     let shown: String = action
         .chars()
         .filter(char::is_ascii_graphic)
         .take(64)
         .collect();
-    AuthError::new(reason, format!("{method} {shown} is refused: {why}"))
+    AuthError::new(reason, format!("{method} {shown} is not supported: {why}"))
 }
 
 fn respond(outcome: AuthResult<Value>, request_id: &str) -> Response<Body> {

@@ -26,12 +26,12 @@ pub(super) async fn token(auth: &Auth, request: &Request) -> AuthResult<Value> {
         Some("phone") => {
             return Err(AuthError::new(
                 Reason::ProviderNotEnabled,
-                "signing in with the phone number of WeChat is not part of this version: use `open_id` or `union_id`",
+                "sign-in with a WeChat phone number is not supported by this version; use `open_id` or `union_id`",
             ));
         }
         Some(_) => {
             return Err(AuthError::argument(
-                "`provider_code_type` needs `open_id` or `union_id`",
+                "`provider_code_type` must be `open_id` or `union_id`",
             ));
         }
     };
@@ -83,7 +83,7 @@ pub(super) async fn unbind(auth: &Auth, request: &Request, provider: &str) -> Au
     if !by_name && !remains {
         return Err(AuthError::new(
             Reason::FailedPrecondition,
-            "this is the user's only way to sign in: set a user name and password first",
+            "this is the user's only sign-in method; set a user name and password first",
         ));
     }
     for identity in linked {

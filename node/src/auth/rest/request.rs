@@ -67,7 +67,7 @@ impl Request {
         let bearer = self
             .bearer
             .as_deref()
-            .ok_or_else(|| AuthError::unauthenticated("this needs an access token: sign in"))?;
+            .ok_or_else(|| AuthError::unauthenticated("an access token is required; sign in"))?;
         auth.end_user(&self.scope, bearer).await
     }
 
@@ -76,7 +76,7 @@ impl Request {
         match self.body.get(name) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.as_str()).filter(|text| !text.is_empty())),
-            Some(_) => Err(AuthError::argument(format!("`{name}` needs a text"))),
+            Some(_) => Err(AuthError::argument(format!("`{name}` must be a string"))),
         }
     }
 
@@ -125,7 +125,7 @@ async fn read_body(body: Body, bytes_max: usize) -> AuthResult<Vec<u8>> {
             AuthError::argument(if too_large {
                 format!("the body is larger than {bytes_max} bytes")
             } else {
-                "the body broke off".to_owned()
+                "the request body is incomplete".to_owned()
             })
         })
 }
@@ -159,7 +159,7 @@ fn method_of(method: &Method, headers: &HeaderMap) -> AuthResult<Method> {
         (&Method::POST, b"DELETE") => Ok(Method::DELETE),
         (&Method::POST, b"POST") => Ok(Method::POST),
         _ => Err(AuthError::argument(
-            "X-HTTP-Method-Override makes PATCH, PUT or DELETE of a POST and nothing else",
+            "X-HTTP-Method-Override can only change POST to PATCH, PUT or DELETE",
         )),
     }
 }
@@ -199,7 +199,7 @@ fn env_of(
         .or_else(basic);
     let Some(bearer) = bearer else {
         return named.ok_or_else(|| {
-            AuthError::argument("the request names no environment: pass `client_id`")
+            AuthError::argument("the request does not specify an environment; pass `client_id`")
         });
     };
     let Some(claimed) = claimed_env(bearer) else {
@@ -210,7 +210,7 @@ fn env_of(
     if named.is_some_and(|named| named != claimed) {
         return Err(AuthError::new(
             Reason::Unauthenticated,
-            "the access token is of another environment: sign in again",
+            "the access token belongs to another environment; sign in again",
         ));
     }
     Ok(claimed)

@@ -51,7 +51,7 @@ pub(super) async fn sign_up(auth: &Auth, request: &Request) -> AuthResult<Value>
             return Err(AuthError::new(
                 Reason::ProviderNotEnabled,
                 format!(
-                    "`{member}` has to be verified, which needs an SMS or e-mail sender, and this version has none: sign up with `username` and `password`"
+                    "`{member}` requires verification by SMS or e-mail, which this version does not support; sign up with `username` and `password`"
                 ),
             ));
         }
@@ -75,7 +75,7 @@ pub(super) async fn sign_up(auth: &Auth, request: &Request) -> AuthResult<Value>
 fn no_codes() -> AuthError {
     AuthError::new(
         Reason::InvalidVerificationCode,
-        "verification codes need an SMS or e-mail sender, and this version has none",
+        "verification codes require an SMS or e-mail sender, which this version does not support",
     )
 }
 
@@ -99,11 +99,11 @@ pub(super) async fn refresh(auth: &Auth, request: &Request) -> AuthResult<Value>
         "client_credentials" => {
             return Err(AuthError::new(
                 Reason::Unimplemented,
-                "servers sign their requests with a secret key instead of `client_credentials`",
+                "`client_credentials` is not supported; servers must sign their requests with a secret key",
             ));
         }
         _ => {
-            return Err(AuthError::argument("`grant_type` needs `refresh_token`"));
+            return Err(AuthError::argument("`grant_type` must be `refresh_token`"));
         }
     }
     let token = request.required("refresh_token")?;

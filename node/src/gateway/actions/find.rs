@@ -36,7 +36,7 @@ pub(super) async fn find(action: &Action<'_>) -> Result<Answer, Failure> {
     // The protocol has no way to say "there is more", so half a result must not look like a whole one.
     if !next.is_empty() && (documents.len() as u64) < limit {
         return Err(too_large(format!(
-            "only {} of the documents asked for fit into one result",
+            "only {} of the requested documents fit in one result",
             documents.len()
         )));
     }
@@ -84,7 +84,7 @@ pub(super) async fn one(action: &Action<'_>, ids: &[Bson]) -> Result<Answer, Fai
 
 /// The refusal of a result that does not fit into an answer.
 pub(super) fn too_large(what: String) -> Failure {
-    let message = what + ": ask for fewer documents or fields";
+    let message = what + "; request fewer documents or fields";
     Failure::new(codes::EXCEED_REQUEST_SIZE_LIMIT, message, Retry::Never)
 }
 

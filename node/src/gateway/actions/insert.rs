@@ -110,6 +110,6 @@ fn check_id(id: RawBsonRef<'_>) -> Result<(), Failure> {
 fn wrong_id() -> Failure {
     wrong(
         "_id",
-        "a string that is not empty or a finite number: leave it out to have one made",
+        "a non-empty string or a finite number; omit it to generate an id",
     )
 }

@@ -125,7 +125,7 @@ impl CallContext<'_> {
     /// Refuses an end user what only administrators may do, whatever the rules of a collection say.
     pub(super) fn require_administrator(&self, what: &str) -> Result<(), Failure> {
         if matches!(self.caller, Caller::User(_)) {
-            let message = format!("{what} needs a secret key: end users may not do it");
+            let message = format!("{what} requires a secret key and is not available to end users");
             return Err(Failure::new(codes::ACTION_FORBIDDEN, message, Retry::Never));
         }
         Ok(())
@@ -232,7 +232,7 @@ fn refuse_other_database(params: &Params<'_>, env: &str) -> Result<(), Failure> 
 pub(super) fn unexpected_reply() -> Failure {
     Failure::new(
         codes::SYS_ERR,
-        "the database answered with another kind of reply",
+        "unexpected reply type from the database",
         Retry::SameSequence,
     )
 }
@@ -240,7 +240,7 @@ pub(super) fn unexpected_reply() -> Failure {
 pub(super) fn unreadable(error: &impl std::fmt::Display) -> Failure {
     Failure::new(
         codes::SYS_ERR,
-        format!("an answer of the database cannot be read: {error}"),
+        format!("cannot decode the database response: {error}"),
         Retry::Never,
     )
 }

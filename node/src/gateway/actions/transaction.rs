@@ -51,7 +51,7 @@ pub(super) async fn end(action: &Action<'_>, how: Step) -> Result<Answer, Failur
 
 fn required<'a>(action: &'a Action<'_>) -> Result<&'a str, Failure> {
     let id = action.transaction.as_deref();
-    id.ok_or_else(|| wrong("transactionId", "the id of a transaction"))
+    id.ok_or_else(|| wrong("transactionId", "a transaction id"))
 }
 
 fn named(family: Family, id: &str) -> Answer {
@@ -180,7 +180,7 @@ fn one(params: &Params<'_>) -> Result<RawDocumentBuf, Failure> {
             if filter.is_empty() {
                 return Err(Failure::new(
                     codes::INVALID_PARAM,
-                    "inside a transaction name the document by its _id",
+                    "inside a transaction, specify the document by its _id",
                     Retry::Never,
                 ));
             }

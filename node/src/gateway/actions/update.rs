@@ -34,7 +34,7 @@ pub(super) async fn modify(action: &Action<'_>) -> Result<Answer, Failure> {
     if !merge && multi {
         return Err(wrong(
             "multi",
-            "the value false when merge is false: one document replaces one document",
+            "false when merge is false, because a replacement applies to one document",
         ));
     }
     let update = UpdateOp {
@@ -187,7 +187,7 @@ pub(in crate::gateway) fn operators(data: &RawDocumentBuf) -> Result<RawDocument
         }
     }
     if with_operator && plain {
-        return Err(wrong("data", "either operators or plain members, not both"));
+        return Err(wrong("data", "either operators or plain fields, not both"));
     }
     if with_operator {
         return Ok(data.clone());

@@ -95,7 +95,7 @@ impl Writer {
     fn begin_element<E: serde::de::Error>(&mut self, name: &str) -> Result<usize, E> {
         if name.contains('\0') {
             return Err(E::custom(
-                "a name contains the character U+0000: rename the field",
+                "a field name contains the character U+0000; rename the field",
             ));
         }
         let type_at = self.out.len();
@@ -153,7 +153,7 @@ impl Writer {
             if out[pair[0].clone()] == out[pair[1].clone()] {
                 let name = String::from_utf8_lossy(&out[pair[0].clone()]);
                 return Err(E::custom(format!(
-                    "the name `{name}` stands twice in one object"
+                    "the name `{name}` appears twice in one object"
                 )));
             }
         }

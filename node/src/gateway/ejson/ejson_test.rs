@@ -147,26 +147,44 @@ fn operators_are_never_taken_for_values() {
 #[test]
 fn bad_notations_name_themselves() {
     for (text, reason) in [
-        (r#"{"a":{"$numberInt":"2147483648"}}"#, "`$numberInt` needs"),
-        (r#"{"a":{"$numberInt":1}}"#, "`$numberInt` needs a string"),
-        (r#"{"a":{"$numberLong":""}}"#, "`$numberLong` needs"),
-        (r#"{"a":{"$numberDouble":"inf"}}"#, "`$numberDouble` needs"),
-        (r#"{"a":{"$numberDouble":"nan"}}"#, "`$numberDouble` needs"),
-        (r#"{"a":{"$date":"tomorrow"}}"#, "`$date` needs"),
-        (r#"{"a":{"$date":1.5}}"#, "`$date` needs"),
-        (r#"{"a":{"$date":{"offset":"1"}}}"#, "`$date` needs"),
+        (
+            r#"{"a":{"$numberInt":"2147483648"}}"#,
+            "invalid `$numberInt`: expected",
+        ),
+        (
+            r#"{"a":{"$numberInt":1}}"#,
+            "invalid `$numberInt`: expected a string",
+        ),
+        (
+            r#"{"a":{"$numberLong":""}}"#,
+            "invalid `$numberLong`: expected",
+        ),
+        (
+            r#"{"a":{"$numberDouble":"inf"}}"#,
+            "invalid `$numberDouble`: expected",
+        ),
+        (
+            r#"{"a":{"$numberDouble":"nan"}}"#,
+            "invalid `$numberDouble`: expected",
+        ),
+        (r#"{"a":{"$date":"tomorrow"}}"#, "invalid `$date`: expected"),
+        (r#"{"a":{"$date":1.5}}"#, "invalid `$date`: expected"),
+        (
+            r#"{"a":{"$date":{"offset":"1"}}}"#,
+            "invalid `$date`: expected",
+        ),
         (
             r#"{"a":{"$date":{"offset":9223372036854775807}}}"#,
             "smaller `offset`",
         ),
         (
             r#"{"a":{"$tcb_server_date":1}}"#,
-            "`$tcb_server_date` needs",
+            "invalid `$tcb_server_date`: expected",
         ),
-        (r#"{"a":{"$oid":"xyz"}}"#, "`$oid` needs"),
+        (r#"{"a":{"$oid":"xyz"}}"#, "invalid `$oid`: expected"),
         (
             r#"{"a":{"$binary":{"base64":"?","subType":"00"}}}"#,
-            "`$binary` needs",
+            "invalid `$binary`: expected",
         ),
         (
             r#"{"a":{"$binary":{"base64":"AQI=","subType":"02"}}}"#,
@@ -174,10 +192,10 @@ fn bad_notations_name_themselves() {
         ),
         (
             r#"{"a":{"$timestamp":{"t":-1,"i":0}}}"#,
-            "`$timestamp` needs",
+            "invalid `$timestamp`: expected",
         ),
         (r#"{"a":{"$code":"x"}}"#, "not supported"),
-        (r#"{"a":1,"a":2}"#, "`a` stands twice"),
+        (r#"{"a":1,"a":2}"#, "`a` appears twice"),
         ("{\"a\\u0000\":1}", "U+0000"),
         (r#"{"r":{"$regex":"a\u0000"}}"#, "U+0000"),
         (r#"{"a":1e999}"#, "out of range"),

@@ -60,7 +60,7 @@ fn any(
 ) -> Result<(), Error> {
     let depth_left = depth_left
         .checked_sub(1)
-        .ok_or_else(|| Error("a stored document is nested too deep".into()))?;
+        .ok_or_else(|| Error("a stored document is nested too deeply".into()))?;
     match value {
         RawBsonRef::Document(document) => object(out, document, dialect, depth_left)?,
         RawBsonRef::Array(array) => {

@@ -74,11 +74,11 @@ pub(super) fn resolve(object: &RawDocument, now_unix_ms: i64) -> Result<Option<S
         "$numberInt" => text(name, value)?
             .parse()
             .map(Scalar::Int32)
-            .map_err(|_| wrong(name, "an integer of 32 bits")),
+            .map_err(|_| wrong(name, "a 32-bit integer")),
         "$numberLong" => text(name, value)?
             .parse()
             .map(Scalar::Int64)
-            .map_err(|_| wrong(name, "an integer of 64 bits")),
+            .map_err(|_| wrong(name, "a 64-bit integer")),
         "$numberDouble" => double(text(name, value)?)
             .map(Scalar::Double)
             .ok_or_else(|| wrong(name, "a number")),
@@ -108,7 +108,7 @@ pub(super) fn resolve(object: &RawDocument, now_unix_ms: i64) -> Result<Option<S
     }?;
     if second.is_some() {
         return Err(format!(
-            "`{name}` stands for a value and must be the only member of its object"
+            "`{name}` is a type wrapper and must be the only member of its object"
         ));
     }
     Ok(Some(scalar))
@@ -141,7 +141,7 @@ fn text<'a>(name: &str, value: RawBsonRef<'a>) -> Result<&'a str, String> {
 }
 
 fn wrong(name: &str, expected: &str) -> String {
-    format!("`{name}` needs {expected}")
+    format!("invalid `{name}`: expected {expected}")
 }
 
 fn double(text: &str) -> Option<f64> {
@@ -276,7 +276,7 @@ fn timestamp(value: RawBsonRef<'_>) -> Result<Scalar, String> {
         let number = member(object, name)?
             .and_then(integer)
             .and_then(|number| u32::try_from(number).ok());
-        number.ok_or_else(|| wrong("$timestamp", "`t` and `i` as unsigned integers of 32 bits"))
+        number.ok_or_else(|| wrong("$timestamp", "`t` and `i` as unsigned 32-bit integers"))
     };
     Ok(Scalar::Timestamp {
         time: part("t")?,

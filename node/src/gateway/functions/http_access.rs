@@ -47,7 +47,7 @@ pub(in crate::gateway) async fn serve(
     let is_name = env.len() <= state.limits.name_bytes_max;
     if !is_name || env == crate::cluster::records::CLUSTER_ENV || !state.keys.has_env(env) {
         let message =
-            "there is no environment of this name: paths of functions are `/http/{env}/{path}`";
+            "the environment does not exist; function paths have the form `/http/{env}/{path}`";
         return Err(Failure::new(codes::INVALID_ENV, message, Retry::Never));
     }
     env.clone_into(&mut trace.env);
@@ -62,7 +62,8 @@ pub(in crate::gateway) async fn serve(
         .function_of(&scope, &path)
         .await?
         .ok_or_else(|| {
-            let message = "no function answers this path: give one a path with its deploy";
+            let message =
+                "no function is mapped to this path; set a path when deploying the function";
             Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never)
         })?;
     let call = FunctionCall {
@@ -136,7 +137,7 @@ fn event(
     }
     let Query(pairs) =
         Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(|error| {
-            let message = format!("the query cannot be read: {error}");
+            let message = format!("cannot parse the query string: {error}");
             Failure::new(codes::INVALID_PARAM, message, Retry::Never)
         })?;
     let query: Map<String, Value> = pairs
@@ -189,13 +190,14 @@ fn response(result: Value) -> Result<Response<Body>, Failure> {
     let status = status.and_then(|status| StatusCode::from_u16(status).ok());
     // Below 200 the response is not the last one, and a client would wait for ever.
     let status = status.filter(|status| status.as_u16() >= 200);
-    let status = status.ok_or_else(|| wrong("its `statusCode` is none of HTTP"))?;
+    let status = status.ok_or_else(|| wrong("its `statusCode` is not a valid HTTP status code"))?;
     let is_base64 = whole.get("isBase64Encoded") == Some(&Value::Bool(true));
     let mut response = match whole.get("body") {
         None | Some(Value::Null) => Response::new(Body::empty()),
         Some(Value::String(body)) if is_base64 => {
             let bytes = STANDARD.decode(body);
-            let bytes = bytes.map_err(|_| wrong("its `body` is not the base64 that it says"))?;
+            let bytes = bytes
+                .map_err(|_| wrong("its `body` is marked as base64 but is not valid base64"))?;
             Response::new(Body::from(bytes))
         }
         Some(Value::String(body)) => text(body.clone(), PLAIN),
@@ -211,7 +213,7 @@ fn response(result: Value) -> Result<Response<Body>, Failure> {
 }
 
 fn set_header(response: &mut Response<Body>, name: &str, value: &Value) -> Result<(), Failure> {
-    let bad = || wrong(&format!("its header `{name}` cannot be sent"));
+    let bad = || wrong(&format!("its header `{name}` is invalid"));
     let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| bad())?;
     if NOT_PASSED_ON.contains(&name.as_str()) {
         return Ok(());
@@ -233,7 +235,7 @@ fn set_header(response: &mut Response<Body>, name: &str, value: &Value) -> Resul
 }
 
 fn wrong(what: &str) -> Failure {
-    let message = format!("the function's answer is no response: {what}");
+    let message = format!("the function returned an invalid HTTP response: {what}");
     Failure::new("FUNCTION_INVOCATION_FAILED", message, Retry::Never)
 }
 

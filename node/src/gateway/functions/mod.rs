@@ -66,7 +66,7 @@ pub(super) async fn dispatch(
         return Err(actions::unknown(name));
     }
     let function = params.text("function_name")?;
-    let function = function.ok_or_else(|| wrong("function_name", "the name of a function"))?;
+    let function = function.ok_or_else(|| wrong("function_name", "a function name"))?;
     let event = match params.raw("request_data") {
         None => Bytes::new(),
         // Text of JSON; what is JSON itself is taken too.
@@ -124,7 +124,7 @@ pub(super) async fn answer(
         Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never)
     })?;
     if method(parts) != "POST" {
-        let message = "functions are called with POST: to call one with other methods, give it a path and use `/http/{env}/{path}`";
+        let message = "functions must be called with POST; to use other methods, give the function a path and use `/http/{env}/{path}`";
         return Err(Failure::new(
             codes::METHOD_NOT_ALLOWED,
             message,
@@ -224,7 +224,7 @@ impl FunctionDoor {
 
 fn door(state: &GatewayState) -> Result<&FunctionDoor, Failure> {
     state.functions.as_ref().ok_or_else(|| {
-        let message = "this node runs no functions: ask another, or try again when it has started";
+        let message = "functions are not available on this node; use another node, or retry after this one has started";
         Failure::new(codes::RESOURCE_NOT_INITIAL, message, Retry::Safe)
     })
 }
@@ -246,7 +246,7 @@ fn wait_longer(parts: &Parts) -> Instant {
 /// Refuses an event that is no JSON: the function would be told something else than its caller has said.
 fn check_event(event: &[u8], depth_max: usize) -> Result<(), Failure> {
     let bad = |why: String| {
-        let message = format!("the data for the function is not JSON: {why}");
+        let message = format!("the function input is not valid JSON: {why}");
         Failure::new("FUNCTION_PARAM_INVALID", message, Retry::Never)
     };
     if event.trim_ascii().is_empty() {

@@ -50,7 +50,8 @@ pub(super) async fn run(params: &Params<'_>, context: &CallContext<'_>) -> Resul
             })?;
         data.push(']');
         if data.len() > params.limits.answer_bytes_max {
-            let message = "the results of these commands are too large for one answer: send fewer";
+            let message =
+                "the results of these commands are too large for one response; send fewer commands";
             return Err(Failure::new(
                 codes::EXCEED_REQUEST_SIZE_LIMIT,
                 message,
@@ -83,7 +84,7 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
     let collection = target
         .as_str()
         .filter(|text| text.len() <= params.limits.name_bytes_max)
-        .ok_or_else(|| wrong(name, "the name of a collection"))?
+        .ok_or_else(|| wrong(name, "a collection name"))?
         .to_owned();
     let fields = Fields::of(command, name, known)?;
     if fields
@@ -92,7 +93,7 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
     {
         return Err(wrong(
             "ordered",
-            "the value true: commands stop at the first failure",
+            "true, because commands always stop at the first failure",
         ));
     }
     Ok(match name {
@@ -169,10 +170,7 @@ fn update_of(update: &RawDocumentBuf, params: &Params<'_>) -> Result<UpdateOp, F
     let replace = !first.is_some_and(|(name, _)| name.as_str().starts_with('$'));
     let multi = fields.flag("multi")?;
     if replace && multi {
-        return Err(wrong(
-            "multi",
-            "the value false when `u` is a whole document",
-        ));
+        return Err(wrong("multi", "false when `u` is a whole document"));
     }
     Ok(UpdateOp {
         filter: fields.needed("q")?,
@@ -201,7 +199,7 @@ async fn carry_out(
                 return Err(unexpected_reply());
             };
             if !next.is_empty() && (documents.len() as u64) < limit {
-                let message = "the documents asked for do not fit into one result: ask for fewer";
+                let message = "the requested documents do not fit in one result; request fewer";
                 return Err(Failure::new(
                     codes::EXCEED_REQUEST_SIZE_LIMIT,
                     message,
@@ -320,7 +318,7 @@ impl<'a> Fields<'a> {
 
     fn documents(&self, name: &str, params: &Params<'_>) -> Result<Vec<RawDocumentBuf>, Failure> {
         let documents_max = params.limits.insert_documents_max;
-        let expected = || wrong(name, &format!("1 to {documents_max} objects in an array"));
+        let expected = || wrong(name, &format!("an array of 1 to {documents_max} objects"));
         let array: &RawArray = self
             .get(name)
             .and_then(RawBsonRef::as_array)
@@ -361,7 +359,7 @@ impl<'a> Fields<'a> {
         };
         whole
             .map(Some)
-            .ok_or_else(|| wrong(name, "a whole number that is not negative"))
+            .ok_or_else(|| wrong(name, "a non-negative integer"))
     }
 }
 
@@ -371,6 +369,6 @@ fn unknown(place: &str, member: &str) -> Failure {
         .filter(|c| !c.is_control())
         .take(64)
         .collect();
-    let message = format!("`{shown}` in `{place}` is not supported by this version: leave it out");
+    let message = format!("`{shown}` in `{place}` is not supported by this version; omit it");
     Failure::new(codes::INVALID_PARAM, message, Retry::Never)
 }

@@ -86,8 +86,7 @@ pub(super) async fn answer(
 pub(super) fn credentials(parts: &Parts) -> Result<&str, Failure> {
     let authorization = head::text(&parts.headers, "authorization").unwrap_or_default();
     if matches!(authorization.trim(), "" | "Bearer") {
-        let message =
-            "the request carries no credentials: sign in first, or give the client an accessKey";
+        let message = "the request has no credentials; sign in first, or configure the client with an accessKey";
         return Err(Failure::new(
             codes::MISSING_CREDENTIALS,
             message,
@@ -252,7 +251,7 @@ impl<'a> Gathered<'a> {
     /// The parameters of a GET: numbers and truth values as they are, everything else as text.
     fn take_query(&mut self, parts: &Parts) -> Result<(), Failure> {
         let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri)
-            .map_err(|error| wrong("the query of the URL", &error.to_string()))?;
+            .map_err(|error| wrong("query string", &format!("valid parameters: {error}")))?;
         for (name, value) in pairs {
             let known = [
                 "count",
@@ -267,7 +266,7 @@ impl<'a> Gathered<'a> {
                 continue;
             }
             if self.written.iter().any(|(own, _)| *own == name) {
-                return Err(wrong(&name, "to stand in the query once"));
+                return Err(wrong(&name, "at most one occurrence in the query string"));
             }
             let literal = match name.as_str() {
                 "count" => matches!(value.as_str(), "true" | "false"),

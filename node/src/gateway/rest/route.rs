@@ -156,12 +156,12 @@ fn only<'a>(wanted: &str, method: &str, route: Route<'a>) -> Result<Route<'a>, F
 }
 
 fn no_such_path() -> Failure {
-    let message = "there is nothing at this path: it must read /v1/database/instances/{instance}/databases/{database}/ and go on with collections, transactions or commands";
+    let message = "unknown path: expected /v1/database/instances/{instance}/databases/{database}/ followed by collections, transactions or commands";
     Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never)
 }
 
 fn wrong_method(wanted: &str) -> Failure {
-    let message = format!("this path takes the method {wanted}");
+    let message = format!("this path requires the method {wanted}");
     Failure::new(codes::METHOD_NOT_ALLOWED, message, Retry::Never)
 }
 

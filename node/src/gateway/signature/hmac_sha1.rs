@@ -26,11 +26,13 @@ impl<'a> Claim<'a> {
             let mut parts = authorization.split('&');
             parts
                 .find_map(|part| part.strip_prefix(name)?.strip_prefix('='))
-                .ok_or_else(|| refusal("the member `authorization` lacks a part of its signature"))
+                .ok_or_else(|| {
+                    refusal("the `authorization` member is missing a signature component")
+                })
         };
         if field("q-sign-algorithm")? != "sha1" {
             return Err(refusal(
-                "the algorithm of the member `authorization` must be sha1",
+                "the algorithm in the `authorization` member must be sha1",
             ));
         }
         let sign_time = field("q-sign-time")?;

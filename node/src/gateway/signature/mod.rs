@@ -86,7 +86,7 @@ pub(crate) fn authenticate(
                 )?;
                 if request.whole_body && !claim.covers_whole_body() {
                     return Err(refusal(
-                        "the signature covers members of the body: it must cover the body as a whole here",
+                        "the signature covers individual members of the body, but this endpoint requires it to cover the whole body",
                     ));
                 }
                 claim.check_members(request)?;
@@ -106,7 +106,7 @@ pub(crate) fn authenticate(
         prove(keys, claim.key_id, |secret| claim.verify(request, secret))?
     } else {
         return Err(refusal(
-            "the request carries no credentials: give the client a secretId and a secretKey",
+            "the request has no credentials; configure the client with a secretId and a secretKey",
         ));
     };
     admit(
@@ -136,7 +136,7 @@ fn admit(key: SecretKey, session_token: &str, now_unix_ms: i64) -> Result<Proven
         }
         Some(_) if session_token.is_empty() => {
             return Err(refusal(
-                "this is a temporary key: give the client its sessionToken too",
+                "this is a temporary key; configure the client with its sessionToken as well",
             ));
         }
         Some(own) if !same(&Sha256::digest(session_token), &Sha256::digest(own)) => {
@@ -147,9 +147,7 @@ fn admit(key: SecretKey, session_token: &str, now_unix_ms: i64) -> Result<Proven
         Some(_) => {}
     }
     if !key.in_force(now_unix_ms) {
-        return Err(refusal(
-            "this temporary key has come to its end: get a new one",
-        ));
+        return Err(refusal("this temporary key has expired; get a new one"));
     }
     Ok(Proven {
         key_id: key.id,
@@ -239,7 +237,7 @@ fn check_signed(
         let empty = raw == r#""""#;
         if !empty && MEMBERS_ACTED_ON.contains(&name) && !is_signed(&name.to_lowercase()) {
             return Err(refusal(
-                "the signature leaves out a member of the body that the action acts on",
+                "the signature does not cover a member of the body that the action uses",
             ));
         }
     }
@@ -261,7 +259,7 @@ impl Window {
             || from > self.now.saturating_add(self.skew)
         {
             return Err(refusal(
-                "the signature is not valid at this time: check the clock of the client",
+                "the signature is expired or not yet valid; check the client's clock",
             ));
         }
         Ok(())

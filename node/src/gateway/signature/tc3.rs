@@ -37,8 +37,9 @@ impl<'a> Claim<'a> {
             let mut parts = fields.split(',').map(str::trim);
             parts.find_map(|part| part.strip_prefix(name)?.strip_prefix('='))
         };
-        let incomplete =
-            || refusal("the Authorization header needs Credential, SignedHeaders and Signature");
+        let incomplete = || {
+            refusal("the Authorization header must contain Credential, SignedHeaders and Signature")
+        };
         let mut scope = field("Credential").ok_or_else(incomplete)?.rsplitn(4, '/');
         let (terminator, service, date, key_id) =
             (scope.next(), scope.next(), scope.next(), scope.next());
@@ -46,7 +47,7 @@ impl<'a> Claim<'a> {
             (terminator, service, date, key_id)
         else {
             return Err(refusal(
-                "the Credential must read <secretId>/<date>/<service>/tc3_request",
+                "the Credential must have the form <secretId>/<date>/<service>/tc3_request",
             ));
         };
         let timestamp_text = request

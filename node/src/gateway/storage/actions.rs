@@ -68,7 +68,7 @@ pub(in crate::gateway) async fn dispatch(
 async fn upload(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Failure> {
     let path = params
         .text("path")?
-        .ok_or_else(|| wrong("path", "where the file shall be"))?;
+        .ok_or_else(|| wrong("path", "the destination path of the file"))?;
     let content_type = content_type_of(params.raw("headers"));
     let upload = calls.upload(&path, content_type).await?;
     Ok(json!({
@@ -137,7 +137,7 @@ pub(super) fn life_of(value: &Value) -> StorageResult<Option<u64>> {
     match number {
         Some(number) if number.is_finite() && number >= 0.0 => Ok(Some(number.ceil() as u64)),
         _ => Err(StorageError::Invalid(
-            "`max_age` needs a number of seconds that is not negative".to_owned(),
+            "`max_age` must be a non-negative number of seconds".to_owned(),
         )),
     }
 }

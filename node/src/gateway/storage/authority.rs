@@ -58,7 +58,12 @@ fn named(params: &Params<'_>) -> Result<EndUser, Failure> {
     };
     let uid = params.text("uid")?;
     let known = openid.clone().or_else(|| uid.clone());
-    let known = known.ok_or_else(|| wrong("uid", "a user: administrators may do everything"))?;
+    let known = known.ok_or_else(|| {
+        wrong(
+            "uid",
+            "an end user id, because rules do not apply to administrators",
+        )
+    })?;
     let login_type = match params.text("loginType")?.as_deref() {
         Some("ANONYMOUS") => LoginType::Anonymous,
         Some("EMAIL") => LoginType::Email,

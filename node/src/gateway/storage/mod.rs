@@ -87,7 +87,7 @@ impl<'a> FileCalls<'a> {
     ) -> Result<Self, Failure> {
         let door = state.files.as_deref().ok_or_else(no_files)?;
         let (secure, host) = head::origin(parts).ok_or_else(|| {
-            let message = "the request's Host header names no host to reach files at";
+            let message = "cannot build file URLs: the request has no valid Host header";
             Failure::new(codes::INVALID_PARAM, message, Retry::Never)
         })?;
         let scheme = if secure { "https" } else { "http" };
@@ -428,14 +428,14 @@ fn outage<T>(outcomes: &[StorageResult<T>]) -> Result<(), Failure> {
 
 /// What is said about files on a node that has none.
 pub(super) fn no_files() -> Failure {
-    let message = "this node serves no files: ask another, or try again when it has started";
+    let message = "file storage is not available on this node; use another node, or retry after this one has started";
     Failure::new(codes::RESOURCE_NOT_INITIAL, message, Retry::Safe)
 }
 
 /// Only for a moment after the very first start of a node.
 fn not_yet() -> StorageError {
     StorageError::Unavailable(
-        "this node does not know its cluster yet: try again shortly".to_owned(),
+        "this node has not loaded the cluster metadata yet; retry later".to_owned(),
     )
 }
 

@@ -44,12 +44,12 @@ impl Route {
             "delete-objects" => Self::Delete,
             "copy-objects" => Self::Copy,
             _ => {
-                let message = "there is no such call below /v1/storages";
+                let message = "no such endpoint under /v1/storages";
                 return Err(Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never));
             }
         };
         if method != "POST" {
-            let message = "this call needs the method POST";
+            let message = "this endpoint requires the method POST";
             return Err(Failure::new(
                 codes::METHOD_NOT_ALLOWED,
                 message,
@@ -119,7 +119,7 @@ pub(in crate::gateway) async fn answer(
 
 /// The text of a body, not nested too deep.
 fn text_of(body: &[u8], depth_max: usize) -> Result<&str, Failure> {
-    let text = std::str::from_utf8(body).map_err(|_| wrong("the body", "to be JSON in UTF-8"))?;
+    let text = std::str::from_utf8(body).map_err(|_| wrong("body", "JSON in UTF-8"))?;
     check_depth(text, depth_max)
         .map_err(|error| Failure::new(codes::INVALID_PARAM, error.to_string(), Retry::Never))?;
     Ok(text)
@@ -128,10 +128,12 @@ fn text_of(body: &[u8], depth_max: usize) -> Result<&str, Failure> {
 /// The elements of a request.
 fn elements<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, Failure> {
     let needs = format!("a list of 1 to {FILES_MAX} elements");
-    let elements: Vec<T> = serde_json::from_str(text)
-        .map_err(|error| wrong("the body", &format!("{needs}: {error}")))?;
+    let elements: Vec<T> =
+        serde_json::from_str(text).map_err(|error| wrong("body", &format!("{needs}: {error}")))?;
     if elements.len() > FILES_MAX {
-        let message = format!("a request may be about {FILES_MAX} files: send several");
+        let message = format!(
+            "a request may contain at most {FILES_MAX} files; split it into several requests"
+        );
         return Err(Failure::new(
             "OBJECT_BATCH_TOO_LARGE",
             message,
@@ -139,7 +141,7 @@ fn elements<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, Failure> {
         ));
     }
     if elements.is_empty() {
-        return Err(wrong("the body", &needs));
+        return Err(wrong("body", &needs));
     }
     Ok(elements)
 }

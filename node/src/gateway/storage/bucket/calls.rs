@@ -90,14 +90,18 @@ pub(in crate::gateway::storage) async fn answer(
 }
 
 fn by_command() -> Failure {
-    let message = "an environment has one bucket, which comes and goes with it: use folders, set who may do what with `yunbase rules set _sys.files`, or make another environment with `yunbase env create`";
+    let message = "each environment has exactly one bucket, which is created and deleted with it; use folders, set permissions with `yunbase rules set _sys.files`, or create another environment with `yunbase env create`";
     Failure::new(codes::INVALID_ACTION, message, Retry::Never)
 }
 
 /// The members that a call needs.
 fn read<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
-    serde_json::from_str(text)
-        .map_err(|error| wrong("the body", &format!("other members: {error}")))
+    serde_json::from_str(text).map_err(|error| {
+        wrong(
+            "body",
+            &format!("the members that this call requires: {error}"),
+        )
+    })
 }
 
 /// Which buckets are asked for. One is in every order.
@@ -116,7 +120,7 @@ async fn buckets(
     made_at_ms: Option<i64>,
 ) -> Result<Value, Failure> {
     let Query(page) = Query::<Page>::try_from_uri(&parts.uri)
-        .map_err(|error| wrong("the query of the URL", &error.to_string()))?;
+        .map_err(|error| wrong("query string", &format!("valid parameters: {error}")))?;
     let is_asked_for =
         page.limit != Some(0) && page.offset == 0 && calls.scope.env.contains(&page.search);
     if !is_asked_for {

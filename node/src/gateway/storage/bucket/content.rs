@@ -88,7 +88,7 @@ pub(in crate::gateway) async fn admit(
     };
     let credentials = credentials(parts)?;
     if is_upload && !credentials.starts_with("Bearer ") {
-        let message = "content is not signed here: give the client an API key as accessKey instead of a key pair, or use uploadFile";
+        let message = "signed uploads are not supported on this endpoint; configure the client with an API key as accessKey instead of a key pair, or use uploadFile";
         return Err(Failure::new(
             codes::INVALID_CREDENTIALS,
             message,

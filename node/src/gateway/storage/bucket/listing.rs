@@ -47,18 +47,15 @@ impl Asked {
             if (column, direction) != ("name", "asc") {
                 return Err(wrong(
                     "sortBy",
-                    "the column `name` and the order `asc`: files are kept in this order, so sort them in the app",
+                    "the column `name` and the order `asc`; files are stored in this order, so apply any other order in the app",
                 ));
             }
         }
         if self.offset.is_some_and(|offset| offset != 0) {
-            return Err(wrong("offset", "to be left out: go on with `cursor`"));
+            return Err(wrong("offset", "no value; paginate with `cursor`"));
         }
         if self.search.is_some_and(|search| search != "") {
-            return Err(wrong(
-                "search",
-                "to be left out: pass the beginning as path",
-            ));
+            return Err(wrong("search", "no value; pass the prefix as the path"));
         }
         let limit = match self.limit {
             None => LIST_FILES_MAX,
@@ -114,7 +111,7 @@ async fn of_user(
         Permission::Everyone | Permission::Owner => {}
         Permission::Nobody => {
             return Err(StorageError::Denied(
-                "the rules of files let no user read them".to_owned(),
+                "the storage rules do not allow any user to read files".to_owned(),
             ));
         }
         // Each file is a question of its own, for which documents may have to be read.

@@ -42,7 +42,7 @@ fn check_bucket(calls: &FileCalls<'_>, bucket: &str) -> Result<(), Failure> {
     }
     let shown: String = bucket.chars().take(64).collect();
     let message = format!(
-        "there is no bucket `{shown}`: an environment has one, so use `from(\"{env}\")` and a folder for each kind of files"
+        "bucket `{shown}` does not exist: each environment has one bucket, so use `from(\"{env}\")` and a folder for each kind of file"
     );
     Err(Failure::new(
         codes::STORAGE_BUCKET_NOT_EXIST,

@@ -116,28 +116,23 @@ impl Route {
 }
 
 pub(super) fn wrong_method() -> Failure {
-    let message = "the bucket API has no call with this method and path";
+    let message = "the bucket API has no endpoint with this method and path";
     Failure::new(codes::METHOD_NOT_ALLOWED, message, Retry::Never)
 }
 
 /// A part of a path without its escapes.
 fn name(escaped: &str) -> Result<String, Failure> {
     let text = percent_decode_str(escaped).decode_utf8();
-    let text = text.map_err(|_| wrong("the path of the URL", "to be UTF-8, each byte escaped"))?;
+    let text = text.map_err(|_| wrong("URL path", "percent-encoded UTF-8"))?;
     if text.is_empty() {
-        return Err(wrong("the path of the URL", "the name of a bucket"));
+        return Err(wrong("URL path", "a bucket name"));
     }
     Ok(text.into_owned())
 }
 
 fn place(escaped: &str) -> Result<Place, Failure> {
     let (bucket, path) = escaped.split_once('/').unwrap_or((escaped, ""));
-    let needs = || {
-        wrong(
-            "the path of the URL",
-            "the name of a file behind the bucket",
-        )
-    };
+    let needs = || wrong("URL path", "a file name after the bucket name");
     let path = name(path).map_err(|_| needs())?;
     Ok(Place {
         bucket: name(bucket)?,
