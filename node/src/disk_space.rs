@@ -110,7 +110,7 @@ pub async fn wait_for_room(folder: &Path, reserve: Reserve) -> io::Result<u64> {
                 folder = %folder.display(),
                 free_mib = free >> 20,
                 needed_mib = reserve.0 >> 21,
-                "the disk is full: the start waits for free space (or a smaller disk_reserve_mib)"
+                "the disk is full; startup is waiting for free space (or set a smaller disk_reserve_mib)"
             );
             said = Some(Instant::now());
         }
@@ -133,7 +133,9 @@ pub async fn run(
                 recorder.set_disk_free(free);
                 look(free, reserve, &host, &mut hand_overs).await;
             }
-            Err(error) => tracing::warn!(%error, "look at the free space of the data folder"),
+            Err(error) => {
+                tracing::warn!(%error, "failed to check the free space of the data folder")
+            }
         }
         tokio::select! {
             () = tokio::time::sleep(PAUSE) => {}
@@ -152,18 +154,18 @@ async fn look(free: u64, reserve: Reserve, host: &Host, hand_overs: &mut HandOve
                 tracing::info!(
                     free_mib,
                     reserve_mib,
-                    "the disk has space again: writes go on"
+                    "disk space is available again; writes resumed"
                 );
             }
             DiskRoom::Low => tracing::warn!(
                 free_mib,
                 reserve_mib,
-                "the disk is nearly full: this node leads no more if another can, and refuses writes"
+                "the disk is nearly full; this node refuses writes and transfers leadership where possible"
             ),
             DiskRoom::Full => tracing::error!(
                 free_mib,
                 reserve_mib,
-                "the disk is full: this node serves reads, and stores nothing until there is space"
+                "the disk is full; this node serves reads but stores nothing until space is freed"
             ),
         }
     }

@@ -56,7 +56,7 @@ pub fn read<T: DeserializeOwned>(path: &Path, kind: &str, version: u32) -> io::R
         io::Error::new(
             io::ErrorKind::InvalidData,
             format!(
-                "{}: {what}; restore this file from the disk's backup or give the node an empty data folder",
+                "{}: {what}; restore this file from a backup of the disk, or start the node with an empty data folder",
                 path.display()
             ),
         )
@@ -71,7 +71,7 @@ pub fn read<T: DeserializeOwned>(path: &Path, kind: &str, version: u32) -> io::R
     }
     if words.next() != Some(version.to_string().as_str()) {
         return Err(damaged(&format!(
-            "written in a format other than version {version}"
+            "unsupported format, expected version {version}"
         )));
     }
     if words.next() != Some(blake3::hash(body.as_bytes()).to_hex().as_str()) {

@@ -150,7 +150,10 @@ impl GroupRuntime {
             if Instant::now() >= deadline {
                 return Err(Failure::new(
                     TIMEOUT,
-                    format!("group {} had no leader in time; try again", self.id()),
+                    format!(
+                        "timed out waiting for a leader of group {}; retry",
+                        self.id()
+                    ),
                     Retry::Safe,
                 ));
             }
@@ -256,11 +259,11 @@ impl GroupRuntime {
     fn no_barrier(&self, error: ReadError) -> Attempt<OpReply> {
         match error {
             ReadError::Unavailable { reason } => {
-                tracing::debug!(group = %self.id(), reason, "no read barrier");
+                tracing::debug!(group = %self.id(), reason, "read barrier failed");
                 Attempt::NotLeader(None)
             }
             ReadError::Overloaded => {
-                Attempt::Done(Err(overloaded("too many reads wait for this group")))
+                Attempt::Done(Err(overloaded("too many reads are waiting for this group")))
             }
             ReadError::Stopped => Attempt::Done(Err(stopped(self.id()))),
         }
@@ -416,7 +419,7 @@ impl GroupRuntime {
                 Ok(CommandReply::SessionOpened { session, .. }) => Ok(session),
                 Ok(_) => Err(Failure::new(
                     "SYS_ERR",
-                    "the group answered something else than a session",
+                    "unexpected reply from the group: expected a session",
                     Retry::Never,
                 )),
                 Err(error) => Err(error.into()),
@@ -541,7 +544,7 @@ async fn turn(semaphore: Arc<Semaphore>, deadline: Instant) -> Option<OwnedSemap
 fn too_late(group: GroupId, others: &str) -> Failure {
     Failure::new(
         TIMEOUT,
-        format!("too many {others} were before this one in group {group}; try again after a pause"),
+        format!("too many {others} are queued in group {group}; retry later"),
         Retry::Safe,
     )
 }
@@ -549,7 +552,7 @@ fn too_late(group: GroupId, others: &str) -> Failure {
 fn overloaded(reason: &str) -> Failure {
     Failure::new(
         "EXCEED_CONCURRENT_REQUEST_LIMIT",
-        format!("{reason}; try again after a pause"),
+        format!("{reason}; retry later"),
         Retry::Safe,
     )
 }
@@ -558,7 +561,7 @@ fn overloaded(reason: &str) -> Failure {
 fn disk_full() -> Failure {
     Failure::new(
         RESOURCE_INSUFFICIENT,
-        "the disk of the node that leads is nearly full, and writes are refused until there is space: free some, or set a smaller `disk_reserve_mib`; reads go on",
+        "the leader's disk is nearly full, so writes are refused; free disk space, or set a smaller `disk_reserve_mib`; reads are not affected",
         Retry::Safe,
     )
 }
@@ -566,7 +569,7 @@ fn disk_full() -> Failure {
 fn stopped(group: GroupId) -> Failure {
     Failure::new(
         "RESOURCE_NOT_INITIAL",
-        format!("group {group} does not run on this node; ask another"),
+        format!("group {group} does not run on this node; use another node"),
         Retry::Safe,
     )
 }

@@ -45,7 +45,7 @@ pub struct Identity {
 pub enum LogLost {
     /// The logs are gone.
     #[error(
-        "{} does not hold the Raft log of this node any more: without it the node has forgotten its votes and must not run as the one that it was; remove it (`yunbase cluster remove`) and let it join as a new one with an empty data folder", folder.display()
+        "{} no longer contains the Raft log of this node; the node has lost its votes and must not restart under the same id; remove it (`yunbase cluster remove`) and join it as a new node with an empty data folder", folder.display()
     )]
     Lost {
         /// Where they should be.
@@ -53,7 +53,7 @@ pub enum LogLost {
     },
     /// They are those of another disk.
     #[error(
-        "{} holds the Raft log of another node; put the right one back, or remove this node (`yunbase cluster remove`) and let it join as a new one with an empty data folder", folder.display()
+        "{} contains the Raft log of another node; restore the correct log, or remove this node (`yunbase cluster remove`) and join it as a new node with an empty data folder", folder.display()
     )]
     Foreign {
         /// Where they are.
@@ -75,7 +75,7 @@ impl DataDir {
         fs::create_dir_all(&path).map_err(|error| {
             io::Error::new(
                 error.kind(),
-                format!("create data folder {}: {error}", path.display()),
+                format!("failed to create data folder {}: {error}", path.display()),
             )
         })?;
         Ok(Self(path))
@@ -100,7 +100,7 @@ impl DataDir {
             return Err(io::Error::new(
                 io::ErrorKind::AlreadyExists,
                 format!(
-                    "{} belongs to node {} of cluster {}; a node id is never changed: use an empty folder for a new node",
+                    "{} belongs to node {} of cluster {}; a node id cannot be changed; use an empty folder for a new node",
                     self.0.display(),
                     present.node_id,
                     present.cluster_id

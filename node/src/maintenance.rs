@@ -79,7 +79,7 @@ async fn build_indexes(group: &GroupRuntime) -> bool {
     let lines = (0..BUILD_STEPS).map(|_| async {
         loop {
             let pending = group.database().pending_builds(crate::node::now_ms());
-            if !propose(group, "build an index", pending).await {
+            if !propose(group, "index build", pending).await {
                 return false;
             }
             if Instant::now() >= until {
@@ -95,7 +95,7 @@ async fn expire_documents(group: &GroupRuntime, turn: usize) {
     let pending = group
         .database()
         .pending_expirations(crate::node::now_ms(), turn);
-    propose(group, "remove expired documents", pending).await;
+    propose(group, "removal of expired documents", pending).await;
 }
 
 /// Proposes commands one after the other; says whether there were any and all were carried out.
@@ -107,7 +107,7 @@ async fn propose(
     let pending = match pending {
         Ok(pending) => pending,
         Err(error) => {
-            tracing::warn!(group = %group.id(), %error, "look for work: {what}");
+            tracing::warn!(group = %group.id(), %error, "failed to check for pending work: {what}");
             return false;
         }
     };
@@ -119,7 +119,7 @@ async fn propose(
         {
             Attempt::Done(Ok(_)) => {}
             Attempt::Done(Err(failure)) => {
-                tracing::warn!(group = %group.id(), %failure, "{what}");
+                tracing::warn!(group = %group.id(), %failure, "{what} failed");
                 is_done = false;
             }
             _ => is_done = false,

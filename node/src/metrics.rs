@@ -51,7 +51,7 @@ impl Health for NodeHealth {
     fn ready(&self) -> Result<(), String> {
         let map = self.map.get();
         if map.settings.is_none() {
-            return Err("the cluster map has not arrived yet".to_owned());
+            return Err("the cluster map has not been received yet".to_owned());
         }
         if !map.nodes.contains_key(&self.node_id) {
             return Err("this node is not in the cluster map yet".to_owned());
@@ -65,7 +65,9 @@ impl Health for NodeHealth {
         if let Some(key) = &self.wanted.key
             && !map.keys.contains_key(key)
         {
-            return Err("the key of the configuration has not been created yet".to_owned());
+            return Err(
+                "the access key from the configuration has not been created yet".to_owned(),
+            );
         }
         for group in self.router.groups() {
             let id = group.id();
@@ -79,14 +81,14 @@ impl Health for NodeHealth {
             }
             let contact = self.router.contact(id);
             if contact.is_some_and(|contact| contact.is_lost()) {
-                return Err(format!("this node is cut off from group {id}"));
+                return Err(format!("this node cannot reach a majority of group {id}"));
             }
             let members = group.status().members;
             if placement.voters.contains(&self.node_id) && !members.voters.contains(&self.node_id) {
                 return Err(format!("group {id} is still being copied to this node"));
             }
             if members.changing {
-                return Err(format!("group {id} is changing its members"));
+                return Err(format!("group {id} has a membership change in progress"));
             }
         }
         Ok(())
@@ -115,7 +117,11 @@ impl Health for NodeHealth {
         );
         let ready: Gauge<i64, AtomicI64> = Gauge::default();
         ready.set(i64::from(self.ready().is_ok()));
-        registry.register("ready", "Whether the node can take requests", ready);
+        registry.register(
+            "ready",
+            "Whether the node is ready to serve requests",
+            ready,
+        );
         self.group_metrics(&mut registry);
         self.log_metrics(&mut registry);
         self.realtime.register(&mut registry);
@@ -171,31 +177,35 @@ impl NodeHealth {
         }
         registry.register(
             "group_leading",
-            "Whether this node leads the group",
+            "Whether this node is the leader of the group",
             leading,
         );
         registry.register("group_term", "Raft term of the group", term);
         registry.register(
             "group_committed_index",
-            "Last committed log index known here",
+            "Last committed log index known to this node",
             committed,
         );
         registry.register(
             "group_applied_index",
-            "Last log index applied here",
+            "Last log index applied on this node",
             applied,
         );
-        registry.register("group_commands", "Commands proposed here", commands);
-        registry.register("group_entries", "Log entries that carried them", entries);
-        registry.register("group_reads", "Read barriers asked for here", reads);
+        registry.register("group_commands", "Commands proposed on this node", commands);
+        registry.register(
+            "group_entries",
+            "Log entries that carried the commands proposed on this node",
+            entries,
+        );
+        registry.register("group_reads", "Read barriers requested on this node", reads);
         registry.register(
             "group_validation_warnings",
-            "Documents stored here although they break the schema of a collection that only warns",
+            "Documents stored on this node that violate a collection schema in warn-only mode",
             warnings,
         );
         registry.register(
             "group_expired_documents",
-            "Documents that time-to-live indexes removed here",
+            "Documents removed by TTL indexes on this node",
             expired,
         );
     }

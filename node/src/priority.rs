@@ -33,7 +33,7 @@ mod os {
             };
             if outcome != 0 {
                 let error = io::Error::last_os_error();
-                tracing::warn!(%error, "lower the priority of a thread");
+                tracing::warn!(%error, "failed to lower the priority of a thread");
             }
         }
 

@@ -202,7 +202,7 @@ impl Router {
         }
         Err(Failure::new(
             "SYS_ERR",
-            "the node's own session expired twice in a row; try again",
+            "the node's internal session expired twice in a row; retry",
             Retry::Safe,
         ))
     }
@@ -212,7 +212,7 @@ impl Router {
         self.map.get().group_of(env).ok_or_else(|| {
             Failure::new(
                 "INVALID_ENV",
-                format!("there is no environment `{env}`"),
+                format!("environment `{env}` does not exist"),
                 Retry::Never,
             )
         })
@@ -385,7 +385,7 @@ impl Router {
                 | ForwardResponse::Watched { .. }
                 | ForwardResponse::Changes { .. }
                 | ForwardResponse::TooOld { .. },
-            ) => Attempt::Unknown("the leader answered something else".to_owned()),
+            ) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
             Err(attempt) => attempt,
         }
     }
@@ -415,7 +415,7 @@ impl Router {
         let answer = tokio::select! {
             answer = self.forward.call(leader, request, attempt_deadline) => answer,
             () = local.led_by_another(leader), if lives_here => {
-                let reason = "another node leads now".to_owned();
+                let reason = "the leader has changed".to_owned();
                 return Err(Attempt::Unknown(reason));
             }
         };
@@ -456,7 +456,7 @@ impl Router {
                         retry,
                     }) => settle(failure(code, message, retry)),
                     Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
-                    Ok(_) => Attempt::Unknown("the leader answered something else".to_owned()),
+                    Ok(_) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
                     Err(attempt) => attempt,
                 }
             };
@@ -530,7 +530,7 @@ impl Router {
                 }
                 None => Attempt::Done(Err(Failure::new(
                     "INVALID_PARAM",
-                    "a forwarded write needs a session",
+                    "a forwarded write requires a session",
                     Retry::Never,
                 ))),
             },
@@ -556,7 +556,7 @@ impl Router {
 fn unknown_body() -> Failure {
     Failure::new(
         "SYS_ERR",
-        "a step of a transaction reached a group",
+        "a transaction step was unexpectedly routed to a group",
         Retry::Never,
     )
 }
@@ -582,7 +582,7 @@ impl Pause {
             return Err(Failure::new(
                 "SERVER_TIMEOUT",
                 format!(
-                    "group {} had no leader that could answer in time; try again",
+                    "timed out waiting for a response from a leader of group {}; retry",
                     group.id()
                 ),
                 Retry::Safe,

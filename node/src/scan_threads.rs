@@ -26,10 +26,10 @@ const IDLE_MAX: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ScanError {
     /// It panicked.
-    #[error("the query broke off; its cause is in this node's log")]
+    #[error("the query was aborted; see this node's log for the cause")]
     Broken,
     /// The machine has no thread to spare.
-    #[error("no thread could be started for the query")]
+    #[error("failed to start a thread for the query")]
     NoThread,
 }
 
@@ -116,7 +116,7 @@ impl ScanThreads {
             .name("yunbase-scan".into())
             .spawn(move || shared.work());
         if let Err(error) = started {
-            tracing::error!(%error, "start a thread for a query");
+            tracing::error!(%error, "failed to start a query thread");
             queue.jobs.pop_back();
             return Err(ScanError::NoThread);
         }

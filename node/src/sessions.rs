@@ -86,7 +86,7 @@ impl NodeSession {
             }),
             _ => Err(Failure::new(
                 "SYS_ERR",
-                "a session has lost a slot",
+                "no free slot in the session",
                 crate::call::Retry::Safe,
             )),
         }

@@ -343,7 +343,7 @@ impl SystemStore {
 /// Writes a record.
 pub(crate) fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
     bson::serialize_to_raw_document_buf(record).map_err(|error| {
-        let message = format!("encode a record of the system: {error}");
+        let message = format!("failed to encode a system record: {error}");
         Failure::new("SYS_ERR", message, Retry::Never)
     })
 }
@@ -351,7 +351,7 @@ pub(crate) fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
 /// Reads a record.
 pub(crate) fn record<T: DeserializeOwned>(document: &RawDocumentBuf) -> Result<T, Failure> {
     bson::deserialize_from_slice(document.as_bytes()).map_err(|error| {
-        let message = format!("decode a record of the system: {error}");
+        let message = format!("failed to decode a system record: {error}");
         Failure::new("SYS_ERR", message, Retry::Never)
     })
 }
@@ -365,7 +365,7 @@ pub(crate) fn is_missing(failure: &Failure) -> bool {
 pub(crate) fn unexpected() -> Failure {
     Failure::new(
         "SYS_ERR",
-        "the database answered with another kind of reply",
+        "unexpected reply type from the database",
         Retry::SameSequence,
     )
 }

@@ -207,15 +207,15 @@ impl JoinToken {
             parts.next(),
             parts.next(),
         ) else {
-            return Err(TlsError::Token("it has not four parts"));
+            return Err(TlsError::Token("expected four parts"));
         };
         if prefix != TOKEN_PREFIX {
-            return Err(TlsError::Token("it is of another kind"));
+            return Err(TlsError::Token("unknown token type"));
         }
         let authority =
-            hex::decode(authority).map_err(|_| TlsError::Token("its last part is damaged"))?;
+            hex::decode(authority).map_err(|_| TlsError::Token("the last part is corrupt"))?;
         let authority = String::from_utf8(authority)
-            .map_err(|_| TlsError::Token("its last part is damaged"))?;
+            .map_err(|_| TlsError::Token("the last part is corrupt"))?;
         Ok(Self {
             cluster_id: cluster_id.to_owned(),
             secret: secret.to_owned(),

@@ -138,9 +138,5 @@ impl Changes {
 }
 
 fn no_id() -> Failure {
-    Failure::new(
-        "SYS_ERR",
-        "a record of the cluster has no _id",
-        Retry::Never,
-    )
+    Failure::new("SYS_ERR", "cluster record has no _id", Retry::Never)
 }

@@ -30,13 +30,13 @@ pub enum DigestError {
     #[error("the group has no replica on this node")]
     NoReplica,
     /// It took too long, met a large write half done, or the node stops.
-    #[error("the digest was not done in {} s, or met a large write half done; ask again", DIGEST_TIMEOUT.as_secs())]
+    #[error("the digest did not finish within {} s, or a large write was only partly applied; retry", DIGEST_TIMEOUT.as_secs())]
     Late,
     /// No thread, or it broke.
     #[error(transparent)]
     Scan(#[from] ScanError),
     /// The state cannot be read.
-    #[error("read the state: {0}")]
+    #[error("failed to read the state: {0}")]
     Storage(String),
 }
 

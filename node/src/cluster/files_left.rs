@@ -62,7 +62,7 @@ pub fn files_left(map: &ClusterMap, statements: &Statements, node: NodeId) -> Fi
 fn problems_of(node: NodeId, report: Option<&ChunksReport>) -> Vec<String> {
     match report {
         None => vec![format!(
-            "node {node} does not answer: start it, or remove it too"
+            "node {node} is unreachable; start it, or remove it too"
         )],
         Some(report) => {
             let problems = report.problems.iter();
@@ -177,7 +177,7 @@ mod tests {
         // Another one that has left meanwhile says nothing of this one.
         let left = of([first(), statement(&[look(2, &[3], 0, 0)]), None, nothing()]);
         assert_eq!(left.groups, [GroupId(2)].into());
-        assert!(left.problems[0].starts_with("node 3 does not answer"));
+        assert!(left.problems[0].starts_with("node 3 is unreachable"));
         // Told by the leaving node itself, or by another: an audit is an audit.
         let second = statement(&[look(2, &[3, 4], 0, 0)]);
         assert_eq!(of([first(), None, nothing(), second]), FilesLeft::default());

@@ -133,7 +133,7 @@ pub fn check_env_name(name: &str) -> Result<(), Failure> {
     Err(Failure::new(
         "INVALID_PARAM",
         format!(
-            "`{name}` cannot name an environment: use up to {ENV_NAME_BYTES_MAX} letters, digits, `-` and `_`, not beginning with `_`"
+            "invalid environment name `{name}`: use up to {ENV_NAME_BYTES_MAX} letters, digits, `-` and `_`, not beginning with `_`"
         ),
         Retry::Never,
     ))

@@ -243,12 +243,12 @@ fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
         )
     } else if leaderless > 0 {
         format!(
-            "electing: {leaderless} of {} groups have no leader at this moment",
+            "electing: {leaderless} of {} groups currently have no leader",
             groups.len()
         )
     } else if !down.is_empty() {
         format!(
-            "degraded: {} cannot be reached; all groups serve, with fewer copies",
+            "degraded: {} cannot be reached; all groups are available, with fewer replicas",
             named("node", &down)
         )
     } else if let Some(sentence) = judge_chunks(nodes) {
@@ -301,19 +301,18 @@ fn judge_chunks(nodes: &[NodeStatus]) -> Option<String> {
     let missing = with(|chunks| chunks.missing_copies > 0 || chunks.damaged_chunks > 0);
     if lost > 0 {
         return Some(format!(
-            "damaged: {lost} chunks of files have no intact copy; `yunbase storage verify` names the files"
+            "damaged: {lost} file chunks have no intact copy; run `yunbase storage verify` to list the affected files"
         ));
     }
     if !failed.is_empty() {
         return Some(format!(
-            "degraded: the disks for files of {} take nothing new; all groups serve",
+            "degraded: the file storage disks of {} accept no new data; all groups are available",
             named("node", &failed)
         ));
     }
     if !missing.is_empty() {
         return Some(
-            "repairing: some chunks of files have fewer copies than they should; all groups serve"
-                .to_owned(),
+            "repairing: some file chunks are under-replicated; all groups are available".to_owned(),
         );
     }
     None

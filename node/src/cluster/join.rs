@@ -38,7 +38,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A member does not let this node in; trying again would not help.
 #[derive(Debug, thiserror::Error)]
-#[error("join through {0}")]
+#[error("failed to join through {0}")]
 pub struct JoinRefused(String);
 
 /// The `Membership` service of the peer port.
@@ -92,7 +92,7 @@ impl MembershipService {
             .ok_or_else(|| {
                 Failure::new(
                     "RESOURCE_NOT_INITIAL",
-                    "the cluster is not founded yet",
+                    "the cluster has not been bootstrapped yet",
                     Retry::Safe,
                 )
             })?;
@@ -113,7 +113,7 @@ impl MembershipService {
             request_id: crate::gateway::request_id(),
         };
         let act = Act::new("cluster.join", format!("node {}", record.id))
-            .with(format!("peers at {}", record.peer_address));
+            .with(format!("peer address {}", record.peer_address));
         let mut changes = Changes::default();
         changes.add_numbered(NODES, record.id, &record)?;
         changes.tell(self.audit.entry(&origin, &act)?);
@@ -122,7 +122,7 @@ impl MembershipService {
         }
         Err(Failure::new(
             "SERVER_TIMEOUT",
-            "another node has taken this id: try again",
+            "another node has taken this id; retry",
             Retry::Safe,
         ))
     }
@@ -137,7 +137,7 @@ impl Membership for MembershipService {
         let settings = map
             .settings
             .as_ref()
-            .ok_or_else(|| Status::unavailable("the cluster is not founded yet"))?;
+            .ok_or_else(|| Status::unavailable("the cluster has not been bootstrapped yet"))?;
         if !bool::from(
             settings
                 .join_secret
@@ -152,7 +152,7 @@ impl Membership for MembershipService {
             && request.disk_id.bytes().all(|byte| byte.is_ascii_hexdigit());
         if !well_formed_id || request.peer_address.is_empty() {
             return Err(Status::invalid_argument(
-                "a joining node must name its disk and its peer address",
+                "a joining node must specify its disk and its peer address",
             ));
         }
         let unavailable = |failure: Failure| Status::unavailable(failure.to_string());
@@ -167,7 +167,7 @@ impl Membership for MembershipService {
             .await
             .map_err(unavailable)?;
         let node_id = u64::try_from(record.id)
-            .map_err(|_| Status::internal("the cluster holds a negative node id"))?;
+            .map_err(|_| Status::internal("the cluster map contains a negative node id"))?;
         let authority = Authority {
             certificate: settings.authority_certificate.clone(),
             key: settings.authority_key.clone(),
@@ -178,7 +178,7 @@ impl Membership for MembershipService {
         tracing::info!(
             node = node_id,
             peer = request.peer_address,
-            "admitted a node"
+            "node joined the cluster"
         );
         Ok(Response::new(JoinResponse {
             cluster_id: settings.cluster_id.clone(),
@@ -242,7 +242,7 @@ pub async fn join(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
         tokio::time::sleep(JOIN_PAUSE).await;
     }
     anyhow::bail!(
-        "no member admitted this node within {} s; the last answer was {last}",
+        "no member admitted this node within {} s; last response: {last}",
         JOIN_TIMEOUT.as_secs()
     )
 }
@@ -276,7 +276,7 @@ fn settle(
 ) -> anyhow::Result<Identity> {
     anyhow::ensure!(
         response.cluster_id == token.cluster_id,
-        "the member belongs to another cluster than the token"
+        "the member belongs to a different cluster than the join token"
     );
     let certificates = NodeCertificates {
         authority: token.authority.clone(),

@@ -35,8 +35,8 @@ pub async fn create(
         store.remove_all(KEYS, ended).await?;
     }
     let opens = match &record.env {
-        Some(env) => format!("opens {env}"),
-        None => "opens all environments".to_owned(),
+        Some(env) => format!("access to {env}"),
+        None => "access to all environments".to_owned(),
     };
     let temporary = record.expires_at_ms.map_or("", |_| ", temporary");
     let act = Act::new("key.create", &record.id).with(opens + temporary);
@@ -48,7 +48,7 @@ pub async fn create(
     }
     Err(Failure::new(
         "SYS_ERR",
-        "a new key has the id of another one: try again",
+        "the generated key id is already in use; retry",
         Retry::Safe,
     ))
 }
@@ -75,7 +75,7 @@ pub async fn delete(
     }
     Err(Failure::new(
         "SERVER_TIMEOUT",
-        "others change this key at this moment: try again",
+        "the key is being modified concurrently; retry",
         Retry::Safe,
     ))
 }
@@ -87,7 +87,8 @@ fn new_record(
 ) -> Result<KeyRecord, Failure> {
     if life.is_some_and(|life| life.is_zero() || life > TEMPORARY_KEY_LIFE_MAX) {
         let hours_max = TEMPORARY_KEY_LIFE_MAX.as_secs() / 3600;
-        let message = format!("a temporary key lives at least one and at most {hours_max} hours");
+        let message =
+            format!("the lifetime of a temporary key must be between 1 and {hours_max} hours");
         return Err(Failure::new("INVALID_PARAM", message, Retry::Never));
     }
     let end =

@@ -81,7 +81,7 @@ impl ClusterMap {
                 .into_iter()
                 .map(|env| {
                     let group = u32::try_from(env.group)
-                        .map_err(|_| format!("environment {}: bad group", env.name))?;
+                        .map_err(|_| format!("environment {}: invalid group", env.name))?;
                     Ok((env.name, GroupId(group)))
                 })
                 .collect::<Result<_, String>>()?,
@@ -173,7 +173,7 @@ fn records<T: DeserializeOwned>(documents: &[RawDocumentBuf]) -> Result<Vec<T>, 
         .iter()
         .map(|document| {
             bson::deserialize_from_slice(document.as_bytes())
-                .map_err(|error| format!("a document of the cluster cannot be read: {error}"))
+                .map_err(|error| format!("failed to decode a cluster record: {error}"))
         })
         .collect()
 }

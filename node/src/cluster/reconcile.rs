@@ -130,7 +130,7 @@ async fn take(group: &GroupRuntime, map: &ClusterMap, status: &GroupStatus, step
             match group.group().transfer_leader(*node, handing).await {
                 Ok(()) => Ok(()),
                 Err(error) => {
-                    tracing::info!(group = %id, to = node, %error, "not handed over");
+                    tracing::info!(group = %id, to = node, %error, "leadership transfer failed");
                     let voters = MembershipChange::ReplaceVoters(voters.clone());
                     let changed = group.group().change_members(voters, expected, deadline);
                     changed.await.map(drop)
@@ -139,8 +139,8 @@ async fn take(group: &GroupRuntime, map: &ClusterMap, status: &GroupStatus, step
         }
     };
     match outcome {
-        Ok(()) => tracing::info!(group = %id, ?step, "membership step taken"),
+        Ok(()) => tracing::info!(group = %id, ?step, "membership change applied"),
         // The next look starts from whatever came of it.
-        Err(error) => tracing::debug!(group = %id, ?step, %error, "membership step not taken"),
+        Err(error) => tracing::debug!(group = %id, ?step, %error, "membership change failed"),
     }
 }

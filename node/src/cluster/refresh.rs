@@ -34,8 +34,8 @@ pub async fn refresh(database: &Arc<Database>, map: &SharedMap) {
     let database = database.clone();
     match tokio::task::spawn_blocking(move || load(&database)).await {
         Ok(Ok(loaded)) => map.set(loaded),
-        Ok(Err(reason)) => tracing::warn!(reason, "read the cluster map"),
-        Err(error) => tracing::warn!(%error, "read the cluster map"),
+        Ok(Err(reason)) => tracing::warn!(reason, "failed to read the cluster map"),
+        Err(error) => tracing::warn!(%error, "failed to read the cluster map"),
     }
 }
 
@@ -64,7 +64,7 @@ pub(crate) fn load(database: &Database) -> Result<ClusterMap, String> {
                     after = next;
                 }
                 Ok(other) => {
-                    return Err(format!("the database answered something else: {other:?}"));
+                    return Err(format!("unexpected reply from the database: {other:?}"));
                 }
                 // Before the founder has created it.
                 Err(error) if error.code == ErrorCode::CollectionNotExist => return Ok(documents),

@@ -33,26 +33,26 @@ const PAUSE: Duration = Duration::from_millis(300);
 #[derive(Debug, thiserror::Error)]
 pub enum RemovalError {
     /// There is no such node.
-    #[error("there is no node {node}")]
+    #[error("node {node} does not exist")]
     Unknown {
         /// The node.
         node: NodeId,
     },
     /// It is the only one.
-    #[error("node {node} is the last node: without it there is no cluster")]
+    #[error("node {node} is the last node of the cluster and cannot be removed")]
     LastNode {
         /// The node.
         node: NodeId,
     },
     /// Another node is being taken out, or the members have changed at this moment.
-    #[error("another change of members is under way: {what}; try again when it is done")]
+    #[error("another membership change is in progress: {what}; retry when it has finished")]
     UnderWay {
         /// The other change.
         what: String,
     },
     /// Too few voters of a group answer, now or then.
     #[error(
-        "without node {node} group {group} would lose its quorum: of its voters {voters:?} only {alive:?} answer; start or replace those that do not, first"
+        "removing node {node} would leave group {group} without a quorum: of its voters {voters:?} only {alive:?} are reachable; start or replace the unreachable nodes first"
     )]
     WouldLoseQuorum {
         /// The node.
@@ -66,7 +66,7 @@ pub enum RemovalError {
     },
     /// Who would have to take over does not answer.
     #[error(
-        "node {substitute} would have to take the place of node {node} in group {group} and does not answer: start it, or remove it first"
+        "node {substitute} must replace node {node} in group {group} but is unreachable; start it, or remove it first"
     )]
     NoSubstitute {
         /// The node.
@@ -78,7 +78,7 @@ pub enum RemovalError {
     },
     /// Its files have no room elsewhere.
     #[error(
-        "the disks of the other nodes lack {lacking_mib} MiB to take the files of node {node}: make room, or let another node join, first"
+        "the other nodes need {lacking_mib} MiB more disk space to store the files of node {node}; free disk space or add a node first"
     )]
     NoRoom {
         /// The node.
@@ -87,7 +87,7 @@ pub enum RemovalError {
         lacking_mib: u64,
     },
     /// Nobody tells who the members of a group are.
-    #[error("group {group} has no leader at this moment; try again later")]
+    #[error("group {group} currently has no leader; retry later")]
     NoLeader {
         /// The group.
         group: GroupId,
@@ -223,10 +223,10 @@ pub async fn remove(
     changes.put_numbered(NODES, id, &record)?;
     changes.tell(entry);
     if !store.commit(changes).await? {
-        let what = "the nodes have changed at this moment".to_owned();
+        let what = "the node list was modified concurrently".to_owned();
         return Err(RemovalError::UnderWay { what });
     }
-    tracing::info!(node, "a node is being removed from the cluster");
+    tracing::info!(node, "removing node from the cluster");
     Ok(how_far(map, &statements, node))
 }
 
@@ -301,10 +301,12 @@ pub async fn run(
                 continue;
             }
             match finish(&store, node, now_ms()).await {
-                Ok(true) => tracing::info!(node, "a node was removed from the cluster"),
+                Ok(true) => tracing::info!(node, "node removed from the cluster"),
                 // Another leader was faster, or will be.
                 Ok(false) => {}
-                Err(failure) => tracing::debug!(node, %failure, "end a removal"),
+                Err(failure) => {
+                    tracing::debug!(node, %failure, "failed to complete a node removal")
+                }
             }
         }
     }

@@ -97,7 +97,7 @@ impl ClusterService {
         };
         tokio::time::timeout(PREPARE_TIMEOUT, prepared)
             .await
-            .map_err(|_| "not in time".to_owned())?
+            .map_err(|_| "timed out".to_owned())?
     }
 
     /// Lets in who may do `action` to the cluster.
@@ -208,7 +208,7 @@ impl Cluster for ClusterService {
         let settings = map
             .settings
             .as_ref()
-            .ok_or_else(|| Status::unavailable("the cluster is not founded yet"))?;
+            .ok_or_else(|| Status::unavailable("the cluster has not been bootstrapped yet"))?;
         let token = JoinToken {
             cluster_id: settings.cluster_id.clone(),
             secret: settings.join_secret.clone(),
@@ -240,7 +240,7 @@ impl Cluster for ClusterService {
                 .map_err(status_of)?;
         if created && let Err(reason) = self.prepare_login(&name).await {
             // The first sign-in makes it then.
-            tracing::info!(env = name, reason, "prepare login");
+            tracing::info!(env = name, reason, "failed to prepare login");
         }
         Ok(Response::new(CreateEnvironmentResponse { created, group }))
     }
@@ -279,7 +279,7 @@ impl Cluster for ClusterService {
             && !self.keys.has_env(env)
         {
             return Err(Status::not_found(format!(
-                "there is no environment `{env}`"
+                "environment `{env}` does not exist"
             )));
         }
         let life =
@@ -354,7 +354,7 @@ impl Cluster for ClusterService {
             .peers
             .router()
             .group(GroupId(group))
-            .ok_or_else(|| Status::not_found(format!("there is no group {group}")))?;
+            .ok_or_else(|| Status::not_found(format!("group {group} does not exist")))?;
         let deadline = tokio::time::Instant::now() + TRANSFER_TIMEOUT;
         let outcome = runtime.group().transfer_leader(node, deadline).await;
         let act = Act::new("cluster.transfer_leader", format!("group {group}"))
@@ -369,8 +369,8 @@ impl Cluster for ClusterService {
             Ok(()) => Ok(Response::new(TransferLeaderResponse {})),
             Err(MembershipError::NotLeader { leader }) => {
                 Err(Status::failed_precondition(format!(
-                    "this node does not lead group {group}; ask {}",
-                    leader.map_or("again later".to_owned(), |(id, _)| format!("node {id}"))
+                    "this node is not the leader of group {group}; retry {}",
+                    leader.map_or("later".to_owned(), |(id, _)| format!("on node {id}"))
                 )))
             }
             Err(error @ MembershipError::UnknownMember { .. }) => {
@@ -425,7 +425,7 @@ impl Cluster for ClusterService {
         let statements = self.peers.inspect_all().await;
         let members: Vec<u64> = match best_views(&statements).get(&group) {
             Some(view) => view.voters.iter().chain(&view.learners).copied().collect(),
-            None => return Err(Status::not_found(format!("there is no group {group}"))),
+            None => return Err(Status::not_found(format!("group {group} does not exist"))),
         };
         let asked = members.into_iter().map(|node| async move {
             let state = self.peers.digest_of(node, GroupId(group)).await;

@@ -33,7 +33,7 @@ pub async fn run(
     loop {
         if doubts && peers.was_removed().await {
             if let Err(error) = data.set_removed(node) {
-                tracing::error!(%error, "write down that this node was removed");
+                tracing::error!(%error, "failed to record that this node was removed");
             }
             let reason = WasRemoved(node).to_string();
             tracing::error!(node, "{reason}");
@@ -59,6 +59,6 @@ pub async fn run(
 /// What a removed node says.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "node {0} was removed from its cluster and is not let in again: to use this machine, give it an empty data folder and let it join as a new node"
+    "node {0} was removed from its cluster and cannot rejoin; to reuse this machine, join it as a new node with an empty data folder"
 )]
 pub struct WasRemoved(pub NodeId);

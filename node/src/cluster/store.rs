@@ -238,7 +238,7 @@ pub(super) fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
     bson::serialize_to_raw_document_buf(record).map_err(|error| {
         Failure::new(
             "SYS_ERR",
-            format!("encode a cluster record: {error}"),
+            format!("failed to encode a cluster record: {error}"),
             Retry::Never,
         )
     })
@@ -248,7 +248,7 @@ pub(super) fn record<T: DeserializeOwned>(document: &RawDocumentBuf) -> Result<T
     bson::deserialize_from_slice(document.as_bytes()).map_err(|error| {
         Failure::new(
             "SYS_ERR",
-            format!("decode a cluster record: {error}"),
+            format!("failed to decode a cluster record: {error}"),
             Retry::Never,
         )
     })
@@ -261,7 +261,7 @@ fn is_missing(failure: &Failure) -> bool {
 fn unexpected(reply: &OpReply) -> Failure {
     Failure::new(
         "SYS_ERR",
-        format!("the database answered something else: {reply:?}"),
+        format!("unexpected reply from the database: {reply:?}"),
         Retry::Never,
     )
 }

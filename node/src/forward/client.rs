@@ -34,7 +34,7 @@ pub enum ForwardError {
     #[error("node {0} cannot be reached: {1}")]
     NotSent(u64, String),
     /// The stream broke, or time ran out, after the call had left: it may have happened.
-    #[error("the connection to node {0} broke before it answered")]
+    #[error("the connection to node {0} was lost before a response arrived")]
     Unknown(u64),
 }
 
@@ -161,7 +161,7 @@ async fn run(
     let channel = match tokio::time::timeout(CONNECT_TIMEOUT * 2, endpoint.connect()).await {
         Ok(Ok(channel)) => channel,
         Ok(Err(error)) => return ForwardError::NotSent(to, error.to_string()),
-        Err(_) => return ForwardError::NotSent(to, "connecting took too long".to_owned()),
+        Err(_) => return ForwardError::NotSent(to, "connection timed out".to_owned()),
     };
     let mut client = ForwardClient::new(channel)
         .max_decoding_message_size(FRAME_BYTES_MAX)

@@ -237,7 +237,7 @@ pub fn encode<T: Serialize>(message: &T) -> Result<Vec<u8>, String> {
     let mut bytes = vec![MAGIC, VERSION];
     options()
         .serialize_into(&mut bytes, message)
-        .map_err(|error| format!("encode a forwarded call: {error}"))?;
+        .map_err(|error| format!("failed to encode a forwarded call: {error}"))?;
     Ok(bytes)
 }
 
@@ -246,9 +246,9 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     match bytes {
         [MAGIC, VERSION, body @ ..] => options()
             .deserialize(body)
-            .map_err(|error| format!("decode a forwarded call: {error}")),
+            .map_err(|error| format!("failed to decode a forwarded call: {error}")),
         [MAGIC, version, ..] => Err(format!(
-            "a forwarded call of version {version}; this node speaks {VERSION}"
+            "forwarded call has version {version}; this node supports version {VERSION}"
         )),
         _ => Err("not a forwarded call".to_owned()),
     }

@@ -55,7 +55,7 @@ fn report_of(outcomes: Result<Vec<ProbeOutcome>, SandboxError>) -> AttacksReport
     };
     if outcomes.is_empty() {
         // Else nothing tried would read like nothing succeeded.
-        return failed("the attacker ended before its first attack".to_owned());
+        return failed("the self-test process exited before its first check".to_owned());
     }
     let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
     let tried = count(outcomes.len());
@@ -76,12 +76,15 @@ fn report_of(outcomes: Result<Vec<ProbeOutcome>, SandboxError>) -> AttacksReport
 fn tell(report: &AttacksReport, isolation: Isolation) {
     if !report.problem.is_empty() {
         let why = &report.problem;
-        tracing::warn!(why, "the sandbox of functions could not be attacked");
+        tracing::warn!(why, "the function sandbox self-test could not run");
     }
     // With less isolation some succeed, and the node has said already what it lacks.
     if isolation >= Isolation::Namespaces && !report.succeeded.is_empty() {
         let succeeded: Vec<_> = report.succeeded.iter().map(|it| it.name.as_str()).collect();
-        tracing::warn!(?succeeded, "attacks get through the sandbox of functions");
+        tracing::warn!(
+            ?succeeded,
+            "the function sandbox failed its self-test: some attacks were not blocked"
+        );
     }
 }
 

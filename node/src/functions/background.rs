@@ -145,7 +145,7 @@ impl<K: Eq + Hash> Tasks<K> {
     pub(super) fn sweep(&mut self) -> bool {
         while let Some(ended) = self.tasks.try_join_next() {
             if let Err(error) = ended {
-                tracing::error!(%error, "what runs functions by themselves broke off; it begins anew");
+                tracing::error!(%error, "background trigger task failed; restarting");
             }
         }
         let before = self.by_key.len();
@@ -213,7 +213,7 @@ pub(super) fn check_name(name: &str) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "the name of a trigger begins with a letter and has at most 60 letters, digits, `-` and `_`; `{}` is none",
+        "invalid trigger name `{}`: use at most 60 letters, digits, `-` and `_`, beginning with a letter",
         name.chars().take(60).collect::<String>()
     ))
 }

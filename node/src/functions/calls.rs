@@ -56,7 +56,7 @@ impl Calls {
     async fn answer(&self, call: FunctionCall) -> Result<FunctionAnswer, Failure> {
         if call.depth >= DEPTH_MAX {
             let message = format!(
-                "{DEPTH_MAX} functions have called one another: this looks like a loop, and is not carried on"
+                "function call depth reached the limit of {DEPTH_MAX}; check for a loop of functions that call each other"
             );
             let code = "FUNCTION_EXCEED_RESOURCE_LIMIT";
             return Err(Failure::new(code, message, Retry::Never));
@@ -177,7 +177,7 @@ impl CallFunctions for Calls {
         let running = tokio::spawn(async move { calls.answer(call).await });
         Box::pin(async move {
             running.await.unwrap_or_else(|error| {
-                let message = format!("the call broke off: {error}");
+                let message = format!("the call was aborted: {error}");
                 Err(Failure::new("SYS_ERR", message, Retry::SameSequence))
             })
         })

@@ -57,17 +57,17 @@ pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
     check_name(&trigger.name)?;
     let refused = |reason: String| Err(format!("trigger `{}`: {reason}", trigger.name));
     if trigger.collection.is_empty() || trigger.collection.starts_with('_') {
-        return refused("it needs a collection of yours".to_owned());
+        return refused("the collection name must not be empty or begin with `_`".to_owned());
     }
     let unknown = trigger
         .kinds
         .iter()
         .find(|kind| !KINDS.contains(&kind.as_str()));
     if trigger.kinds.is_empty() || unknown.is_some() {
-        return refused("its kinds are some of `insert`, `update` and `delete`".to_owned());
+        return refused("kinds must be chosen from `insert`, `update` and `delete`".to_owned());
     }
     if !(0..=RETRIES_MAX).contains(&trigger.retries) {
-        return refused(format!("a failed run is repeated 0 to {RETRIES_MAX} times"));
+        return refused(format!("retries must be between 0 and {RETRIES_MAX}"));
     }
     Matcher::new("", trigger).map(drop).or_else(refused)
 }

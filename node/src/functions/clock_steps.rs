@@ -60,7 +60,7 @@ impl ClockSteps {
         } else if belief.doubted.get_or_insert_with(Instant::now).elapsed() >= CLOCK_STEPOUT {
             tracing::warn!(
                 by_ms = wall.saturating_sub(steady),
-                "the clock was set; timers follow it"
+                "the system clock jumped; timers follow the new time"
             );
             *belief = Belief::in_time(wall);
         } else {

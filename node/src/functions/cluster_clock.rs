@@ -74,7 +74,7 @@ impl ClusterClock {
             if is_off && !was_off {
                 tracing::warn!(
                     ahead_ms,
-                    "this node's clock differs from those of the others, which timers go by; keep all in time, as with NTP"
+                    "this node's clock differs from the other nodes' clocks, which timers follow; synchronize all clocks, for example with NTP"
                 );
             }
             was_off = is_off;

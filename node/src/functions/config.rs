@@ -46,7 +46,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), Failure> {
     }
     let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
     Err(refused(format!(
-        "`{shown}` is no name for a function: 2 to 60 letters, digits, `-` and `_`, beginning with a letter and ending with a letter or digit"
+        "invalid function name `{shown}`: use 2 to 60 letters, digits, `-` and `_`, beginning with a letter and ending with a letter or digit"
     )))
 }
 
@@ -64,18 +64,18 @@ pub(crate) fn check_variables<'a>(
             || name.starts_with(|c: char| c.is_ascii_digit())
         {
             return Err(refused(format!(
-                "`{name}` is no name for a variable of `{function}`: letters, digits and `_`, not beginning with a digit"
+                "invalid variable name `{name}` in function `{function}`: use letters, digits and `_`, not beginning with a digit"
             )));
         }
         if RESERVED.iter().any(|prefix| name.starts_with(prefix)) {
             return Err(refused(format!(
-                "the variable `{name}` of `{function}` is set by the cluster: choose another name"
+                "the variable `{name}` of `{function}` is set by the cluster; choose another name"
             )));
         }
     }
     if bytes > VARIABLES_BYTES_MAX {
         return Err(refused(format!(
-            "the variables and secrets of `{function}` have {bytes} bytes: {VARIABLES_BYTES_MAX} are allowed"
+            "the variables and secrets of `{function}` total {bytes} bytes; the limit is {VARIABLES_BYTES_MAX}"
         )));
     }
     Ok(())
@@ -96,14 +96,14 @@ pub(crate) fn config_of(
         .filter(|(module, member)| is_module(module) && is_member(member))
         .ok_or_else(|| {
             bad(format!(
-                "`{handler}` is no handler: write `index.main`, a module and its member"
+                "invalid handler `{handler}`: use a module and its export, such as `index.main`"
             ))
         })?;
     let number = |value: u32, default: u32, least: u32, most: u32, what: &str| match value {
         0 => Ok(i64::from(default)),
         value if (least..=most).contains(&value) => Ok(i64::from(value)),
         value => Err(bad(format!(
-            "{what} is {value}: {least} to {most} are allowed"
+            "{what} is {value}; it must be between {least} and {most}"
         ))),
     };
     let config = VersionConfig {
@@ -149,22 +149,22 @@ fn check(config: &VersionConfig) -> Result<(), String> {
     let mut names: BTreeMap<&String, ()> = BTreeMap::new();
     for name in timers.chain(changes) {
         if names.insert(name, ()).is_some() {
-            return Err(format!("two triggers are called `{name}`"));
+            return Err(format!("duplicate trigger name `{name}`"));
         }
     }
     for (count, most, what) in [
         (config.timers.len(), TRIGGERS_MAX, "timers"),
-        (config.changes.len(), TRIGGERS_MAX, "triggers by changes"),
+        (config.changes.len(), TRIGGERS_MAX, "change triggers"),
         (config.http_paths.len(), PATHS_MAX, "paths"),
         (config.allowed_hosts.len(), HOSTS_MAX, "allowed hosts"),
     ] {
         if count > most {
-            return Err(format!("it has {count} {what}: {most} are allowed"));
+            return Err(format!("{count} {what} exceed the limit of {most}"));
         }
     }
     if let Some(host) = config.allowed_hosts.iter().find(|host| !is_host(host)) {
         return Err(format!(
-            "`{host}` is no host: write `host`, `*.host` or `host:port`"
+            "invalid host `{host}`: use `host`, `*.host` or `host:port`"
         ));
     }
     for timer in &config.timers {
@@ -201,7 +201,7 @@ fn timer_of(asked: proto::TimerTrigger) -> Result<Timer, String> {
             "skip" => Missed::Skip,
             other => {
                 return Err(format!(
-                    "`{other}` is no way with missed times: `once` or `skip`"
+                    "invalid policy for missed runs `{other}`: use `once` or `skip`"
                 ));
             }
         },
@@ -243,7 +243,7 @@ fn path_of(path: &str) -> Result<String, String> {
                 .any(|part| matches!(part, "" | "." | "..")))
     {
         return Err(format!(
-            "`{path}` is no path: letters, digits, `-`, `_`, `.` and `~`, with `/` between parts"
+            "invalid path `{path}`: use letters, digits, `-`, `_`, `.` and `~`, with `/` between segments"
         ));
     }
     Ok(format!("/{inside}"))

@@ -104,7 +104,7 @@ impl Deployer {
             || names.windows(2).any(|two| two[0] == two[1])
         {
             return Err(refused(format!(
-                "a deploy is about 1 to {DEPLOYED_MAX} functions, each named once"
+                "a deploy must contain 1 to {DEPLOYED_MAX} functions, without duplicates"
             )));
         }
         let position = (self.0.position)(scope.env.clone()).await?;
@@ -360,9 +360,9 @@ impl Deployer {
             format!(", deployed by {}", version.record.created_by)
         });
         let message = match live {
-            0 => format!("function `{name}` was deleted meanwhile: deploy it anew"),
+            0 => format!("function `{name}` was deleted concurrently; deploy it again"),
             live => format!(
-                "function `{name}` is at version {live}{by}, and this deploy knows version {}: look at what has changed, or force it",
+                "function `{name}` is at version {live}{by}, but this deploy is based on version {}; review the changes, or force the deploy",
                 deployment.base
             ),
         };
@@ -374,7 +374,7 @@ impl Deployer {
             self.all::<bson::Document>(scope, FUNCTIONS, doc! {}, &["variables", "secrets"]);
         if there.await?.len() + added > FUNCTIONS_MAX {
             return Err(refused(format!(
-                "an environment may have {FUNCTIONS_MAX} functions"
+                "an environment can have at most {FUNCTIONS_MAX} functions"
             )));
         }
         Ok(())
@@ -446,7 +446,7 @@ impl Deployer {
                     .await?;
                 let live = live.ok_or_else(|| {
                     refused(format!(
-                        "there is no function `{name}` yet: its first deploy needs a package"
+                        "function `{name}` does not exist yet; its first deploy requires a package"
                     ))
                 })?;
                 commit.expect(VERSIONS, &live_id, &live);
@@ -514,7 +514,7 @@ impl Deployer {
             if let Some(taken) = self.0.store.get::<PathRecord>(scope, PATHS, path).await? {
                 let other = taken.record.function;
                 return Err(refused(format!(
-                    "the path `{path}` calls function `{other}`: take it from there first"
+                    "the path `{path}` is already routed to function `{other}`; remove it from that function first"
                 )));
             }
             let record = PathRecord {
@@ -584,8 +584,7 @@ fn new_generation() -> i64 {
 pub(crate) const CONFLICT: &str = "FUNCTION_CONFLICT";
 
 fn conflict(names: &str) -> Failure {
-    let message =
-        format!("`{names}` was changed by somebody else in this moment: look, and try again");
+    let message = format!("`{names}` was modified concurrently; review the changes and retry");
     Failure::new(CONFLICT, message, Retry::Never)
 }
 

@@ -134,7 +134,7 @@ impl Engine {
             return Ok(runner.clone());
         }
         if state.stopped {
-            return Err("this node is stopping".to_owned());
+            return Err("this node is shutting down".to_owned());
         }
         if let Some((at, why)) = &state.failed
             && at.elapsed() < RETRY_PAUSE
@@ -158,7 +158,7 @@ impl Engine {
     async fn start(&self) -> Result<Runner, String> {
         let options = &self.0.options;
         let program = std::env::current_exe()
-            .map_err(|error| format!("the path of this program is not known: {error}"))?;
+            .map_err(|error| format!("failed to determine the path of the executable: {error}"))?;
         let shared = Some(options.runtime.clone());
         let shared = shared.filter(|folder| folder.join("node_modules").is_dir());
         let launcher = Launcher::new(SandboxOptions {
@@ -179,7 +179,7 @@ impl Engine {
         };
         if isolation < options.isolation_min {
             return Err(format!(
-                "the sandbox reaches `{}` on this machine and `functions_isolation` asks for `{}`: `yunbase status` says what is missing and how to mend it",
+                "the sandbox provides isolation level `{}` on this machine, but `functions_isolation` requires `{}`; run `yunbase status` to see what is missing and how to fix it",
                 name_of(isolation),
                 name_of(options.isolation_min),
             ));

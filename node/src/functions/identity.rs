@@ -77,7 +77,7 @@ impl Identities {
             user: user.cloned(),
         };
         let key = self.keys.issue(&right).ok_or_else(|| {
-            let message = "this node does not know its cluster yet: try again shortly";
+            let message = "this node has not loaded the cluster configuration yet; retry later";
             Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
         })?;
         let mut identity = variables(call, user, &known);
@@ -113,7 +113,7 @@ impl Identities {
             }
             Err(error) => {
                 let request_id = call.request_id.as_str();
-                tracing::warn!(request_id, %error, "a function runs without its user's appid and unionid");
+                tracing::warn!(request_id, %error, "failed to look up the user's appid and unionid; running the function without them");
                 KnownAs::default()
             }
         }

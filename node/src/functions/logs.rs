@@ -138,7 +138,7 @@ impl CallLog {
         if dropped > 0 {
             tracing::warn!(
                 dropped,
-                "calls of functions are missing from the log: the database did not take them"
+                "function calls are missing from the log because the database did not accept them"
             );
         }
         let mut by_env: BTreeMap<String, Vec<Entry>> = BTreeMap::new();
@@ -192,11 +192,11 @@ impl CallLog {
         };
         if failure.retry == Retry::Never {
             // Again, it would be refused again, and everything behind it would wait for ever.
-            tracing::warn!(env, %failure, "the log of functions is not taken");
+            tracing::warn!(env, %failure, "the database rejected function log entries; dropping them");
             self.0.waiting.lock().dropped += batch.calls.len() as u64;
             return Vec::new();
         }
-        tracing::debug!(env, %failure, "write the log of functions: tried again");
+        tracing::debug!(env, %failure, "failed to write the function log; retrying");
         let calls = sizes.into_iter().zip(batch.calls);
         let entries = calls.map(|(bytes, call)| Entry {
             env: env.to_owned(),

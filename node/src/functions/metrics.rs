@@ -156,39 +156,39 @@ impl CallMetrics {
     pub(crate) fn register(&self, registry: &mut Registry, facts: &RunnerFacts) {
         registry.register(
             "function_calls",
-            "Calls of functions that ended here, by what made them and what they came to",
+            "Function calls completed on this node, by source and outcome",
             self.calls.clone(),
         );
         registry.register_with_unit(
             "function_duration",
-            "Time that calls of functions took in their workers",
+            "Execution time of function calls in their workers",
             Unit::Seconds,
             self.durations.clone(),
         );
         registry.register(
             "function_cold_starts",
-            "Calls whose worker had to load the function first",
+            "Function calls that required a cold start",
             self.cold_starts.clone(),
         );
         for (name, help, count) in [
             (
                 "function_workers_prewarmed",
-                "Worker processes without a function",
+                "Worker processes with no function loaded",
                 facts.prewarmed,
             ),
             (
                 "function_workers_assigned",
-                "Worker processes with a function",
+                "Worker processes with a function loaded",
                 facts.assigned,
             ),
             (
                 "function_calls_running",
-                "Calls of functions that run",
+                "Function calls currently running",
                 facts.running,
             ),
             (
                 "function_calls_waiting",
-                "Calls of functions that wait for a worker",
+                "Function calls waiting for a worker",
                 facts.waiting,
             ),
         ] {

@@ -123,7 +123,7 @@ impl Others {
             // A function that has begun comes to its end, also when its caller waits no longer.
             let until = call.deadline.max(Instant::now() + BACKGROUND_CALL_TIME);
             let answer = tokio::time::timeout_at(until.into(), client.run(wire_of(call)));
-            let late = |_| Err(Status::deadline_exceeded("it did not answer in time"));
+            let late = |_| Err(Status::deadline_exceeded("request timed out"));
             match answer.await.unwrap_or_else(late) {
                 Ok(response) => match ran(response.into_inner()) {
                     Ran::Answered(outcome) => return outcome,
@@ -133,11 +133,11 @@ impl Others {
                 Err(status) if is_unsent(&status) => {
                     // It may be somewhere else by now.
                     self.channels.lock().remove(&node);
-                    reasons.push(format!("node {node} does not answer"));
+                    reasons.push(format!("node {node} is unreachable"));
                 }
                 Err(status) => {
                     let message = format!(
-                        "node {node} broke off while it ran the function: {}",
+                        "node {node} failed while running the function: {}",
                         status.message()
                     );
                     return Err(Failure::new("SYS_ERR", message, Retry::SameSequence));
@@ -290,7 +290,7 @@ fn call_of(request: RunFunctionRequest) -> Result<FunctionCall, String> {
         function: request.function,
         qualifier: Some(request.qualifier).filter(|text| !text.is_empty()),
         event: request.event,
-        source: Source::of(&request.source).ok_or("an unknown source")?,
+        source: Source::of(&request.source).ok_or("unknown call source")?,
         caller,
         depth: u8::try_from(request.depth).unwrap_or(u8::MAX),
         address: request.address.parse().ok(),

@@ -180,7 +180,7 @@ impl Packages {
             let packages = self.clone();
             let swept = tokio::task::spawn_blocking(move || packages.0.shelf.sweep(UNUSED_MAX));
             if let Err(error) = swept.await {
-                tracing::warn!(%error, "remove packages of functions that nobody calls");
+                tracing::warn!(%error, "failed to remove unused function packages");
             }
         }
     }
@@ -253,7 +253,7 @@ impl Shelf {
         tracing::warn!(
             digest,
             error,
-            "the package of a function is damaged on this node's disk; it is fetched again"
+            "function package is corrupt on this node's disk; fetching it again"
         );
         aside.iter().for_each(|path| remove(path));
         false
@@ -307,7 +307,7 @@ impl Shelf {
         match std::fs::rename(self.folder.join(digest), &aside) {
             Ok(()) => Some(aside),
             Err(error) => {
-                tracing::warn!(digest, %error, "put a package aside");
+                tracing::warn!(digest, %error, "failed to move a package for deletion");
                 None
             }
         }
@@ -355,7 +355,7 @@ fn remove(path: &Path) {
     if let Err(error) = removed
         && error.kind() != std::io::ErrorKind::NotFound
     {
-        tracing::warn!(path = %path.display(), %error, "remove what was left of a package");
+        tracing::warn!(path = %path.display(), %error, "failed to remove leftover package files");
     }
 }
 
@@ -372,7 +372,7 @@ fn failed(error: &dyn std::fmt::Display) -> Failure {
 fn refused(error: PackageError) -> Failure {
     match error {
         PackageError::Refused(why) => {
-            let message = format!("the package is refused: {why}");
+            let message = format!("invalid package: {why}");
             Failure::new("INVALID_PARAM", message, Retry::Never)
         }
         error @ PackageError::Io { .. } => failed(&error),

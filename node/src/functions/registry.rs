@@ -187,7 +187,7 @@ pub(crate) fn worker_prefix(env: &str, function: &str) -> String {
 
 pub(crate) fn no_function(name: &str) -> Failure {
     let name: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
-    let message = format!("there is no function `{name}`: deploy it, or check its name");
+    let message = format!("function `{name}` does not exist; deploy it, or check its name");
     Failure::new("FUNCTION_NOT_FOUND", message, Retry::Never)
 }
 

@@ -100,7 +100,7 @@ impl Runs {
                     wait = (wait * 2).min(WAIT_MAX);
                 }
                 Claim::Elsewhere => {
-                    let message = "the call still runs: ask again with the same request id";
+                    let message = "the call is still running; retry with the same request id";
                     let code = "FUNCTION_STATUS_ABNORMAL";
                     return Err(Failure::new(code, message, Retry::SameSequence));
                 }
@@ -185,7 +185,7 @@ impl Runs {
                         Ok(true) => {}
                         Ok(false) => return Err(taken_over()),
                         // The lease goes on for a while; the next renewal may get through.
-                        Err(failure) => tracing::debug!(%failure, "renew the claim of a call"),
+                        Err(failure) => tracing::debug!(%failure, "failed to renew the lease of a call"),
                     }
                 }
             }
@@ -216,7 +216,7 @@ impl Runs {
             Ok(true) => outcome,
             Ok(false) => Err(taken_over()),
             Err(failure) => {
-                let message = format!("the outcome of the call could not be kept: {failure}");
+                let message = format!("failed to store the result of the call: {failure}");
                 Err(Failure::new(failure.code, message, Retry::SameSequence))
             }
         }
@@ -242,7 +242,7 @@ fn told(outcome: RunOutcome) -> Result<FunctionAnswer, Failure> {
 }
 
 fn taken_over() -> Failure {
-    let message = "another node has taken the call over: ask again with the same request id";
+    let message = "another node has taken over the call; retry with the same request id";
     Failure::new("FUNCTION_STATUS_ABNORMAL", message, Retry::SameSequence)
 }
 

@@ -34,7 +34,7 @@ impl Secrets {
         let key = self.seal.key(Kind::FunctionSecret, env, b"");
         let key = key.and_then(|key| UnboundKey::new(&CHACHA20_POLY1305, &key).ok());
         key.map(LessSafeKey::new).ok_or_else(|| {
-            let message = "this node does not know its cluster yet: try again shortly";
+            let message = "this node has not loaded the cluster configuration yet; retry later";
             Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
         })
     }
@@ -95,7 +95,7 @@ fn place(function: &str, name: &str) -> String {
 
 fn unreadable(name: &str) -> Failure {
     let message = format!(
-        "the secret `{name}` cannot be read: it was encrypted by another cluster; set it again"
+        "the secret `{name}` cannot be decrypted because another cluster encrypted it; set it again"
     );
     Failure::new("FUNCTION_STATUS_ABNORMAL", message, Retry::Never)
 }

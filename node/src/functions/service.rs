@@ -457,7 +457,9 @@ impl Functions for FunctionService {
                         Ok(calls) if calls.is_empty() => {}
                         Ok(calls) => return Some((shown(calls), Some((standing, followed)))),
                         // A new leader, perhaps: nothing is lost by looking again.
-                        Err(failure) => tracing::debug!(%failure, "follow the log of functions"),
+                        Err(failure) => {
+                            tracing::debug!(%failure, "failed to follow the function log")
+                        }
                     }
                 }
             }

@@ -100,8 +100,12 @@ impl NodeFunctions {
             Arc::new(move |env: &str| router.has_replica_of(env))
         };
         let registry = Registry::new(store.clone(), secrets.clone(), has_replica);
-        let packages = Packages::open(files, options.packages())
-            .with_context(|| format!("open the packages in {}", options.packages().display()))?;
+        let packages = Packages::open(files, options.packages()).with_context(|| {
+            format!(
+                "failed to open the packages in {}",
+                options.packages().display()
+            )
+        })?;
         let engine = Engine::new(options, map.clone(), gateway);
         let keys = FunctionKeys::of_cluster(map.clone());
         let steps = ClockSteps::of(clock.clone());

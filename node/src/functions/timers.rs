@@ -38,7 +38,7 @@ pub(crate) fn check(timer: &Timer) -> Result<(), String> {
     check_name(&timer.name)?;
     if timer.message.len() > TIMER_MESSAGE_BYTES_MAX {
         return Err(format!(
-            "the message of the timer `{}` has more than {TIMER_MESSAGE_BYTES_MAX} bytes",
+            "the message of timer `{}` exceeds {TIMER_MESSAGE_BYTES_MAX} bytes",
             timer.name
         ));
     }
@@ -47,7 +47,7 @@ pub(crate) fn check(timer: &Timer) -> Result<(), String> {
     match schedule.next(0) {
         Some(_) => Ok(()),
         None => Err(format!(
-            "timer `{}`: no day is ever `{}`",
+            "timer `{}`: schedule `{}` never matches a date",
             timer.name, timer.cron
         )),
     }

@@ -63,7 +63,10 @@ pub(super) fn start_host(
     let network = GrpcNetwork::new(Arc::new(move |node, address: &str| {
         addresses.endpoint(node, Some(address))
     }));
-    let cluster_id: ClusterId = identity.cluster_id.parse().context("read the cluster id")?;
+    let cluster_id: ClusterId = identity
+        .cluster_id
+        .parse()
+        .context("failed to read the cluster id")?;
     let raft = RaftOptions {
         heartbeat: config.raft_heartbeat,
         election_min: config.raft_election_min,
@@ -97,13 +100,13 @@ pub(super) async fn open_groups(
     stopping: &watch::Receiver<bool>,
 ) -> anyhow::Result<()> {
     let spill = SpillFolder::open(data.spill())
-        .with_context(|| format!("make the folder {}", data.spill().display()))?;
+        .with_context(|| format!("failed to create folder {}", data.spill().display()))?;
     for id in 0..identity.groups {
         let folder = data.state(id);
         let shared = shared.clone();
         let database = tokio::task::spawn_blocking(move || {
             let store = RocksStore::open(&folder, shared)
-                .with_context(|| format!("open {}", folder.display()))?;
+                .with_context(|| format!("failed to open {}", folder.display()))?;
             anyhow::Ok(Database::open(Box::new(store), DatabaseOptions::default())?)
         })
         .await??;
@@ -113,7 +116,7 @@ pub(super) async fn open_groups(
         let group = host
             .open_group(GroupId(id), state)
             .await
-            .with_context(|| format!("open group {id}"))?;
+            .with_context(|| format!("failed to open group {id}"))?;
         router.add_group(GroupRuntime::new(
             group,
             database.clone(),
@@ -161,7 +164,7 @@ pub(super) async fn found_groups(
                 .group()
                 .bootstrap(members)
                 .await
-                .with_context(|| format!("found group {}", group.id()))?;
+                .with_context(|| format!("failed to bootstrap group {}", group.id()))?;
         }
     }
     Ok(durable_file::write(&marker, "marker", 1, &true)?)

@@ -46,12 +46,15 @@ pub(super) async fn open_store(config: &Config, data: &DataDir) -> anyhow::Resul
         let is_new = match std::fs::read_dir(dir) {
             Ok(mut entries) => entries.next().is_none(),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => true,
-            Err(error) => return Err(error).with_context(|| format!("look at {}", dir.display())),
+            Err(error) => {
+                return Err(error).with_context(|| format!("failed to inspect {}", dir.display()));
+            }
         };
         if is_new {
-            let disk = initialize_disk(dir)
-                .with_context(|| format!("make {} a disk for chunks", dir.display()))?;
-            tracing::info!(dir = %dir.display(), %disk, "a new disk for chunks");
+            let disk = initialize_disk(dir).with_context(|| {
+                format!("failed to initialize {} as a chunk disk", dir.display())
+            })?;
+            tracing::info!(dir = %dir.display(), %disk, "initialized a new chunk disk");
         }
     }
     let options = StoreOptions {
@@ -63,7 +66,7 @@ pub(super) async fn open_store(config: &Config, data: &DataDir) -> anyhow::Resul
     };
     Store::open(&dirs, options)
         .await
-        .context("open the disks for chunks")
+        .context("failed to open the chunk disks")
 }
 
 /// What to tell the cluster of the store's disks.

@@ -61,7 +61,7 @@ impl Opened {
             .await
             .is_err()
         {
-            tracing::warn!("the groups were not stopped in time");
+            tracing::warn!("timed out stopping the groups");
         }
         self.release().await;
     }
@@ -82,7 +82,7 @@ impl Opened {
             .await
             .is_err()
         {
-            tracing::warn!("the disks for chunks were not closed in time");
+            tracing::warn!("timed out closing the chunk disks");
         }
         drop(self.chunks);
         self.router.close();
@@ -94,7 +94,7 @@ impl Opened {
                 tracing::warn!(
                     states = self.shared.holders() - 1,
                     logs = self.log.holders() - 1,
-                    "some databases are still in use at the end"
+                    "some databases are still in use at shutdown"
                 );
                 return;
             }

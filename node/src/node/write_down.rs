@@ -41,7 +41,7 @@ pub(super) async fn write_down(
             Ok(()) => return,
             Err(error) => tracing::debug!(
                 error = format!("{error:#}"),
-                "write down this node's record"
+                "failed to write this node's record"
             ),
         }
         tokio::time::sleep(FOUNDING_PAUSE).await;

@@ -79,8 +79,8 @@ impl Contact {
                 let is_lost = !probing.await;
                 if is_lost != was_lost {
                     match is_lost {
-                        true => tracing::warn!(%group, "cut off from the majority"),
-                        false => tracing::info!(%group, "in contact with the majority again"),
+                        true => tracing::warn!(%group, "lost contact with the majority"),
+                        false => tracing::info!(%group, "regained contact with the majority"),
                     }
                     finding.send_replace(is_lost);
                     was_lost = is_lost;
@@ -141,7 +141,8 @@ impl Contact {
 
     fn failure(&self, retry: Retry) -> Failure {
         let group = self.group;
-        let message = format!("this node does not reach a majority of group {group}; ask another");
+        let message =
+            format!("this node cannot reach a majority of group {group}; use another node");
         Failure::new(TIMEOUT, message, retry)
     }
 }

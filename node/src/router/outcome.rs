@@ -32,7 +32,7 @@ pub(super) fn doubt(failure: Failure, doubtful: bool) -> Failure {
         };
     }
     unknown(format!(
-        "this write may or may not have happened, so look before you repeat it; the last attempt ended with {failure}"
+        "this write may or may not have been applied, so check before retrying; the last attempt failed with {failure}"
     ))
 }
 

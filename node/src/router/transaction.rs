@@ -83,7 +83,7 @@ impl Router {
             Err(ForwardError::Unknown(_)) if is_commit => Err(Failure::new(
                 FAIL,
                 format!(
-                    "node {node} did not answer: the transaction may or may not have been committed; read what it should have written"
+                    "node {node} did not respond; the transaction may or may not have been committed; read the affected documents to check"
                 ),
                 Retry::Never,
             )),
@@ -91,7 +91,7 @@ impl Router {
             Err(_) => Err(conflict()),
             Ok(_) => Err(Failure::new(
                 FAIL,
-                "the node answered something else",
+                "unexpected reply from the node",
                 Retry::Never,
             )),
         }

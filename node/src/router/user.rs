@@ -123,7 +123,7 @@ impl Router {
             }
             _ => Err(Failure::new(
                 "SYS_ERR",
-                "the rules gave no guard",
+                "the access rules returned no guard",
                 Retry::Never,
             )),
         }
@@ -216,7 +216,7 @@ impl Router {
         .ok_or_else(|| {
             Failure::new(
                 "SYS_ERR",
-                "the group answered something else than an access document",
+                "unexpected reply from the group: expected an access document",
                 Retry::Never,
             )
         })?;
@@ -248,7 +248,7 @@ fn access_of(documents: &[RawDocumentBuf]) -> Option<(u64, RawDocumentBuf)> {
 fn changed_too_often() -> Failure {
     Failure::new(
         "DATABASE_REQUEST_FAILED",
-        "the access rules changed again and again meanwhile; try again",
+        "the access rules changed repeatedly during the request; retry",
         Retry::Safe,
     )
 }

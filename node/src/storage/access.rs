@@ -127,7 +127,7 @@ impl StorageAccess {
             return Ok(());
         }
         Err(StorageError::Denied(format!(
-            "the rules of files do not allow this: {}",
+            "denied by the storage rules: {}",
             verdict.reason
         )))
     }
@@ -275,11 +275,8 @@ fn own(document: &mut Document, owner: Option<&str>) {
 }
 
 fn raw(document: &Document) -> StorageResult<RawDocumentBuf> {
-    RawDocumentBuf::try_from(document).map_err(|error| {
-        StorageError::Damaged(format!(
-            "what is noted of the file is not well-formed: {error}"
-        ))
-    })
+    RawDocumentBuf::try_from(document)
+        .map_err(|error| StorageError::Damaged(format!("the file record is malformed: {error}")))
 }
 
 /// Refusals of rules are spelt as those of files.
@@ -293,7 +290,7 @@ fn of_rules(failure: Failure) -> StorageError {
 fn unexpected() -> StorageError {
     StorageError::Database(Failure::new(
         "SYS_ERR",
-        "the database answered something else than an access document",
+        "unexpected reply from the database: expected an access document",
         Retry::Safe,
     ))
 }

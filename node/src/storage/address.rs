@@ -57,7 +57,7 @@ pub fn signed(address: &str, signature: &str, until_s: i64) -> String {
 pub fn readings(path: &str) -> Result<Vec<String>, StorageError> {
     let once = percent_decode_str(path).decode_utf8().map_err(|_| {
         StorageError::Invalid(
-            "the path of the URL is not UTF-8: escape each byte of its UTF-8 form".to_owned(),
+            "the URL path is not UTF-8; percent-encode each byte of its UTF-8 form".to_owned(),
         )
     })?;
     let mut readings = vec![once.to_string()];

@@ -96,7 +96,9 @@ impl Files {
         };
         let counted: Result<u64, Failure> = counted.await;
         counted
-            .inspect_err(|failure| tracing::debug!(%failure, "count files with the same content"))
+            .inspect_err(
+                |failure| tracing::debug!(%failure, "failed to count files with the same content"),
+            )
             .ok()
     }
 }

@@ -63,7 +63,7 @@ impl FileDoor {
         let id = FileId::parse(id)?;
         if id.env != scope.env {
             return Err(StorageError::Invalid(format!(
-                "the file id names another environment than `{}`, where the request acts",
+                "the file id belongs to a different environment than the request (`{}`)",
                 scope.env
             )));
         }

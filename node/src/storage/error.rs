@@ -11,16 +11,16 @@ pub type StorageResult<T> = Result<T, StorageError>;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StorageError {
     /// There is no such file.
-    #[error("there is no file `{0}`")]
+    #[error("file `{0}` does not exist")]
     NotFound(String),
     /// There is no such upload in parts.
-    #[error("there is no upload `{0}`: it was completed or given up, or has expired")]
+    #[error("upload `{0}` does not exist; it was completed or aborted, or has expired")]
     NoSuchUpload(String),
     /// There is a file of this name already, and the caller wanted none.
-    #[error("there is a file `{0}` already")]
+    #[error("file `{0}` already exists")]
     Exists(String),
     /// The file is not as the caller expected it.
-    #[error("file `{0}` is not as the condition demands")]
+    #[error("file `{0}` does not meet the precondition")]
     ConditionFailed(String),
     /// The caller may not.
     #[error("{0}")]
@@ -39,7 +39,7 @@ pub enum StorageError {
     BadContent(String),
     /// The caller names a chunk whose content it has not shown to have, whether there is such a chunk or not.
     #[error(
-        "chunk {0} was neither found nor sent in this upload: ask which are missing and send them"
+        "chunk {0} was neither found nor sent in this upload; query the missing chunks and send them"
     )]
     Unproven(ChunkHash),
     /// The content did not arrive in time, or its sender went away.

@@ -30,7 +30,7 @@ impl FileId {
             .and_then(|rest| rest.split_once('/'));
         let Some((authority, path)) = parts else {
             return Err(StorageError::Invalid(
-                "a file id has the form `cloud://environment.bucket/path`".to_owned(),
+                "a file id must have the form `cloud://environment.bucket/path`".to_owned(),
             ));
         };
         let env = authority.split_once('.').map_or(authority, |(env, _)| env);

@@ -165,7 +165,8 @@ impl Files {
         let written = self.inner.blobs.write(body, options).await?;
         if new.md5.is_some() && new.md5 != written.md5 {
             return Err(StorageError::BadContent(
-                "the content has another MD5 than was announced: send it again".to_owned(),
+                "the MD5 of the content does not match the declared MD5; send the content again"
+                    .to_owned(),
             ));
         }
         let etag = match written.md5 {
@@ -383,7 +384,7 @@ fn holds(condition: &Condition, record: &FileRecord) -> bool {
 /// What is told when [`ATTEMPTS_MAX`] have failed.
 pub fn busy(path: &FilePath) -> StorageError {
     StorageError::Unavailable(format!(
-        "`{path}` is being changed by others all the time: try again shortly"
+        "too many concurrent changes to `{path}`; retry later"
     ))
 }
 
@@ -396,7 +397,7 @@ pub(super) fn check(new: &NewFile) -> StorageResult<()> {
         .sum();
     if bytes > METADATA_BYTES_MAX {
         return Err(StorageError::Invalid(format!(
-            "the metadata of a file may have {METADATA_BYTES_MAX} bytes; this has {bytes}"
+            "the file metadata is {bytes} bytes; the limit is {METADATA_BYTES_MAX}"
         )));
     }
     let is_text = |byte: u8| byte.is_ascii_graphic() || byte == b' ';
@@ -407,7 +408,7 @@ pub(super) fn check(new: &NewFile) -> StorageResult<()> {
                 || !kind.bytes().all(is_text) =>
         {
             Err(StorageError::Invalid(
-                "the content type is no media type".to_owned(),
+                "the content type is not a valid media type".to_owned(),
             ))
         }
         _ => Ok(()),

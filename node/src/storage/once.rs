@@ -35,7 +35,9 @@ impl Files {
     /// The upload that its caller calls `id`.
     pub fn chunk_upload(&self, scope: &Scope, id: UploadId) -> StorageResult<ChunkUpload> {
         let tickets = Tickets::of(&self.inner().seal, &scope.env, id).ok_or_else(|| {
-            StorageError::Unavailable("this node does not know its cluster yet".to_owned())
+            StorageError::Unavailable(
+                "this node has not loaded the cluster configuration yet".to_owned(),
+            )
         })?;
         Ok(ChunkUpload {
             files: self.clone(),
@@ -148,7 +150,7 @@ impl ChunkUpload {
             let mut told = part.iter().zip(sizes);
             if let Some((piece, bytes)) = told.find(|(piece, bytes)| piece.bytes != *bytes) {
                 return Err(StorageError::BadContent(format!(
-                    "chunk {} has {bytes} bytes, not {} as the request says",
+                    "chunk {} is {bytes} bytes, but the request declares {}",
                     piece.hash, piece.bytes
                 )));
             }
@@ -173,7 +175,7 @@ impl ChunkUpload {
 fn gone(error: StorageError) -> StorageError {
     match error {
         StorageError::Damaged(why) => StorageError::BadContent(format!(
-            "a chunk of the file is not stored: ask which are missing and send them ({why})"
+            "a chunk of the file is not stored; query the missing chunks and send them ({why})"
         )),
         error => error,
     }

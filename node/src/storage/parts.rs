@@ -68,7 +68,8 @@ impl Files {
         let written = self.inner().blobs.write(body, options).await?;
         if md5.is_some() && md5 != written.md5 {
             return Err(StorageError::BadContent(
-                "the part has another MD5 than was announced: send it again".to_owned(),
+                "the MD5 of the part does not match the declared MD5; send the part again"
+                    .to_owned(),
             ));
         }
         let part = PartRecord {
@@ -185,7 +186,7 @@ impl Files {
         let begun = self.upload(scope, upload).await?;
         if parts.is_empty() || !parts.is_sorted_by(|a, b| a.0 < b.0) {
             return Err(StorageError::Invalid(
-                "an upload is completed with at least one part, by ascending numbers".to_owned(),
+                "completing an upload requires at least one part, in ascending order of part number".to_owned(),
             ));
         }
         let pinned = self.inner().blobs.begin();
@@ -258,7 +259,7 @@ impl Files {
                 };
                 let part = stored.iter().find(is_it).ok_or_else(|| {
                     StorageError::BadContent(format!(
-                        "part {number} is not there, or has another etag"
+                        "part {number} does not exist, or its etag does not match"
                     ))
                 })?;
                 self.pin_content(pinned, &part.content).await?;
@@ -312,7 +313,7 @@ impl Files {
         let filter = bson::doc! { "upload": upload };
         let removed = self.inner().store.remove_all(scope, PARTS, filter).await;
         if let Err(error) = removed {
-            tracing::info!(%error, upload, "parts of an upload that has ended stay for a while");
+            tracing::info!(%error, upload, "failed to remove the parts of a finished upload; they will be removed later");
         }
     }
 
@@ -326,7 +327,7 @@ fn check_number(number: u32) -> StorageResult<()> {
         return Ok(());
     }
     Err(StorageError::Invalid(format!(
-        "parts have numbers from 1 to {PARTS_MAX}"
+        "part numbers must be between 1 and {PARTS_MAX}"
     )))
 }
 

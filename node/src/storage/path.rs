@@ -19,7 +19,7 @@ impl FilePath {
         let refuse = |why: &str| {
             let shown: String = path.chars().filter(|c| !c.is_control()).take(64).collect();
             Err(StorageError::Invalid(format!(
-                "`{shown}` cannot be the path of a file: {why}"
+                "invalid file path `{shown}`: {why}"
             )))
         };
         if path.is_empty() {
@@ -29,17 +29,17 @@ impl FilePath {
             return refuse("it is longer than 1024 bytes");
         }
         if path.chars().any(char::is_control) {
-            return refuse("it has control characters");
+            return refuse("it contains control characters");
         }
         // By which listings end what begins with a prefix.
         if path.contains(char::MAX) {
-            return refuse("it has the character U+10FFFF, which stands for nothing");
+            return refuse("it contains the noncharacter U+10FFFF");
         }
         let body = path.strip_suffix('/').unwrap_or(path);
         for segment in body.split('/') {
             match segment {
-                "" => return refuse("it begins with `/`, or has two of them in a row"),
-                "." | ".." => return refuse("it has a segment `.` or `..`"),
+                "" => return refuse("it begins with `/` or contains `//`"),
+                "." | ".." => return refuse("it contains a segment `.` or `..`"),
                 _ => {}
             }
         }

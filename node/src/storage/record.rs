@@ -99,7 +99,7 @@ impl Piece {
     pub fn decode_all(bytes: &[u8]) -> Result<Vec<Self>, StorageError> {
         let (pieces, []) = bytes.as_chunks::<{ Self::BYTES }>() else {
             return Err(StorageError::Damaged(
-                "a list of chunks is cut short".to_owned(),
+                "a chunk list is truncated".to_owned(),
             ));
         };
         Ok(pieces

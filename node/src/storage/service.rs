@@ -117,7 +117,7 @@ impl StorageService {
         match tokio::time::timeout(WRITE_WAIT, turn).await {
             Ok(Ok(turn)) => Ok(turn),
             _ => Err(StorageError::TooMany(
-                "this node stores as much at once as it may: try again shortly".to_owned(),
+                "too many concurrent uploads on this node; retry later".to_owned(),
             )),
         }
     }
@@ -135,12 +135,16 @@ impl StorageService {
             while room.len() * COMMIT_UNIT_PIECES < upload.piece_count() {
                 room.push(one_of(
                     &self.commits,
-                    "this node commits files of as many chunks at once as it may: try again shortly",
+                    "too many large uploads are being committed; retry later",
                 )?);
             }
             let message = tokio::time::timeout(COMMIT_PAUSE_MAX, messages.message()).await;
             let message = message
-                .map_err(|_| StorageError::Aborted("the commit stopped coming".to_owned()))?
+                .map_err(|_| {
+                    StorageError::Aborted(
+                        "timed out waiting for the next commit message".to_owned(),
+                    )
+                })?
                 .map_err(|status| StorageError::Aborted(status.message().to_owned()))?;
             match message {
                 Some(message) => upload.add(wire::pieces(&message.pieces)?).await?,
@@ -384,7 +388,7 @@ impl Storage for StorageService {
             };
             if life > limits.download_link_life_max {
                 return Err(StorageError::Invalid(format!(
-                    "an address lives for {} seconds at most",
+                    "the lifetime of a URL must not exceed {} seconds",
                     limits.download_link_life_max.as_secs()
                 )));
             }
@@ -392,7 +396,9 @@ impl Storage for StorageService {
             let until_s = ((self.now_ms)() / 1000).saturating_add(life_s);
             let signature = self.links.sign_download(&scope.env, &path, until_s);
             let signature = signature.ok_or_else(|| {
-                StorageError::Unavailable("this node does not know its cluster yet".to_owned())
+                StorageError::Unavailable(
+                    "this node has not loaded the cluster configuration yet".to_owned(),
+                )
             })?;
             let plain = address::plain("", &scope.env, &path);
             Ok(proto::LinkFileResponse {
@@ -490,7 +496,7 @@ impl Storage for StorageService {
         let (metadata, extensions, mut messages) = request.into_parts();
         let first = tokio::time::timeout(COMMIT_PAUSE_MAX, messages.message()).await;
         let first = first.map_err(|_| {
-            let error = StorageError::Aborted("the commit did not come".to_owned());
+            let error = StorageError::Aborted("no commit message was received".to_owned());
             status_of(error, "")
         })??;
         let first = first.ok_or_else(|| Status::invalid_argument("the commit is empty"))?;
@@ -524,7 +530,7 @@ impl Storage for StorageService {
             .admit(&request, "Get", Action::DataRead, &asked.env)
             .await?;
         let opened = async {
-            let too_many = "this node serves as many downloads as it may: try again shortly";
+            let too_many = "too many concurrent downloads on this node; retry later";
             let permit = one_of(&self.downloads, too_many)?;
             let record = self.find(&scope, &asked.path, &asked.version).await?;
             let range = wire::range(&record, asked.from, asked.until)?;
@@ -585,7 +591,7 @@ impl Storage for StorageService {
         let scope = self
             .admit(&request, "Verify", Action::DataRead, env)
             .await?;
-        let too_many = "another check is under way on this node: wait for its end";
+        let too_many = "another verification is running on this node; wait for it to finish";
         let permit = one_of(&self.verifications, too_many)
             .map_err(|error| status_of(error, &scope.request_id))?;
         let (reports, mut told) = mpsc::channel(1);

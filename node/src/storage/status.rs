@@ -48,9 +48,9 @@ async fn look(files: &Files) -> ChunksReport {
     let audits = files.auditor().status();
     let problem = |state: &DiskState| match state {
         DiskState::Writable => None,
-        DiskState::Full => Some("it is full: it takes no new chunks".to_owned()),
-        DiskState::ReadOnly { reason } => Some(format!("it can only be read: {reason}")),
-        DiskState::Absent { reason } => Some(format!("it could not be opened: {reason}")),
+        DiskState::Full => Some("the disk is full and accepts no new chunks".to_owned()),
+        DiskState::ReadOnly { reason } => Some(format!("the disk is read-only: {reason}")),
+        DiskState::Absent { reason } => Some(format!("the disk could not be opened: {reason}")),
     };
     let sum = |of: fn(&yunbase_chunkstore::DiskStatus) -> u64| store.disks.iter().map(of).sum();
     ChunksReport {

@@ -62,7 +62,7 @@ impl Files {
         for (name, told) in told {
             let Told::Held(held) = told else {
                 return Err(StorageError::Unavailable(
-                    "the files of this environment are being counted for the first time: try again shortly"
+                    "the initial count of this environment's files is in progress; retry later"
                         .to_owned(),
                 ));
             };

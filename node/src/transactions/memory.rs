@@ -45,7 +45,7 @@ impl Share {
                 return Err(Failure::new(
                     "EXCEED_REQUEST_LIMIT",
                     format!(
-                        "the open transactions of this node hold {BYTES_MAX} bytes; try again shortly"
+                        "open transactions on this node have reached the memory limit of {BYTES_MAX} bytes; retry later"
                     ),
                     Retry::Safe,
                 ));

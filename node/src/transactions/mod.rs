@@ -56,7 +56,7 @@ pub enum Step {
 pub(crate) fn unknown() -> Failure {
     Failure::new(
         NOT_EXIST,
-        "there is no such transaction: it has ended, or was idle for too long; begin another",
+        "the transaction does not exist: it has ended, or was idle for too long; start a new transaction",
         Retry::Never,
     )
 }
@@ -64,7 +64,7 @@ pub(crate) fn unknown() -> Failure {
 pub(crate) fn conflict() -> Failure {
     Failure::new(
         CONFLICT,
-        "another write changed a document that the transaction had read; run it again",
+        "another write changed a document that the transaction had read; retry the transaction",
         Retry::Never,
     )
 }

@@ -134,12 +134,14 @@ fn room(
     let full = |most: usize, whose: &str| {
         Err(Failure::new(
             "EXCEED_REQUEST_LIMIT",
-            format!("{most} transactions {whose} are open on this node; try again shortly"),
+            format!(
+                "the limit of {most} open transactions {whose} on this node is reached; retry later"
+            ),
             Retry::Safe,
         ))
     };
     if open.len() >= OPEN_MAX {
-        return full(OPEN_MAX, "in all");
+        return full(OPEN_MAX, "in total");
     }
     let Some(owner) = owner else {
         return Ok(());
@@ -152,10 +154,10 @@ fn room(
         }
     }
     if of_user >= OPEN_OF_USER_MAX {
-        return full(OPEN_OF_USER_MAX, "of this user");
+        return full(OPEN_OF_USER_MAX, "for this user");
     }
     if of_users >= OPEN_OF_USERS_MAX {
-        return full(OPEN_OF_USERS_MAX, "of end users");
+        return full(OPEN_OF_USERS_MAX, "for end users");
     }
     Ok(())
 }

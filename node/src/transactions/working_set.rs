@@ -91,7 +91,7 @@ fn wrapped(id: RawBsonRef<'_>) -> RawDocumentBuf {
 fn id_of(document: &RawDocument) -> Result<RawDocumentBuf, Failure> {
     match document.get("_id") {
         Ok(Some(id)) => Ok(wrapped(id)),
-        _ => Err(Error::invalid("the document has no _id; give it one").into()),
+        _ => Err(Error::invalid("the document has no _id; specify one").into()),
     }
 }
 
@@ -307,7 +307,7 @@ fn too_large() -> Failure {
     Failure::new(
         "EXCEED_REQUEST_SIZE_LIMIT",
         format!(
-            "a transaction may read and write at most {TRANSACTION_DOCUMENTS_MAX} documents, write {TRANSACTION_BYTES_MAX} bytes and read by {TRANSACTION_QUERIES_MAX} queries; split it"
+            "a transaction can read and write at most {TRANSACTION_DOCUMENTS_MAX} documents, write {TRANSACTION_BYTES_MAX} bytes and run {TRANSACTION_QUERIES_MAX} queries; split it into smaller transactions"
         ),
         Retry::Never,
     )

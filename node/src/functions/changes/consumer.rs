@@ -40,7 +40,7 @@ pub(super) async fn follow(
     {
         Ok(Some(kept)) => kept,
         Ok(None) => return,
-        Err(error) => return tracing::warn!(env, trigger = id, %error, "read a trigger"),
+        Err(error) => return tracing::warn!(env, trigger = id, %error, "failed to read a trigger"),
     };
     let record = kept.record.clone();
     let matcher = Matcher::new(&env, &record.trigger);
@@ -49,12 +49,12 @@ pub(super) async fn follow(
         (matcher, _) => {
             let reason = matcher
                 .err()
-                .unwrap_or_else(|| "it has no position".to_owned());
+                .unwrap_or_else(|| "the trigger has no change log position".to_owned());
             tracing::error!(
                 env,
                 trigger = id,
                 reason,
-                "a trigger cannot run; deploy its function again"
+                "trigger cannot run; redeploy its function"
             );
             return ending.cancelled().await;
         }
@@ -106,7 +106,7 @@ impl Consumer {
                 Some(ended) = self.deliveries.join_next() => self.end(ended),
                 () = sleep_until(save_at.unwrap_or(read_at)), if save_at.is_some() => {
                     if let Err(error) = self.save().await {
-                        tracing::warn!(env = self.scope.env, trigger = self.kept.record.id, %error, "write a position");
+                        tracing::warn!(env = self.scope.env, trigger = self.kept.record.id, %error, "failed to save the trigger position");
                         self.saved_at = Instant::now() + RETRY_PAUSE_MIN;
                     }
                 }
@@ -118,7 +118,7 @@ impl Consumer {
                             CHANGES_READ_PAUSE
                         }
                         Err(error) => {
-                            tracing::warn!(env = self.scope.env, trigger = self.kept.record.id, %error, "read the change log");
+                            tracing::warn!(env = self.scope.env, trigger = self.kept.record.id, %error, "failed to read the change log");
                             RETRY_PAUSE_MIN
                         }
                     };
@@ -141,7 +141,7 @@ impl Consumer {
         if self.has_ended
             && let Err(error) = self.save().await
         {
-            tracing::debug!(env = self.scope.env, trigger = self.kept.record.id, %error, "write a last position");
+            tracing::debug!(env = self.scope.env, trigger = self.kept.record.id, %error, "failed to save the final trigger position");
         }
     }
 
@@ -169,7 +169,9 @@ impl Consumer {
                 told.collect::<Vec<_>>()
             };
             let wanted = tokio::task::spawn_blocking(judge).await;
-            for told in wanted.map_err(|error| StorageError::io("judge changes", error.into()))? {
+            for told in wanted
+                .map_err(|error| StorageError::io("failed to filter changes", error.into()))?
+            {
                 if let Some(told) = self.ledger.add(told) {
                     self.begin(told);
                 }
@@ -195,7 +197,7 @@ impl Consumer {
             // Only when everything ends.
             Ok(None) => {}
             Err(error) => {
-                tracing::error!(env = self.scope.env, trigger = self.kept.record.id, %error, "giving a change to a function broke off");
+                tracing::error!(env = self.scope.env, trigger = self.kept.record.id, %error, "delivery of a change to a function was aborted");
                 self.ending.cancel();
             }
         }
@@ -211,7 +213,7 @@ impl Consumer {
             "Collection": trigger.collection,
             "Lost": { "After": after, "UpTo": up_to },
         });
-        let message = "the change log no longer has the changes between these positions: the trigger was too far behind; look through the collection for what was missed";
+        let message = "the trigger fell too far behind and the change log no longer contains the changes between these positions; check the collection for missed changes";
         let event = event.to_string().into();
         let buried = self.delivery.bury(&event, &up_to, 0, message.to_owned());
         if buried.await.is_some() {

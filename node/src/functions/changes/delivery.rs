@@ -54,7 +54,7 @@ impl Delivery {
                 tracing::warn!(
                     env = self.env,
                     trigger = self.record.id,
-                    "more than {CHANGES_PER_SECOND} changes a second set off the function, and it is held back to them; does it write to the collection that sets it off? Then give the trigger a filter that leaves out what it writes"
+                    "trigger exceeded {CHANGES_PER_SECOND} changes per second and is throttled to that rate; if the function writes to the collection that triggers it, add a filter that excludes those writes"
                 );
             }
             self.pause(wait).await?;
@@ -84,7 +84,7 @@ impl Delivery {
                 }
             }
             let pause = pauses.next();
-            tracing::debug!(env = self.env, name, %failure, ?pause, "a change is given again");
+            tracing::debug!(env = self.env, name, %failure, ?pause, "retrying delivery of a change");
             self.pause(pause).await?;
         };
         let (attempts, message) = (failed, last.to_string());
@@ -113,11 +113,11 @@ impl Delivery {
             env = self.env,
             dead_letter = letter.id,
             reason = letter.message,
-            "a change was given up; it is kept among the dead letters"
+            "delivery of a change failed permanently; stored as a dead letter"
         );
         let mut pauses = Pauses::of(&letter.id);
         while let Err(error) = self.write(&letter).await {
-            tracing::warn!(env = self.env, %error, "write a dead letter; it is tried again");
+            tracing::warn!(env = self.env, %error, "failed to write a dead letter; retrying");
             self.pause(pauses.next()).await?;
         }
         Some(())

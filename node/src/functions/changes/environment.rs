@@ -53,7 +53,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
                     }
                 }
                 Err(error) => {
-                    tracing::warn!(env = led.env, %error, "look for triggers by changes");
+                    tracing::warn!(env = led.env, %error, "failed to list change triggers");
                 }
             }
         }

@@ -80,7 +80,7 @@ impl SharedLog {
         });
         let read = read
             .await
-            .map_err(|error| StorageError::io("read the change log", error.into()))??;
+            .map_err(|error| StorageError::io("failed to read the change log", error.into()))??;
         let images = read.changes.iter();
         let images = images.flat_map(|(_, change)| [&change.before, &change.after]);
         let read = Arc::new(Read {

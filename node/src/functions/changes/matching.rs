@@ -91,24 +91,26 @@ fn query(text: &str) -> Result<RawDocumentBuf, String> {
         return Ok(RawDocumentBuf::new());
     }
     if text.len() > FILTER_BYTES_MAX {
-        return Err(format!("the filter has more than {FILTER_BYTES_MAX} bytes"));
+        return Err(format!("the filter exceeds {FILTER_BYTES_MAX} bytes"));
     }
     let value: Value =
         serde_json::from_str(text).map_err(|error| format!("the filter is not JSON: {error}"))?;
     let Value::Object(members) = value else {
-        return Err("the filter is no JSON object".to_owned());
+        return Err("the filter is not a JSON object".to_owned());
     };
     let query = Document::try_from(members)
         .map_err(|error| format!("the filter is not Extended JSON: {error}"))?;
-    RawDocumentBuf::try_from(&query).map_err(|error| format!("the filter cannot be kept: {error}"))
+    RawDocumentBuf::try_from(&query)
+        .map_err(|error| format!("the filter cannot be stored: {error}"))
 }
 
 fn filter(query: &RawDocument, now_ms: i64) -> Result<Filter, String> {
     let filter = Filter::parse(query, &FilterContext { now_ms })
-        .map_err(|error| format!("the filter is no query: {}", error.message))?;
+        .map_err(|error| format!("the filter is not a valid query: {}", error.message))?;
     if filter.orders_by_distance() {
         return Err(
-            "the filter orders by distance: use `$geoWithin` with `$centerSphere`".to_owned(),
+            "the filter must not sort by distance; use `$geoWithin` with `$centerSphere`"
+                .to_owned(),
         );
     }
     Ok(filter)

@@ -44,8 +44,8 @@ impl Deployer {
     ) -> Result<Package, Failure> {
         let found = self.0.store.get::<FileRecord>(scope, FILES, path).await?;
         let file = found.filter(|file| version.is_empty() || file.record.version == version);
-        let file = file
-            .ok_or_else(|| refused(format!("the package is not there: upload `{path}` again")))?;
+        let file =
+            file.ok_or_else(|| refused(format!("package not found; upload `{path}` again")))?;
         let (content, bytes) = (&file.record.content, file.record.bytes());
         let summary = self.0.packages.examine(content, bytes, module).await?;
         commit.expect(FILES, path, &file);

@@ -21,7 +21,7 @@ impl Deployer {
         let here = self.settle_here(&scope.env, names);
         let (here, ()) = tokio::join!(here, self.0.others.settle(&scope.env, names));
         if let Err(failure) = here {
-            tracing::debug!(%failure, "look at what is live");
+            tracing::debug!(%failure, "failed to refresh the live function versions");
         }
     }
 

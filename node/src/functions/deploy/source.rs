@@ -122,7 +122,7 @@ fn lacking(missing: &[String]) -> Option<String> {
     };
     (!missing.is_empty()).then(|| {
         format!(
-            "package.json names {}{more}, missing in node_modules: `yunbase fn deploy` installs what a function needs",
+            "package.json lists {}{more}, missing in node_modules; use `yunbase fn deploy` to install dependencies",
             shown.join(", ")
         )
     })

@@ -135,7 +135,7 @@ async fn a_zip_file_takes_the_place_of_everything() {
     ]);
     let (number, said) = kit.save(new).await.unwrap();
     assert_eq!((number, said.len()), (2, 1));
-    assert!(said[0].contains("names `dayjs`, missing"), "{said:?}");
+    assert!(said[0].contains("lists `dayjs`, missing"), "{said:?}");
     let files = vec![file("index.js", "// new"), file("package.json", manifest)];
     assert_eq!(kit.read(0).await, (files, 0));
 

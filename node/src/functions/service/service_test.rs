@@ -27,8 +27,8 @@ fn source_is_sent_in_one_way_and_whole() {
     assert!(asked(1, vec![]).is_ok_and(|asked| asked.code.is_some()));
     assert!(asked(0, vec![file(Some(""))]).is_ok_and(|asked| asked.code.is_some()));
     for (refused, part) in [
-        (asked(1, vec![file(Some(""))]), "or what changes"),
-        (asked(0, vec![file(None)]), "\"index.js\" comes without"),
+        (asked(1, vec![file(Some(""))]), "not both"),
+        (asked(0, vec![file(None)]), "\"index.js\" has no text"),
         (asked((10 << 20) + 1, vec![]), "`yunbase fn deploy`"),
     ] {
         let refused = refused.unwrap_err();

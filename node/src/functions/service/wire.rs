@@ -60,12 +60,13 @@ pub(super) fn source_deployment(
             removed: asked.removed,
         })),
         (_, true) => {
-            let message = "a zip file takes the place of all files: send it, or what changes";
+            let message =
+                "a zip file replaces all files; send either a zip file or file changes, not both";
             return Err(refused(message));
         }
         (bytes, false) if bytes > ZIP_BYTES_MAX => {
             let message = format!(
-                "the zip file has {bytes} bytes, and {ZIP_BYTES_MAX} can be sent at once: `yunbase fn deploy` sends larger ones"
+                "the zip file is {bytes} bytes; the limit per request is {ZIP_BYTES_MAX}; use `yunbase fn deploy` for larger packages"
             );
             let code = "EXCEED_REQUEST_SIZE_LIMIT";
             return Err(Failure::new(code, message, Retry::Never));
@@ -86,7 +87,7 @@ fn written(file: proto::SourceFile) -> Result<(String, Vec<u8>), Failure> {
     match file.text {
         Some(text) => Ok((file.path, text.into_bytes())),
         None => Err(refused(format!(
-            "the file {:?} comes without its text: leave out what stays as it is",
+            "the file {:?} has no text; omit unchanged files",
             file.path.chars().take(PATH_SHOWN_MAX).collect::<String>()
         ))),
     }
@@ -115,7 +116,7 @@ pub(super) fn request_id(asked: &str) -> Result<String, Failure> {
     match adopted == asked {
         true => Ok(adopted),
         false => Err(refused(format!(
-            "the request id is none: it may have {REQUEST_ID_BYTES_MAX} letters, digits, `-`, `_`, `.` and `:`"
+            "invalid request id: use at most {REQUEST_ID_BYTES_MAX} letters, digits, `-`, `_`, `.` and `:`"
         ))),
     }
 }

@@ -55,7 +55,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
                     }
                 }
                 Err(error) => {
-                    tracing::warn!(env = led.env, %error, "look for timers that are due");
+                    tracing::warn!(env = led.env, %error, "failed to check for due timers");
                     next_due = None;
                 }
             }
@@ -77,7 +77,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
                             look = true;
                         }
                         Err(error) => {
-                            tracing::error!(env = led.env, %error, "the turn of a timer broke off");
+                            tracing::error!(env = led.env, %error, "timer run was aborted");
                             running.remove(&error.id());
                             // Not at once: it may break off again.
                             next_due = Some(now_ms + RETRY_PAUSE_MAX.as_millis() as i64);

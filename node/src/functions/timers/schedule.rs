@@ -40,7 +40,7 @@ impl Schedule {
         let fields = cron.split_ascii_whitespace().count();
         if fields != 7 || !cron.is_ascii() || cron.len() > CRON_BYTES_MAX {
             return Err(format!(
-                "a time has seven fields (second, minute, hour, day, month, day of the week, year), such as `0 30 9 * * * *`; there are {fields}"
+                "a cron expression requires seven fields (second, minute, hour, day, month, day of the week, year), such as `0 30 9 * * * *`; found {fields}"
             ));
         }
         let name = match zone {
@@ -50,10 +50,10 @@ impl Schedule {
         Ok(Self {
             cron: PARSER
                 .parse(cron)
-                .map_err(|error| format!("`{cron}` is no time: {error}"))?,
+                .map_err(|error| format!("invalid cron expression `{cron}`: {error}"))?,
             zone: ZONES.get(name).map_err(|_| {
                 let name: String = name.chars().take(64).collect();
-                format!("there is no time zone `{name}`; use a name such as {DEFAULT_ZONE}")
+                format!("unknown time zone `{name}`; use a name such as {DEFAULT_ZONE}")
             })?,
         })
     }
@@ -250,10 +250,10 @@ mod tests {
     #[test]
     fn what_is_no_time_is_refused_and_nothing_panics() {
         for (cron, zone, reason) in [
-            ("0 0 9 * * *", "", "there are 6"),
-            ("@daily", "", "there are 1"),
-            ("0 0 25 * * * *", "", "is no time"),
-            ("0 0 9 * * * *", "Asia/Nowhere", "there is no time zone"),
+            ("0 0 9 * * *", "", "found 6"),
+            ("@daily", "", "found 1"),
+            ("0 0 25 * * * *", "", "invalid cron expression"),
+            ("0 0 9 * * * *", "Asia/Nowhere", "unknown time zone"),
         ] {
             let refused = Schedule::parse(cron, zone).err().unwrap();
             assert!(refused.contains(reason), "{refused}");

@@ -33,7 +33,7 @@ pub(super) async fn take(background: Arc<Background>, env: String, id: String) {
             Ok(false) => {}
             Err(error) => {
                 let pause = pauses.next();
-                tracing::warn!(env, timer = id, %error, ?pause, "run a timer; it is tried again");
+                tracing::warn!(env, timer = id, %error, ?pause, "failed to run a timer; retrying");
                 tokio::time::sleep(pause).await;
             }
         }
@@ -73,7 +73,7 @@ impl Turn<'_> {
                         env = self.env,
                         timer = self.id,
                         due = time_text(due_ms),
-                        "nobody could run the timer in time; it is passed over"
+                        "no node could run the timer in time; skipping this run"
                     );
                     return self.move_on(&kept, on_time).await;
                 }

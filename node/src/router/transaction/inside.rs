@@ -125,7 +125,7 @@ impl<'a> InTransaction<'a> {
             let is_taken = self.get(collection, id, &Held::default()).await?.is_some();
             if is_taken || inserts.iter().any(|other| other.id == insert.id) {
                 let message = format!(
-                    "a document with this _id exists already in collection '{collection}'; choose another _id"
+                    "a document with this _id already exists in collection '{collection}'; choose another _id"
                 );
                 return Err(Error::new(ErrorCode::DuplicateWrite, message).into());
             }
@@ -200,7 +200,7 @@ impl<'a> InTransaction<'a> {
         held: &Held,
     ) -> Result<OpReply, Failure> {
         let Some(named) = named_id(&update.filter) else {
-            let message = "inside a transaction only a document that is named by its _id can be set where there is none";
+            let message = "an upsert inside a transaction must select the document by its _id";
             return Err(Error::invalid(message).into());
         };
         let mut seed = RawDocumentBuf::new();
@@ -355,7 +355,7 @@ impl<'a> InTransaction<'a> {
 fn outside() -> Failure {
     Failure::new(
         "INVALID_PARAM",
-        "a transaction reads, adds, sets, updates and removes documents; this operation is outside of it: leave out transactionId",
+        "this operation is not supported in a transaction, which can only read, add, set, update and remove documents; omit transactionId",
         Retry::Never,
     )
 }
@@ -363,7 +363,7 @@ fn outside() -> Failure {
 fn unexpected() -> Failure {
     Failure::new(
         "SYS_ERR",
-        "the database answered something else",
+        "unexpected reply from the database",
         Retry::Never,
     )
 }

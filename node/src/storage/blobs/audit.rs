@@ -257,7 +257,7 @@ impl Auditor {
                 }
                 Err(error) => {
                     *unmade = None;
-                    tracing::debug!(env, %error, "the audit of files did not get through");
+                    tracing::debug!(env, %error, "file replica check did not complete");
                 }
             }
         }
@@ -266,14 +266,14 @@ impl Auditor {
                 missing = total.missing_copies,
                 damaged = total.damaged_copies,
                 repaired = total.repaired_copies,
-                "copies of chunks were missing"
+                "found missing chunk replicas"
             );
         }
         if total.lost_chunks > 0 {
             tracing::error!(
                 chunks = total.lost_chunks,
                 files = ?total.lost_files,
-                "no intact copy of chunks can be found"
+                "found chunks with no intact replica"
             );
         }
         *self.last.lock() = total;
@@ -316,7 +316,7 @@ impl Auditor {
                         }
                         // A list of its chunks cannot be read: as bad as if they were lost. The next one perhaps can.
                         Err(error) => {
-                            tracing::warn!(env, file = &*name, %error, "the chunks of a file are not known");
+                            tracing::warn!(env, file = &*name, %error, "failed to list the chunks of a file");
                             report.lost_chunks += 1;
                             tell(&mut report.lost_files, &name);
                             let list: Vec<ChunkHash> = list.into_iter().collect();

@@ -112,9 +112,9 @@ impl Collector {
                 match self.pass().await {
                     Ok(0) => {}
                     Ok(deleted) => {
-                        tracing::info!(deleted, "chunks that nothing named were deleted");
+                        tracing::info!(deleted, "deleted unreferenced chunks");
                     }
-                    Err(error) => tracing::info!(%error, "chunks were not collected"),
+                    Err(error) => tracing::info!(%error, "chunk garbage collection failed"),
                 }
                 tokio::time::sleep(self.blobs.inner.limits.collect_interval).await;
             }
@@ -176,7 +176,7 @@ impl Collector {
             *self.found.lock() = Arc::new(found);
         }
         if removed > 0 {
-            tracing::info!(removed, "copies that belong on other nodes were removed");
+            tracing::info!(removed, "removed chunk replicas that belong on other nodes");
         }
         Ok(deleted)
     }
@@ -324,8 +324,9 @@ impl Collector {
         if lost > 0 {
             tracing::warn!(
                 lists = lost,
-                "no node has an intact copy of lists of chunks: parts of files are lost, and what only these lists named is \
-                 deleted; `yunbase storage verify` tells which files"
+                "no node has an intact copy of some chunk lists: parts of files are lost, and \
+                 chunks referenced only by these lists are deleted; run `yunbase storage verify` \
+                 to list the affected files"
             );
         }
         Ok(candidates)

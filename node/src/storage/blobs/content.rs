@@ -130,7 +130,7 @@ impl ContentBuilder {
     async fn close_list(&mut self) -> StorageResult<()> {
         if self.lists.len() >= INLINE_CHUNKS_MAX {
             return Err(StorageError::Invalid(
-                "the content has more chunks than a manifest can name".to_owned(),
+                "the content has more chunks than a manifest can reference".to_owned(),
             ));
         }
         let pieces = std::mem::take(&mut self.open);
@@ -142,7 +142,7 @@ impl ContentBuilder {
         self.lists.push(Piece {
             hash: chunk.hash(),
             bytes: u32::try_from(bytes).map_err(|_| {
-                StorageError::Invalid("a list of chunks stands for more than 4 GiB".to_owned())
+                StorageError::Invalid("a chunk list covers more than 4 GiB".to_owned())
             })?,
         });
         self.blobs.put(self.upload, vec![chunk]).await

@@ -119,7 +119,7 @@ pub(super) async fn have(store: &Store, hashes: Vec<ChunkHash>, deep: bool) -> V
             })
             .collect(),
         Err(error) => {
-            tracing::warn!(%error, "look for chunks");
+            tracing::warn!(%error, "failed to look up chunks");
             vec![ChunkState::Unknown; count]
         }
     }

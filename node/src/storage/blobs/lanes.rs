@@ -108,9 +108,11 @@ impl Blobs {
             let blobs = self.clone();
             tokio::spawn(async move { blobs.serve_lane(holder).await });
         }
-        answered
-            .await
-            .unwrap_or_else(|_| Err(HolderError::Unreachable("this node is stopping".to_owned())))
+        answered.await.unwrap_or_else(|_| {
+            Err(HolderError::Unreachable(
+                "this node is shutting down".to_owned(),
+            ))
+        })
     }
 
     /// Makes calls to a holder until nothing waits for it.

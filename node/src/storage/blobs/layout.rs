@@ -47,7 +47,7 @@ impl SharedLayout {
             known.layout.clone()
         } else {
             Arc::new(Layout::new(copies, hosts.clone()).unwrap_or_else(|error| {
-                tracing::error!(%error, "no layout of chunks");
+                tracing::error!(%error, "failed to compute the chunk layout");
                 Layout::default()
             }))
         };

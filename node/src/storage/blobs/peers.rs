@@ -38,13 +38,13 @@ const UNNAMED_TIMEOUT: Duration = Duration::from_secs(600);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum HolderError {
     /// It has no room.
-    #[error("it has no room for chunks")]
+    #[error("no disk space for chunks")]
     Full,
     /// It cannot or will not.
     #[error("{0}")]
     Refused(String),
     /// It does not answer.
-    #[error("it does not answer: {0}")]
+    #[error("unreachable: {0}")]
     Unreachable(String),
 }
 
@@ -149,7 +149,7 @@ impl ChunkPeers {
         let outcome = tokio::time::timeout_at(late, attempts).await;
         let outcome = outcome.unwrap_or_else(|_| {
             Err(HolderError::Unreachable(format!(
-                "no answer within {} s",
+                "no response within {} s",
                 timeout.as_secs()
             )))
         });
@@ -345,7 +345,7 @@ fn check_count(count: usize, expected: usize) -> Result<(), HolderError> {
         return Ok(());
     }
     Err(HolderError::Refused(format!(
-        "it answered about {count} of {expected}"
+        "the response has {count} entries, expected {expected}"
     )))
 }
 
@@ -365,10 +365,10 @@ fn encode_puts(puts: &[(UploadId, Chunk)]) -> Option<UploadChunks> {
 pub(super) fn decode_puts(uploads: Vec<UploadChunks>) -> Result<Vec<(UploadId, Chunk)>, String> {
     let mut puts = Vec::new();
     for UploadChunks { upload, chunks } in uploads {
-        let upload = decode_upload(&upload).ok_or("an upload has 16 bytes")?;
+        let upload = decode_upload(&upload).ok_or("an upload id must be 16 bytes")?;
         for ChunkBytes { hash, bytes } in chunks {
             let hash = <[u8; ChunkHash::BYTES]>::try_from(&*hash);
-            let hash = ChunkHash::from_bytes(hash.map_err(|_| "a hash has 32 bytes")?);
+            let hash = ChunkHash::from_bytes(hash.map_err(|_| "a hash must be 32 bytes")?);
             let chunk = Chunk::verified(hash, bytes).map_err(|error| error.to_string())?;
             puts.push((upload, chunk));
         }
@@ -411,8 +411,9 @@ pub(super) fn encode_states(states: &[ChunkState]) -> Bytes {
 fn decode_states(bytes: &[u8], expected: usize) -> Result<Vec<ChunkState>, HolderError> {
     check_count(bytes.len(), expected)?;
     let state = |byte: &u8| {
-        ChunkState::try_from(i32::from(*byte))
-            .map_err(|_| HolderError::Refused("it answered with an unknown state".to_owned()))
+        ChunkState::try_from(i32::from(*byte)).map_err(|_| {
+            HolderError::Refused("the response contains an unknown chunk state".to_owned())
+        })
     };
     bytes.iter().map(state).collect()
 }

@@ -113,7 +113,7 @@ impl Blobs {
             .map(|(slice, bytes)| {
                 if bytes.len() != slice.piece.bytes as usize {
                     return Err(StorageError::Damaged(
-                        "a chunk does not have the size that its manifest says".to_owned(),
+                        "a chunk's size does not match the manifest".to_owned(),
                     ));
                 }
                 Ok(bytes.slice(slice.range.start as usize..slice.range.end as usize))
@@ -292,7 +292,7 @@ enum Entry {
 
 /// A disk refused to say whether it has a chunk: it may have it.
 fn unread() -> HolderError {
-    HolderError::Refused("its disk cannot be read".to_owned())
+    HolderError::Refused("disk read failed".to_owned())
 }
 
 fn lost(count: usize, failures: &[(u64, HolderError)], is_damaged: bool) -> StorageError {
@@ -307,7 +307,7 @@ fn lost(count: usize, failures: &[(u64, HolderError)], is_damaged: bool) -> Stor
         .map(|(node, error)| format!("node {node}: {error}"))
         .collect();
     StorageError::Unavailable(format!(
-        "the nodes that have this part of the file do not answer: {}",
+        "the nodes that store this part of the file are unreachable: {}",
         told.join("; ")
     ))
 }
@@ -331,7 +331,7 @@ fn within(pieces: &[Piece], range: Range<u64>) -> StorageResult<Vec<Slice>> {
     }
     if range.end > at {
         return Err(StorageError::Damaged(
-            "the manifest names less than the size that it tells".to_owned(),
+            "the chunks in the manifest total less than its declared size".to_owned(),
         ));
     }
     Ok(slices)

@@ -188,13 +188,13 @@ impl Blobs {
                             // Nobody has it: it was never acknowledged, or was collected meanwhile.
                             ChunkState::Absent => {}
                             ChunkState::Damaged | ChunkState::Unknown => {
-                                tracing::debug!(%hash, holder, "a copy could not be made");
+                                tracing::debug!(%hash, holder, "failed to create a chunk replica");
                             }
                         }
                     }
                 }
                 Err(error) => {
-                    tracing::debug!(holder, %error, "copies could not be made");
+                    tracing::debug!(holder, %error, "failed to create chunk replicas");
                     unmade = hashes;
                 }
             }
@@ -258,7 +258,7 @@ impl Blobs {
         let bytes: usize = arrived.iter().map(|chunk| chunk.bytes().len()).sum();
         self.inner.repair_pace.pass(bytes as u64).await;
         if let Err(error) = here::put_unpinned(store, arrived.iter()).await {
-            tracing::warn!(%error, "copies could not be stored");
+            tracing::warn!(%error, "failed to store chunk replicas");
             return;
         }
         wanted.retain(|hash| arrived.iter().all(|chunk| chunk.hash() != *hash));

@@ -51,7 +51,7 @@ impl ChunkService {
         let count_max = self.blobs.inner.limits.hashes_per_call_max;
         decode_hashes(bytes, count_max).ok_or_else(|| {
             Status::invalid_argument(format!(
-                "`hashes` is no list of at most {count_max} hashes of 32 bytes"
+                "`hashes` must be a list of at most {count_max} hashes of 32 bytes"
             ))
         })
     }
@@ -59,12 +59,12 @@ impl ChunkService {
 
 #[allow(clippy::result_large_err)] // As above.
 fn upload(bytes: &[u8]) -> Result<UploadId, Status> {
-    decode_upload(bytes).ok_or_else(|| Status::invalid_argument("`upload` needs 16 bytes"))
+    decode_upload(bytes).ok_or_else(|| Status::invalid_argument("`upload` must be 16 bytes"))
 }
 
 fn refused(error: HolderError) -> Status {
     match error {
-        HolderError::Full => Status::resource_exhausted("this node has no room for chunks"),
+        HolderError::Full => Status::resource_exhausted("this node has no disk space for chunks"),
         HolderError::Refused(why) => Status::failed_precondition(why),
         HolderError::Unreachable(why) => Status::unavailable(why),
     }
@@ -89,9 +89,7 @@ impl Chunks for ChunkService {
         let uploads = request.into_inner().uploads;
         let count: usize = uploads.iter().map(|upload| upload.chunks.len()).sum();
         if count > self.blobs.inner.limits.hashes_per_call_max {
-            return Err(Status::invalid_argument(
-                "more chunks than one call may have",
-            ));
+            return Err(Status::invalid_argument("too many chunks in one call"));
         }
         let puts = tokio::task::spawn_blocking(move || decode_puts(uploads))
             .await
@@ -162,12 +160,12 @@ impl Chunks for ChunkService {
     ) -> Result<Response<ReleaseResponse>, Status> {
         let uploads = request.into_inner().uploads;
         let (uploads, []) = uploads.as_chunks::<16>() else {
-            return Err(Status::invalid_argument("`uploads` needs 16 bytes each"));
+            return Err(Status::invalid_argument(
+                "each entry of `uploads` must be 16 bytes",
+            ));
         };
         if uploads.len() > MESSAGE_UPLOADS_MAX {
-            return Err(Status::invalid_argument(
-                "more uploads than one call may tell of",
-            ));
+            return Err(Status::invalid_argument("too many uploads in one call"));
         }
         for upload in uploads {
             let upload = UploadId(u128::from_be_bytes(*upload));
@@ -182,7 +180,9 @@ impl Chunks for ChunkService {
     ) -> Result<Response<OlderUploadsResponse>, Status> {
         let leaving = request.into_inner().leaving;
         if leaving.len() > HOSTS_MAX {
-            return Err(Status::invalid_argument("more nodes than a cluster has"));
+            return Err(Status::invalid_argument(
+                "more nodes than a cluster can have",
+            ));
         }
         let uploads = self.blobs.older_uploads_here(&leaving);
         Ok(Response::new(OlderUploadsResponse { uploads }))

@@ -47,7 +47,7 @@ impl Blobs {
         };
         if layout.copies() == 0 {
             return Err(StorageError::Unavailable(
-                "this node does not know yet where chunks belong: try again shortly".to_owned(),
+                "this node has not loaded the chunk layout yet; retry later".to_owned(),
             ));
         }
         let mut wanted: HashMap<u64, Vec<usize>> = HashMap::new();
@@ -365,7 +365,7 @@ fn unavailable(failures: &[(u64, HolderError)], needed: usize) -> StorageError {
         .map(|(node, error)| format!("node {node}: {error}"))
         .collect();
     let text = format!(
-        "too few of the nodes that hold files took it; {needed} must: {}",
+        "too few storage nodes stored the content; {needed} required: {}",
         told.join("; ")
     );
     if failures

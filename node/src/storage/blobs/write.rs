@@ -161,13 +161,13 @@ async fn digest_on(mut state: Md5, chunks: &[Chunk]) -> StorageResult<Md5> {
     });
     updated
         .await
-        .map_err(|error| StorageError::Aborted(format!("the content was not read: {error}")))
+        .map_err(|error| StorageError::Aborted(format!("failed to read the content: {error}")))
 }
 
 fn arrived_badly(error: &std::io::Error) -> StorageError {
     // Readers of bodies wrap what they know better.
     match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(known) => StorageError::clone(known),
-        None => StorageError::Aborted(format!("the content did not arrive: {error}")),
+        None => StorageError::Aborted(format!("failed to receive the content: {error}")),
     }
 }

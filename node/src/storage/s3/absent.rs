@@ -92,7 +92,7 @@ pub(super) fn check_acl(
     }
     Err(s3_error!(
         AccessControlListNotSupported,
-        "objects are private: give out presigned addresses, or let the storage rules of the environment open them"
+        "objects are private; use presigned URLs, or grant access in the storage rules of the environment"
     ))
 }
 
@@ -125,7 +125,7 @@ impl Setting {
             Self::Policy => s3_error!(NoSuchBucketPolicy, "the bucket has no policy"),
             Self::Cors => s3_error!(
                 NoSuchCORSConfiguration,
-                "the bucket has no CORS configuration of its own"
+                "the bucket has no CORS configuration"
             ),
             Self::Lifecycle => s3_error!(
                 NoSuchLifecycleConfiguration,
@@ -133,7 +133,7 @@ impl Setting {
             ),
             Self::Encryption => s3_error!(
                 ServerSideEncryptionConfigurationNotFoundError,
-                "the bucket has no encryption of its own"
+                "the bucket has no encryption configuration"
             ),
             Self::Website => s3_error!(
                 NoSuchWebsiteConfiguration,
@@ -141,7 +141,7 @@ impl Setting {
             ),
             Self::Replication => s3_error!(
                 ReplicationConfigurationNotFoundError,
-                "the bucket has no replication to elsewhere"
+                "the bucket has no replication configuration"
             ),
             Self::Tags => s3_error!(NoSuchTagSet, "the bucket has no tags"),
             Self::ObjectLock => s3_error!(
@@ -154,7 +154,10 @@ impl Setting {
             ),
             Self::PublicAccessBlock => {
                 let code = custom("NoSuchPublicAccessBlockConfiguration");
-                S3Error::with_message(code, "nothing of the bucket is public, without a block")
+                S3Error::with_message(
+                    code,
+                    "the bucket has no public access block configuration; nothing in it is public",
+                )
             }
         }
     }

@@ -18,19 +18,19 @@ use super::chunks::{BadChunk, Chunks};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Stop {
     /// Nothing came for too long.
-    #[error("nothing of the body has arrived for too long: send it again")]
+    #[error("timed out waiting for the request body; send it again")]
     Idle,
     /// All of it took too long.
-    #[error("the body took longer than a body may: send it in parts")]
+    #[error("the request body exceeded the upload time limit; use a multipart upload")]
     TooLong,
     /// The connection was cut.
-    #[error("the connection was cut before the end of the body")]
+    #[error("the connection closed before the end of the body")]
     Cut,
     /// It is in chunks that are too large.
-    #[error("the body is in signed chunks of more than 16 MiB: send smaller ones")]
+    #[error("a signed chunk of the body exceeds 16 MiB; send smaller chunks")]
     LargeChunk,
     /// It is not in the chunks that its headers speak of.
-    #[error("the body is not in the chunks that x-amz-content-sha256 speaks of")]
+    #[error("the body does not use the chunked encoding declared in x-amz-content-sha256")]
     NoChunk,
 }
 

@@ -43,7 +43,7 @@ impl Asked {
         extensions
             .get::<Self>()
             .cloned()
-            .ok_or_else(|| s3_error!(AccessDenied, "the request was not checked"))
+            .ok_or_else(|| s3_error!(AccessDenied, "the request was not authenticated"))
     }
 
     /// Whether the key opens a bucket that there may be.
@@ -90,7 +90,7 @@ impl Keyring {
         if !asked.opens(bucket) {
             return Err(s3_error!(
                 AccessDenied,
-                "the key does not open this bucket: use one that was made for its environment"
+                "access key is not authorized for this bucket; use a key for that environment"
             ));
         }
         if bucket != CLUSTER_ENV {
@@ -106,7 +106,7 @@ impl Keyring {
         }
         Err(s3_error!(
             NoSuchBucket,
-            "there is no environment of this name: make it with `yunbase env create`"
+            "no environment has this name; create it with `yunbase env create`"
         ))
     }
 
@@ -120,7 +120,7 @@ impl Keyring {
         let key = key.ok_or_else(|| {
             s3_error!(
                 InvalidAccessKeyId,
-                "there is no such key: `yunbase key list` shows those that there are"
+                "the access key does not exist; run `yunbase key list` to list the keys"
             )
         })?;
         if key.in_force(self.clock.now_unix_ms()) {
@@ -128,7 +128,7 @@ impl Keyring {
         }
         Err(s3_error!(
             ExpiredToken,
-            "this temporary key has come to its end: get a new one"
+            "the temporary key has expired; request a new one"
         ))
     }
 
@@ -150,7 +150,7 @@ impl Keyring {
             if claim.owner.as_ref().is_some_and(|owner| owner != bucket) {
                 return Err(s3_error!(
                     AccessDenied,
-                    "the owner of a bucket has its name: leave x-amz-expected-bucket-owner out"
+                    "x-amz-expected-bucket-owner does not match the owner, which is the bucket name; omit the header"
                 ));
             }
         }
@@ -199,7 +199,7 @@ impl Claim {
         let Some(credentials) = cx.credentials() else {
             let mut error = s3_error!(
                 AccessDenied,
-                "the request is not signed: give the client the id and the secret of a key"
+                "the request is not signed; configure the client with an access key id and secret"
             );
             error.set_request_id(request_id);
             return Err(error);
@@ -242,11 +242,11 @@ fn check_session_token(key: &SecretKey, given: Option<&str>) -> S3Result<()> {
     Err(match own {
         Some(_) => s3_error!(
             InvalidToken,
-            "this is a temporary key: give the client the session token that was issued with it"
+            "a temporary key requires a session token; configure the client with the token issued with the key"
         ),
         None => s3_error!(
             InvalidToken,
-            "the session token does not belong to this key: remove it"
+            "the session token does not belong to this key; remove it"
         ),
     })
 }

@@ -24,10 +24,7 @@ impl S3Door {
         let limit = match wanted {
             Ok(limit @ 1..) => limit.min(BUCKETS_MAX),
             _ => {
-                return Err(s3_error!(
-                    InvalidArgument,
-                    "a page of buckets has at least one"
-                ));
+                return Err(s3_error!(InvalidArgument, "max-buckets must be at least 1"));
             }
         };
         let prefix = input.prefix.unwrap_or_default();
@@ -50,7 +47,7 @@ impl S3Door {
         match self.keyring.check_bucket(asked, bucket).await {
             Ok(()) => s3_error!(
                 BucketAlreadyOwnedByYou,
-                "the bucket is the environment `{bucket}`, which is there"
+                "the bucket already exists as environment `{bucket}`"
             ),
             Err(error) if *error.code() == S3ErrorCode::NoSuchBucket => {
                 by_command("create", bucket)
@@ -79,7 +76,7 @@ pub(super) fn location() -> GetBucketLocationOutput {
 pub(super) fn by_command(what: &str, bucket: &str) -> S3Error {
     s3_error!(
         MethodNotAllowed,
-        "a bucket is an environment: use `yunbase env {what} {bucket}`"
+        "buckets are environments; use `yunbase env {what} {bucket}`"
     )
 }
 

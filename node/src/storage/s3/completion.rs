@@ -87,21 +87,18 @@ impl S3Door {
 fn wanted_parts(upload: Option<CompletedMultipartUpload>) -> S3Result<Vec<(u32, String)>> {
     let parts = upload.and_then(|upload| upload.parts).unwrap_or_default();
     if parts.is_empty() {
-        return Err(s3_error!(
-            MalformedXML,
-            "the parts that make up the object are missing"
-        ));
+        return Err(s3_error!(MalformedXML, "the request lists no parts"));
     }
     let mut wanted: Vec<(u32, String)> = Vec::with_capacity(parts.len().min(PARTS_MAX as usize));
     for part in parts {
         let number = part
             .part_number
             .and_then(|number| u32::try_from(number).ok())
-            .ok_or_else(|| s3_error!(MalformedXML, "a part has no number"))?;
+            .ok_or_else(|| s3_error!(MalformedXML, "a part has no part number"))?;
         if wanted.last().is_some_and(|(last, _)| *last >= number) {
             return Err(s3_error!(
                 InvalidPartOrder,
-                "the parts must be listed in the order of their numbers, each once"
+                "the parts must be listed in ascending order of part number, without duplicates"
             ));
         }
         let etag = part.e_tag.map(|etag| etag.value().to_owned());
@@ -130,7 +127,7 @@ fn check_parts(
         if !is_last && u64::try_from(found.size).unwrap_or(0) < PART_BYTES_MIN {
             return Err(s3_error!(
                 EntityTooSmall,
-                "part {number} has {} bytes: all but the last must have {PART_BYTES_MIN} at least",
+                "part {number} is {} bytes; every part except the last must be at least {PART_BYTES_MIN} bytes",
                 found.size
             ));
         }
@@ -140,7 +137,7 @@ fn check_parts(
     if size.is_some_and(|size| size != bytes) {
         return Err(s3_error!(
             InvalidRequest,
-            "the parts have {bytes} bytes, which is not what x-amz-mp-object-size says"
+            "the parts total {bytes} bytes, which does not match x-amz-mp-object-size"
         ));
     }
     Ok(parts)
@@ -149,7 +146,7 @@ fn check_parts(
 fn invalid_part(number: u32) -> S3Error {
     s3_error!(
         InvalidPart,
-        "part {number} was not uploaded, or has another ETag"
+        "part {number} was not uploaded, or its ETag does not match"
     )
 }
 

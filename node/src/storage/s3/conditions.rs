@@ -98,7 +98,7 @@ fn is_met(condition: &ETagCondition, etag: &str) -> bool {
 fn failed() -> S3Error {
     s3_error!(
         PreconditionFailed,
-        "the object is not as the condition demands"
+        "the object does not meet the precondition"
     )
 }
 
@@ -112,12 +112,12 @@ pub(super) fn of_write(
         (None, Some(ETagCondition::Any)) => Ok(Condition::Absent),
         (None, Some(ETagCondition::ETag(_))) => Err(s3_error!(
             NotImplemented,
-            "If-None-Match of a write can only be `*`: use If-Match with the etag that is to be replaced"
+            "If-None-Match on a write must be `*`; use If-Match with the ETag of the object to replace"
         )),
         (Some(wanted), None) => Ok(of_match(wanted)),
         (Some(_), Some(_)) => Err(s3_error!(
             InvalidRequest,
-            "a write has If-Match or If-None-Match, not both"
+            "a write cannot specify both If-Match and If-None-Match"
         )),
     }
 }

@@ -40,7 +40,7 @@ impl S3Door {
             if is_itself && replaced.is_none() {
                 return Err(s3_error!(
                     InvalidRequest,
-                    "an object can only be copied onto itself to replace its metadata: set x-amz-metadata-directive to REPLACE"
+                    "an object can only be copied onto itself to replace its metadata; set x-amz-metadata-directive to REPLACE"
                 ));
             }
             let (content_type, metadata) = replaced
@@ -80,7 +80,7 @@ impl S3Door {
         else {
             return Err(s3_error!(
                 NotImplemented,
-                "there are no access points: name the source as `bucket/key`"
+                "access points are not supported; specify the source as `bucket/key`"
             ));
         };
         self.keyring.check_bucket(asked, bucket).await?;
@@ -108,7 +108,7 @@ fn replaces_metadata(directive: Option<&MetadataDirective>) -> S3Result<bool> {
         Some(MetadataDirective::REPLACE) => Ok(true),
         Some(_) => Err(s3_error!(
             InvalidArgument,
-            "x-amz-metadata-directive is COPY or REPLACE"
+            "x-amz-metadata-directive must be COPY or REPLACE"
         )),
     }
 }

@@ -25,7 +25,7 @@ impl S3Door {
         if input.if_match_size.is_some() || input.if_match_last_modified_time.is_some() {
             return Err(s3_error!(
                 NotImplemented,
-                "a delete can only depend on the etag: use If-Match"
+                "a conditional delete supports only the ETag; use If-Match"
             ));
         }
         error::check_version(input.version_id.as_deref())?;
@@ -45,7 +45,7 @@ impl S3Door {
         if objects.is_empty() || objects.len() > DELETE_KEYS_MAX {
             return Err(s3_error!(
                 MalformedXML,
-                "a request deletes 1 to {DELETE_KEYS_MAX} keys"
+                "a delete request must contain 1 to {DELETE_KEYS_MAX} keys"
             ));
         }
         let quiet = input.delete.quiet.unwrap_or(false);
@@ -84,7 +84,7 @@ impl S3Door {
             if object.size.is_some() || object.last_modified_time.is_some() {
                 return Err(s3_error!(
                     NotImplemented,
-                    "a delete can only depend on the etag"
+                    "a conditional delete supports only the ETag"
                 ));
             }
             error::check_version(object.version_id.as_deref())?;

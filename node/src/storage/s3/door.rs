@@ -49,7 +49,7 @@ impl S3Door {
         self.uploads.clone().try_acquire_owned().map_err(|_| {
             s3_error!(
                 SlowDown,
-                "the node takes as many uploads as it may: try again shortly"
+                "too many concurrent uploads on this node; retry later"
             )
         })
     }
@@ -59,7 +59,7 @@ impl S3Door {
         self.downloads.clone().try_acquire_owned().map_err(|_| {
             s3_error!(
                 SlowDown,
-                "the node serves as many downloads as it may: try again shortly"
+                "too many concurrent downloads on this node; retry later"
             )
         })
     }

@@ -80,7 +80,7 @@ impl Drop for Download {
 }
 
 fn ended_early() -> StorageError {
-    StorageError::Damaged("the content is shorter than its record says".to_owned())
+    StorageError::Damaged("the content is shorter than its recorded size".to_owned())
 }
 
 async fn watch(held: Weak<Mutex<Held>>, idle: Duration) {
@@ -120,7 +120,7 @@ impl Stream for Download {
                 Poll::Ready(next) => next,
             },
             (None, None) => {
-                let message = "the client did not take the content for too long".to_owned();
+                let message = "timed out waiting for the client to read the content".to_owned();
                 Some(Err(StorageError::Aborted(message)))
             }
         };

@@ -71,14 +71,14 @@ pub(super) fn existing_path(key: &str) -> S3Result<FilePath> {
 
 /// There is no such object.
 pub(super) fn no_such_key() -> S3Error {
-    s3_error!(NoSuchKey, "there is no object of this key")
+    s3_error!(NoSuchKey, "the object does not exist")
 }
 
 /// There is no such upload in parts.
 pub(super) fn no_such_upload() -> S3Error {
     s3_error!(
         NoSuchUpload,
-        "there is no upload of this id for this key: it was completed or aborted, or has expired"
+        "the upload does not exist for this key; it was completed or aborted, or has expired"
     )
 }
 
@@ -88,7 +88,7 @@ pub(super) fn check_version(version: Option<&str>) -> S3Result<()> {
         None | Some("" | "null") => Ok(()),
         Some(_) => Err(s3_error!(
             NoSuchVersion,
-            "objects have one version here: leave versionId out"
+            "object versioning is not supported; omit versionId"
         )),
     }
 }

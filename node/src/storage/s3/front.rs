@@ -59,13 +59,13 @@ impl Front {
             let _ = tokio::time::timeout(DRAIN_TIME_MAX, read).await;
             return Err(s3_error!(
                 MaxMessageLengthExceeded,
-                "the XML of a request may have 4 MiB: split it into several requests"
+                "the XML body exceeds 4 MiB; split it into several requests"
             ));
         }
         let _permit = self.requests.try_acquire().map_err(|_| {
             s3_error!(
                 SlowDown,
-                "the node works on as many requests as it may: try again shortly"
+                "too many concurrent requests on this node; retry later"
             )
         })?;
         let arrival = Arrival::default();
@@ -83,10 +83,7 @@ impl Front {
         let request = HttpRequest::from_parts(parts, s3s::Body::http_body_unsync(body));
         let response = self.service.call(request).await.map_err(|error| {
             let error: s3s::StdError = error.into();
-            s3_error!(
-                InternalError,
-                "the request could not be carried out: {error}"
-            )
+            s3_error!(InternalError, "the request failed: {error}")
         })?;
         match arrival.stopped() {
             // Of XML `s3s` reads all or answers that it failed itself. Whoever reads contents says what was wrong with them.
@@ -119,7 +116,10 @@ pub(super) async fn answer(State(front): State<Arc<Front>>, request: Request) ->
         Ok(Err(error)) => refusal(error, &request_id),
         Err(_panic) => {
             tracing::error!(request_id = request_id.as_str(), "an S3 request panicked");
-            let error = s3_error!(InternalError, "the server failed: report the request id");
+            let error = s3_error!(
+                InternalError,
+                "internal server error; report the request id"
+            );
             refusal(error, &request_id)
         }
     };
@@ -128,7 +128,7 @@ pub(super) async fn answer(State(front): State<Arc<Front>>, request: Request) ->
     if response.status().is_server_error() {
         tracing::info!(request_id = id, %method, status, duration_us, "S3 request refused");
     } else {
-        tracing::debug!(request_id = id, %method, status, duration_us, "S3 request answered");
+        tracing::debug!(request_id = id, %method, status, duration_us, "S3 request completed");
     }
     finished(response, &request_id)
 }
@@ -170,13 +170,13 @@ fn check(parts: &Parts) -> S3Result<()> {
     if is_version_2 || authorization.is_some_and(is_other) {
         return Err(s3_error!(
             InvalidRequest,
-            "requests must be signed with version 4 (AWS4-HMAC-SHA256): set the client to it"
+            "requests must be signed with Signature Version 4 (AWS4-HMAC-SHA256); configure the client to use it"
         ));
     }
     if authorization.is_some_and(|text| memchr::memmem::find(text, STS).is_some()) {
         return Err(s3_error!(
             NotImplemented,
-            "there is no STS here: sign requests for the service `s3`"
+            "STS is not supported; sign requests for the service `s3`"
         ));
     }
     signed::check(&parts.headers, &parts.uri)?;
@@ -193,7 +193,7 @@ fn check(parts: &Parts) -> S3Result<()> {
     if is_form && parts.method == Method::POST {
         return Err(s3_error!(
             NotImplemented,
-            "objects cannot be sent as forms: use a presigned address, and PUT"
+            "form uploads are not supported; use PUT with a presigned URL"
         ));
     }
     Ok(())

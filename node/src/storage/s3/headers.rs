@@ -71,7 +71,7 @@ pub(super) fn carried(
     if bytes > METADATA_BYTES_MAX {
         return Err(s3_error!(
             MetadataTooLarge,
-            "metadata and headers of an object are larger than {METADATA_BYTES_MAX} bytes"
+            "the metadata and headers of the object exceed {METADATA_BYTES_MAX} bytes"
         ));
     }
     Ok(map)

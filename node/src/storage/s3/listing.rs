@@ -127,7 +127,7 @@ pub(super) fn page_size(wanted: Option<i32>) -> S3Result<usize> {
     let wanted = wanted.map_or(Ok(LIST_FILES_MAX), usize::try_from);
     wanted
         .map(|wanted| wanted.min(LIST_FILES_MAX))
-        .map_err(|_| s3_error!(InvalidArgument, "a page cannot have fewer than 0 entries"))
+        .map_err(|_| s3_error!(InvalidArgument, "the page size must not be negative"))
 }
 
 /// How keys are written in an answer.
@@ -143,7 +143,7 @@ impl Spelling {
         match wanted.map(EncodingType::as_str) {
             None => Ok(Self::AsTheyAre),
             Some(EncodingType::URL) => Ok(Self::Encoded),
-            Some(_) => Err(s3_error!(InvalidArgument, "encoding-type can only be url")),
+            Some(_) => Err(s3_error!(InvalidArgument, "encoding-type must be url")),
         }
     }
 
@@ -212,12 +212,7 @@ fn read_token(token: &str) -> S3Result<String> {
         .decode(token)
         .ok()
         .and_then(|bytes| String::from_utf8(bytes).ok())
-        .ok_or_else(|| {
-            s3_error!(
-                InvalidArgument,
-                "the continuation token is none that was given out"
-            )
-        })
+        .ok_or_else(|| s3_error!(InvalidArgument, "invalid continuation token"))
 }
 
 #[cfg(test)]

@@ -116,7 +116,7 @@ impl S3Door {
         if range.end - range.start > bytes_max {
             return Err(s3_error!(
                 EntityTooLarge,
-                "a part has at most {bytes_max} bytes: copy it in ranges"
+                "a part must not exceed {bytes_max} bytes; copy the source in ranges"
             ));
         }
         let _permit = self.upload_permit()?;
@@ -143,7 +143,7 @@ impl S3Door {
         if input.if_match_initiated_time.is_some() {
             return Err(s3_error!(
                 NotImplemented,
-                "an upload is aborted by its id alone"
+                "conditional abort is not supported; specify only the upload id"
             ));
         }
         let scope = asked.scope(&input.bucket);
@@ -180,7 +180,7 @@ fn part_number(number: i32) -> S3Result<u32> {
         .ok_or_else(|| {
             s3_error!(
                 InvalidArgument,
-                "the number of a part lies between 1 and {PARTS_MAX}"
+                "the part number must be between 1 and {PARTS_MAX}"
             )
         })
 }
@@ -197,11 +197,11 @@ fn source_range(header: Option<&str>, size: u64) -> S3Result<std::ops::Range<u64
         }) if last < size => Ok(first..last + 1),
         Ok(dto::Range::Int { last: Some(_), .. }) => Err(s3_error!(
             InvalidRange,
-            "the source has {size} bytes, which x-amz-copy-source-range goes beyond"
+            "x-amz-copy-source-range exceeds the source size of {size} bytes"
         )),
         _ => Err(s3_error!(
             InvalidArgument,
-            "x-amz-copy-source-range has the form bytes=first-last"
+            "x-amz-copy-source-range must have the form bytes=first-last"
         )),
     }
 }

@@ -150,7 +150,7 @@ fn span(
         }),
         (Some(_), Some(_)) => Err(s3_error!(
             InvalidRequest,
-            "a range and the number of a part cannot be asked for together"
+            "a request cannot specify both a range and a part number"
         )),
         (Some(range), None) => {
             let bytes = range.check(size).map_err(|_| out_of_range(size))?;
@@ -169,7 +169,7 @@ fn span(
         }),
         (None, Some(_)) => Err(s3_error!(
             NotImplemented,
-            "parts of an object cannot be asked for by number: use ranges"
+            "reading an object by part number is not supported; use ranges"
         )),
     }
 }
@@ -188,7 +188,10 @@ fn part_of(bytes: Range<u64>, size: u64) -> Span {
 }
 
 fn out_of_range(size: u64) -> S3Error {
-    let mut error = s3_error!(InvalidRange, "the object has {size} bytes");
+    let mut error = s3_error!(
+        InvalidRange,
+        "the range is not satisfiable: the object has {size} bytes"
+    );
     let mut headers = HeaderMap::new();
     if let Ok(range) = HeaderValue::try_from(format!("{BYTES} */{size}")) {
         headers.insert(header::CONTENT_RANGE, range);

@@ -20,12 +20,8 @@ impl S3Door {
         input: ListPartsInput,
     ) -> S3Result<ListPartsOutput> {
         let max_parts = page_size(input.max_parts)?;
-        let after = u32::try_from(input.part_number_marker.unwrap_or(0)).map_err(|_| {
-            s3_error!(
-                InvalidArgument,
-                "part-number-marker is the number of a part"
-            )
-        })?;
+        let after = u32::try_from(input.part_number_marker.unwrap_or(0))
+            .map_err(|_| s3_error!(InvalidArgument, "part-number-marker must be a part number"))?;
         let scope = asked.scope(&input.bucket);
         let upload = self
             .known_upload(&scope, &input.key, &input.upload_id)
@@ -73,7 +69,7 @@ impl S3Door {
         {
             return Err(s3_error!(
                 NotImplemented,
-                "uploads in parts are not grouped: leave delimiter out"
+                "grouping multipart uploads is not supported; omit delimiter"
             ));
         }
         let spelling = Spelling::of(input.encoding_type.as_ref())?;

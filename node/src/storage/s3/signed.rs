@@ -30,7 +30,7 @@ pub(super) fn check(headers: &HeaderMap, uri: &Uri) -> S3Result<()> {
         if !is_covered {
             return Err(s3_error!(
                 AccessDenied,
-                "the signature does not cover the header {name}: sign it too, or leave it out"
+                "the signature does not cover the header {name}; sign the header or omit it"
             ));
         }
     }

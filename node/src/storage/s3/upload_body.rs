@@ -24,7 +24,7 @@ pub(super) enum Fault {
     #[error("{0}")]
     Stopped(Stop),
     /// It is shorter or longer than announced.
-    #[error("the content has {received} bytes and was announced with {announced}")]
+    #[error("received {received} bytes of content, but {announced} were declared")]
     Length {
         /// What arrived.
         received: u64,
@@ -32,13 +32,13 @@ pub(super) enum Fault {
         announced: u64,
     },
     /// A checksum is not that of what arrived.
-    #[error("the {0} that was sent is not that of the content that arrived")]
+    #[error("the {0} in the request does not match the received content")]
     Checksum(&'static str),
     /// A checksum that was promised did not come.
-    #[error("x-amz-trailer promises {0}, which did not come after the body")]
+    #[error("x-amz-trailer declares {0}, but that trailer is missing")]
     NoTrailer(&'static str),
     /// The hash that was signed is not that of what arrived.
-    #[error("x-amz-content-sha256 is not the hash of the content that arrived")]
+    #[error("x-amz-content-sha256 does not match the received content")]
     Hash,
     /// The signature of a chunk is wrong.
     #[error("the signature of a chunk of the body does not match")]
@@ -117,7 +117,7 @@ impl UploadBody {
             .ok_or_else(|| {
                 s3_error!(
                     MissingContentLength,
-                    "the length of the content is missing: send Content-Length"
+                    "the content length is missing; send Content-Length"
                 )
             })?;
         Ok(Self {

@@ -54,7 +54,7 @@ impl S3Door {
         if input.write_offset_bytes.is_some() {
             return Err(s3_error!(
                 NotImplemented,
-                "objects cannot be appended to: leave x-amz-write-offset-bytes out"
+                "appending to objects is not supported; omit x-amz-write-offset-bytes"
             ));
         }
         let path = error::path(&input.key)?;
@@ -126,7 +126,7 @@ pub(super) fn md5(header: Option<&str>) -> S3Result<Option<[u8; 16]>> {
     <[u8; 16]>::try_from(bytes).map(Some).map_err(|_| {
         s3_error!(
             InvalidDigest,
-            "Content-MD5 is not the base64 form of an MD5"
+            "Content-MD5 is not a base64-encoded MD5 digest"
         )
     })
 }

@@ -49,19 +49,19 @@ impl Wishes<'_> {
         {
             return Err(s3_error!(
                 AccessControlListNotSupported,
-                "objects are private: give out presigned addresses, or let the storage rules of the environment open them"
+                "objects are private; use presigned URLs, or grant access in the storage rules of the environment"
             ));
         }
         if self.encryption {
             return Err(s3_error!(
                 NotImplemented,
-                "server-side encryption is not implemented: encrypt the disks of the nodes, or the content before it is sent"
+                "server-side encryption is not implemented; encrypt the disks of the nodes, or encrypt the content before uploading"
             ));
         }
         if self.lock {
             return Err(s3_error!(
                 NotImplemented,
-                "object lock is not implemented: leave the x-amz-object-lock headers out"
+                "object lock is not implemented; omit the x-amz-object-lock headers"
             ));
         }
         if !matches!(
@@ -70,19 +70,19 @@ impl Wishes<'_> {
         ) {
             return Err(s3_error!(
                 InvalidStorageClass,
-                "there is one storage class, STANDARD"
+                "the only supported storage class is STANDARD"
             ));
         }
         if self.tagging.is_some_and(|tags| !tags.is_empty()) {
             return Err(s3_error!(
                 NotImplemented,
-                "tags are not implemented: use metadata"
+                "tags are not implemented; use metadata"
             ));
         }
         if self.redirect {
             return Err(s3_error!(
                 NotImplemented,
-                "redirects of websites are not implemented"
+                "website redirects are not implemented"
             ));
         }
         Ok(())
@@ -95,7 +95,7 @@ pub(super) fn check_customer_key(algorithm: Option<&str>) -> S3Result<()> {
         None => Ok(()),
         Some(_) => Err(s3_error!(
             NotImplemented,
-            "server-side encryption with keys of the client's is not implemented"
+            "server-side encryption with customer-provided keys is not implemented"
         )),
     }
 }

@@ -54,7 +54,7 @@ async fn place(room: &Arc<Semaphore>) -> S3Result<OwnedSemaphorePermit> {
     place.ok().and_then(Result::ok).ok_or_else(|| {
         s3_error!(
             SlowDown,
-            "the node reads as many requests with XML as it may: try again shortly"
+            "too many concurrent requests with an XML body on this node; retry later"
         )
     })
 }

@@ -338,7 +338,7 @@ async fn the_name_of_a_chunk_does_not_open_it() {
     for ticket in wrong {
         let refused = thief.commit(one, chunk, ticket).await.unwrap_err();
         assert_eq!(refused.code(), Code::FailedPrecondition);
-        assert!(refused.message().contains("ask which are missing"));
+        assert!(refused.message().contains("query the missing chunks"));
     }
     let there = client(&url, "all", OTHER_ENV);
     assert_eq!(there.stat("stolen").await.unwrap(), None);

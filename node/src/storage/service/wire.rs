@@ -53,9 +53,7 @@ pub(super) fn condition(condition: Option<proto::FileCondition>) -> StorageResul
         Some(Some(Is::Etag(etag))) => Condition::Etag(etag),
         // Taken for none, a condition that is not understood would lose what it protects.
         Some(None | Some(Is::Absent(false))) => {
-            return Err(StorageError::Invalid(
-                "the condition is none that this node knows".to_owned(),
-            ));
+            return Err(StorageError::Invalid("unknown precondition".to_owned()));
         }
     })
 }
@@ -65,7 +63,7 @@ pub(super) fn new_file(
     file: Option<proto::NewStoredFile>,
     bytes_max: u64,
 ) -> StorageResult<NewFile> {
-    let missing = || StorageError::Invalid("the request names no file".to_owned());
+    let missing = || StorageError::Invalid("the request specifies no file".to_owned());
     let file = file.ok_or_else(missing)?;
     Ok(NewFile {
         path: FilePath::parse(&file.path)?,
@@ -82,7 +80,7 @@ pub(super) fn new_file(
 pub(super) fn upload(id: &[u8]) -> StorageResult<UploadId> {
     let bytes: [u8; 16] = id
         .try_into()
-        .map_err(|_| StorageError::Invalid("an upload is named by 16 random bytes".to_owned()))?;
+        .map_err(|_| StorageError::Invalid("an upload id must be 16 random bytes".to_owned()))?;
     Ok(UploadId(u128::from_be_bytes(bytes)))
 }
 
@@ -90,7 +88,7 @@ pub(super) fn upload(id: &[u8]) -> StorageResult<UploadId> {
 pub(super) fn claims(hashes: &[u8], proofs: &[u8]) -> StorageResult<Vec<Claim>> {
     let (hashes, []) = hashes.as_chunks::<{ ChunkHash::BYTES }>() else {
         return Err(StorageError::Invalid(
-            "names of chunks have 32 bytes each".to_owned(),
+            "each chunk hash must be 32 bytes".to_owned(),
         ));
     };
     check_count(hashes.len())?;
@@ -98,7 +96,7 @@ pub(super) fn claims(hashes: &[u8], proofs: &[u8]) -> StorageResult<Vec<Claim>> 
         (proofs, []) if proofs.len() == hashes.len() => proofs,
         _ => {
             return Err(StorageError::Invalid(format!(
-                "each chunk needs a proof of {PROOF_BYTES} bytes, which older clients do not send"
+                "each chunk requires a proof of {PROOF_BYTES} bytes, which older clients do not send"
             )));
         }
     };
@@ -124,7 +122,7 @@ pub(super) fn chunks(contents: Vec<Bytes>) -> StorageResult<Vec<Chunk>> {
 fn check_count(chunks: usize) -> StorageResult<()> {
     if chunks > MESSAGE_CHUNKS_MAX {
         return Err(StorageError::Invalid(format!(
-            "one message is about {MESSAGE_CHUNKS_MAX} chunks at most"
+            "a message can contain at most {MESSAGE_CHUNKS_MAX} chunks"
         )));
     }
     Ok(())
@@ -134,7 +132,7 @@ fn check_count(chunks: usize) -> StorageResult<()> {
 pub(super) fn pieces(encoded: &[u8]) -> StorageResult<Vec<(Piece, Ticket)>> {
     let (named, []) = encoded.as_chunks::<{ Piece::BYTES + TICKET_BYTES }>() else {
         return Err(StorageError::Invalid(
-            "pieces have 52 bytes each, with their tickets".to_owned(),
+            "each piece must be 52 bytes, including its ticket".to_owned(),
         ));
     };
     let decoded = named.iter().map(|named| {
@@ -161,7 +159,7 @@ pub(super) fn range(
     let until = until.unwrap_or(bytes).min(bytes);
     if from > until {
         return Err(StorageError::Invalid(format!(
-            "the range begins at {from}, and {} has {bytes} bytes",
+            "the range begins at {from}, but {} has only {bytes} bytes",
             record.path
         )));
     }

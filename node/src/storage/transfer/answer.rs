@@ -21,7 +21,7 @@ pub(super) fn refusal(error: &StorageError, request_id: &str) -> Response<Body> 
 
 /// The answer to a method that files do not have.
 pub(super) fn wrong_method(request_id: &str) -> Response<Body> {
-    let message = "files have the methods GET, HEAD, PUT and POST";
+    let message = "files support only the methods GET, HEAD, PUT and POST";
     let mut response = xml(
         StatusCode::METHOD_NOT_ALLOWED,
         "MethodNotAllowed",
@@ -123,7 +123,7 @@ mod tests {
         let text = std::str::from_utf8(&bytes).unwrap();
         assert!(
             text.ends_with(
-                "<Error><Code>NoSuchKey</Code><Message>there is no file `&lt;a&gt;&amp; b`</Message>\
+                "<Error><Code>NoSuchKey</Code><Message>file `&lt;a&gt;&amp; b` does not exist</Message>\
                  <RequestId>r-1</RequestId><TraceId>r-1</TraceId></Error>"
             ),
             "{text}"

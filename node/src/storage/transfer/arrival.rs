@@ -77,7 +77,7 @@ where
         let aborted = |why: String| Poll::Ready(Some(Err(StorageError::Aborted(why))));
         if this.end.as_mut().poll(cx).is_ready() {
             return aborted(format!(
-                "the upload took longer than {} s: send large files in parts",
+                "the upload took longer than {} s; upload large files in parts",
                 this.upload_timeout.as_secs()
             ));
         }
@@ -86,7 +86,7 @@ where
                 this.waits = false;
                 match piece {
                     Some(Ok(piece)) => Poll::Ready(Some(Ok(piece))),
-                    Some(Err(error)) => aborted(format!("the upload broke off: {error}")),
+                    Some(Err(error)) => aborted(format!("the upload was interrupted: {error}")),
                     None => Poll::Ready(None),
                 }
             }
@@ -98,7 +98,7 @@ where
                 }
                 if this.idle.as_mut().poll(cx).is_ready() {
                     return aborted(format!(
-                        "nothing of the upload arrived for {} s",
+                        "no upload data was received for {} s",
                         this.idle_timeout.as_secs_f32()
                     ));
                 }
@@ -199,7 +199,7 @@ mod tests {
     async fn what_breaks_off_says_why() {
         let pieces = vec![Ok(Bytes::from("ab")), Err("reset by peer".to_owned())];
         let why = fault(of(pieces)).await;
-        assert_eq!(why, "the upload broke off: reset by peer");
+        assert_eq!(why, "the upload was interrupted: reset by peer");
     }
 
     /// A piece every so many milliseconds, without end.
@@ -212,7 +212,7 @@ mod tests {
 
     #[tokio::test]
     async fn pauses_and_the_whole_have_their_time() {
-        for (pause_ms, part) in [(5000, "nothing of the upload arrived"), (5, "took longer")] {
+        for (pause_ms, part) in [(5000, "no upload data was received"), (5, "took longer")] {
             let why = fault(Arrival::new(every(pause_ms), &limits())).await;
             assert!(why.contains(part), "{why}");
         }

@@ -143,20 +143,18 @@ async fn authorized(
         (Some(signature), Some(until)) => (signature, until),
         // Half of it is none: whoever has signed addresses shall learn that they are spoilt.
         (Some(_), None) | (None, Some(_)) => {
-            return denied("the address has lost a part of its signature: ask for another");
+            return denied("the URL signature is incomplete; request a new URL");
         }
         (None, None) => {
             state.check_env(scope, false).await?;
             if !state.door.access.is_public(scope).await? {
-                return denied(
-                    "the file needs an address with a signature: ask for one with getTempFileURL",
-                );
+                return denied("the file requires a signed URL; call getTempFileURL to get one");
             }
             return FilePath::parse(place.readings.first().map_or("", String::as_str));
         }
     };
     let Ok(until_s) = until.parse::<i64>() else {
-        return denied("the signature of the address does not match");
+        return denied("the URL signature does not match");
     };
     let links = &state.door.links;
     let signed = place.readings.iter().find_map(|reading| {
@@ -166,10 +164,10 @@ async fn authorized(
             .then_some(path)
     });
     let Some(path) = signed else {
-        return denied("the signature of the address does not match");
+        return denied("the URL signature does not match");
     };
     if until_s < state.now_s() {
-        return denied("the address has expired: ask for another with getTempFileURL");
+        return denied("the URL has expired; call getTempFileURL to get a new one");
     }
     state.check_env(scope, true).await?;
     Ok(path)
@@ -204,7 +202,7 @@ async fn content(
         let mut pieces = state.door.files.open(record, range);
         let first = match pieces.next().await {
             Some(first) => first?,
-            None => return Err(StorageError::Damaged("the file ends too early".to_owned())),
+            None => return Err(StorageError::Damaged("unexpected end of file".to_owned())),
         };
         let idle = state.door.files.limits().idle_timeout;
         send(pieces, first, idle, permit)
@@ -251,7 +249,7 @@ fn send(
 
 /// The answer where a file has none of the bytes that are asked for.
 fn out_of_range(size: u64, request_id: &str) -> Response<Body> {
-    let message = format!("the file has {size} bytes");
+    let message = format!("the range is not satisfiable: the file has {size} bytes");
     let code = StatusCode::RANGE_NOT_SATISFIABLE;
     let mut response = answer::xml(code, "InvalidRange", &message, request_id);
     if let Ok(value) = HeaderValue::from_str(&format!("bytes */{size}")) {

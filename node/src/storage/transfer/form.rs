@@ -53,7 +53,7 @@ where
         while let Some(piece) = self.piece().await? {
             skipped = skipped.saturating_add(piece.len());
             if skipped > HEAD_BYTES_MAX {
-                return Err(invalid("there is too much between two parts of the form"));
+                return Err(invalid("too much data between two parts of the form"));
             }
         }
         while self.held.len() < 2 {
@@ -68,12 +68,12 @@ where
                 break end;
             }
             if self.held.len() > HEAD_BYTES_MAX {
-                return Err(invalid("the head of a part of the form is too long"));
+                return Err(invalid("the headers of a form part are too long"));
             }
             self.read_on().await?;
         };
         if end > HEAD_BYTES_MAX {
-            return Err(invalid("the head of a part of the form is too long"));
+            return Err(invalid("the headers of a form part are too long"));
         }
         let head = self.held.split_to(end);
         self.held.advance(4);
@@ -86,11 +86,11 @@ where
         let mut text = Vec::new();
         while let Some(piece) = self.piece().await? {
             if text.len() + piece.len() > FIELD_BYTES_MAX {
-                return Err(invalid("a field of the form is too long"));
+                return Err(invalid("a form field is too long"));
             }
             text.extend_from_slice(&piece);
         }
-        String::from_utf8(text).map_err(|_| invalid("a field of the form is not UTF-8"))
+        String::from_utf8(text).map_err(|_| invalid("a form field is not UTF-8"))
     }
 
     async fn piece(&mut self) -> StorageResult<Option<Bytes>> {
@@ -130,7 +130,7 @@ where
             }
             Some(Err(error)) => Err(error),
             None => Err(StorageError::Aborted(
-                "the form ends before its last delimiter".to_owned(),
+                "the form ends before its closing boundary".to_owned(),
             )),
         })
     }

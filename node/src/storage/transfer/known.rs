@@ -143,7 +143,7 @@ fn metadata_of(
     if let Some(value) = cache_control {
         if HeaderValue::from_str(value).is_err() {
             return Err(StorageError::Invalid(
-                "`cacheControl` needs a number of seconds".to_owned(),
+                "`cacheControl` must be a number of seconds".to_owned(),
             ));
         }
         metadata.insert(CACHE_CONTROL.to_owned(), value.to_owned());
@@ -154,7 +154,7 @@ fn metadata_of(
 /// Metadata as users set it.
 pub fn user_metadata(json: &str) -> StorageResult<BTreeMap<String, String>> {
     let needs =
-        "`metadata` needs an object whose members are texts, with names that do not begin with `:`";
+        "`metadata` must be an object with string values and keys that do not begin with `:`";
     let metadata: BTreeMap<String, String> = serde_json::from_str(json)
         .map_err(|error| StorageError::Invalid(format!("{needs}: {error}")))?;
     if metadata.keys().any(|name| name.starts_with(':')) {
@@ -167,7 +167,7 @@ fn from_base64(text: &str) -> StorageResult<String> {
     let bytes = STANDARD.decode(text.trim()).ok();
     let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
     text.ok_or_else(|| {
-        StorageError::Invalid("`x-metadata` needs JSON in UTF-8 as Base64".to_owned())
+        StorageError::Invalid("`x-metadata` must be Base64-encoded UTF-8 JSON".to_owned())
     })
 }
 

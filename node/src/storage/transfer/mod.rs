@@ -118,7 +118,7 @@ impl Place {
         let rest = parts.uri.path().strip_prefix(address::PREFIX);
         let Some((env, path)) = rest.and_then(|rest| rest.split_once('/')) else {
             return Err(StorageError::Invalid(
-                "the path of the URL has the form `/storage/environment/path`".to_owned(),
+                "the URL path must have the form `/storage/environment/path`".to_owned(),
             ));
         };
         Ok(Self {
@@ -175,7 +175,7 @@ async fn carry_out(
 fn permit(places: &Arc<Semaphore>, what: &'static str) -> StorageResult<OwnedSemaphorePermit> {
     places.clone().try_acquire_owned().map_err(|_| {
         StorageError::TooMany(format!(
-            "this node serves as many {what} as it may: try again shortly, or through another node"
+            "too many concurrent {what} on this node; retry later, or use another node"
         ))
     })
 }

@@ -20,7 +20,7 @@ impl PartHead {
         for line in head.split("\r\n").filter(|line| !line.is_empty()) {
             let Some((name, value)) = line.split_once(':') else {
                 return Err(StorageError::Invalid(
-                    "a part of the form has a line in its head that is no header".to_owned(),
+                    "a form part has a malformed header line".to_owned(),
                 ));
             };
             match name.trim().to_ascii_lowercase().as_str() {

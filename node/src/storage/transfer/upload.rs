@@ -118,7 +118,7 @@ impl UploadRequest<'_> {
         let said = text(self.headers, header::CONTENT_TYPE.as_str()).unwrap_or_default();
         let boundary = boundary_of(said).ok_or_else(|| {
             StorageError::Invalid(
-                "a POST of a file needs a form (`multipart/form-data`): use PUT for the content alone"
+                "a file POST requires a form (`multipart/form-data`); use PUT to send raw content"
                     .to_owned(),
             )
         })?;
@@ -146,7 +146,7 @@ impl UploadRequest<'_> {
         let mut offered = among_fields.chain(among_headers).peekable();
         if offered.peek().is_none() {
             return Err(StorageError::Denied(
-                "the upload carries no `authorization`: ask for one with uploadFile".to_owned(),
+                "the upload has no `authorization`; call uploadFile to get one".to_owned(),
             ));
         }
         open_ticket(self.state, &self.place.scope.env, offered)
@@ -177,13 +177,12 @@ pub(super) fn open_ticket<'a>(
         .find_map(|text| state.door.links.open_upload(env, text))
         .ok_or_else(|| {
             StorageError::Denied(
-                "the `authorization` of the upload is not one that this cluster gave out"
-                    .to_owned(),
+                "the `authorization` of the upload was not issued by this cluster".to_owned(),
             )
         })?;
     if ticket.until_s < state.now_s() {
         return Err(StorageError::Denied(
-            "the `authorization` of the upload has expired: ask for another with uploadFile"
+            "the `authorization` of the upload has expired; call uploadFile to get a new one"
                 .to_owned(),
         ));
     }
@@ -259,7 +258,7 @@ impl Fields {
             }
             if fields.0.len() >= FIELDS_MAX {
                 return Err(StorageError::Invalid(format!(
-                    "the form has more than {FIELDS_MAX} fields in front of the file"
+                    "the form has more than {FIELDS_MAX} fields before the file"
                 )));
             }
             let value = form.text().await?;
@@ -296,7 +295,7 @@ fn digest(base64: Option<&str>) -> StorageResult<Option<[u8; 16]>> {
     match digest.and_then(|digest| <[u8; 16]>::try_from(digest).ok()) {
         Some(digest) => Ok(Some(digest)),
         None => Err(StorageError::Invalid(
-            "`Content-MD5` is the Base64 of 16 bytes".to_owned(),
+            "`Content-MD5` must be 16 bytes, Base64-encoded".to_owned(),
         )),
     }
 }
