@@ -49,7 +49,7 @@ impl Blocking {
             Ok(result) => result,
             Err(error) => match error.try_into_panic() {
                 Ok(panic) => std::panic::resume_unwind(panic),
-                Err(error) => panic!("the runtime ended under a call: {error}"),
+                Err(error) => panic!("the runtime shut down during the call: {error}"),
             },
         }
     }

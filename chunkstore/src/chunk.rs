@@ -59,7 +59,7 @@ impl fmt::Debug for ChunkHash {
 
 /// A text that is not 64 hexadecimal digits.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("a chunk's name is 64 hexadecimal digits")]
+#[error("a chunk hash must be 64 hexadecimal digits")]
 pub struct InvalidHash;
 
 impl FromStr for ChunkHash {
@@ -98,7 +98,7 @@ impl<'de> Deserialize<'de> for ChunkHash {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum InvalidChunk {
     /// The bytes have another hash.
-    #[error("chunk {expected} has the hash {found}: it was damaged on its way")]
+    #[error("chunk {expected} has hash {found}: it was corrupted in transit")]
     Mismatch {
         /// The name that it came under.
         expected: ChunkHash,
@@ -106,7 +106,7 @@ pub enum InvalidChunk {
         found: ChunkHash,
     },
     /// More than [`CHUNK_BYTES_MAX`].
-    #[error("a chunk of {bytes} bytes; at most {CHUNK_BYTES_MAX} are allowed")]
+    #[error("chunk of {bytes} bytes exceeds the limit of {CHUNK_BYTES_MAX} bytes")]
     TooLarge {
         /// Its size.
         bytes: usize,

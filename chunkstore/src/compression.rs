@@ -105,7 +105,7 @@ fn samples_compress(plain: &[u8], options: &CompressionOptions) -> bool {
 
 /// A payload that is not what its record says.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("the stored bytes do not decompress to the length on record")]
+#[error("the stored bytes do not decompress to the recorded length")]
 pub(crate) struct InvalidPayload;
 
 /// Decodes a stored payload. Allocates `plain_bytes`, whatever the payload claims.

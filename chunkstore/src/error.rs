@@ -13,13 +13,13 @@ use crate::disk::MarkerError;
 #[derive(Debug, Error)]
 pub enum OpenError {
     /// None of its disks can be used. Each is listed with its reason.
-    #[error("no disk can be used: {}", .0.join("; "))]
+    #[error("no usable disk: {}", .0.join("; "))]
     NoDisk(Vec<String>),
     /// Two directories have the same marker: one is a copy of the other.
     #[error("{0} and {1} are the same disk, or one is a copy of the other")]
     SameDisk(String, String),
     /// A thread could not be started.
-    #[error("cannot start the writer of a disk")]
+    #[error("cannot start the disk writer")]
     Thread(#[source] io::Error),
 }
 
@@ -30,10 +30,10 @@ pub type InitializeError = MarkerError;
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PutError {
     /// No disk has room for it.
-    #[error("no disk has room for the chunk")]
+    #[error("no disk has enough free space for the chunk")]
     Full,
     /// No disk can be written to.
-    #[error("no disk can be written to: {reason}")]
+    #[error("no disk is writable: {reason}")]
     ReadOnly {
         /// Why the last one that was tried cannot.
         reason: String,
@@ -47,11 +47,11 @@ pub enum PutError {
 #[derive(Debug, Clone, Error)]
 pub enum GetError {
     /// The store does not have it.
-    #[error("chunk {0} is not here")]
+    #[error("chunk {0} was not found on this node")]
     NotFound(ChunkHash),
     /// The store has it and cannot read it as it was. It is set aside: fetch the chunk from elsewhere and put it
     /// again.
-    #[error("chunk {hash} is damaged: {reason}")]
+    #[error("chunk {hash} is corrupt: {reason}")]
     Corrupt {
         /// The chunk.
         hash: ChunkHash,
@@ -59,7 +59,7 @@ pub enum GetError {
         reason: &'static str,
     },
     /// The range does not lie within the chunk.
-    #[error("bytes {}..{} of a chunk of {bytes}", .range.start, .range.end)]
+    #[error("byte range {}..{} is invalid for a chunk of {bytes} bytes", .range.start, .range.end)]
     Range {
         /// What was asked for.
         range: Range<u64>,
@@ -67,7 +67,7 @@ pub enum GetError {
         bytes: u64,
     },
     /// The machine refused; whether the store has the chunk is unknown.
-    #[error("cannot look for chunk {hash}")]
+    #[error("cannot look up chunk {hash}")]
     Io {
         /// The chunk.
         hash: ChunkHash,
@@ -81,7 +81,7 @@ pub enum GetError {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PinError {
     /// More chunks than one call may name.
-    #[error("{count} chunks in one call; at most {count_max} are allowed")]
+    #[error("{count} chunks in one call exceed the limit of {count_max}")]
     TooManyHashes {
         /// Chunks named.
         count: usize,
@@ -95,14 +95,14 @@ pub enum PinError {
 pub enum CollectError {
     /// Pins from before the start may still hold: they are kept in memory only.
     #[error(
-        "nothing is collected before every pin from before the start has expired, in {wait_ms} ms"
+        "garbage collection cannot run until all pins from before startup have expired; retry in {wait_ms} ms"
     )]
     TooEarly {
         /// How long to wait.
         wait_ms: u64,
     },
     /// More chunks than one call may name.
-    #[error("{count} chunks in one call; at most {count_max} are allowed")]
+    #[error("{count} chunks in one call exceed the limit of {count_max}")]
     TooManyHashes {
         /// Chunks named.
         count: usize,

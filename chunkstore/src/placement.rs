@@ -46,7 +46,7 @@ pub struct Layout {
 
 /// A layout that cannot be.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a layout of {hosts} nodes: at most {HOSTS_MAX} are possible")]
+#[error("layout of {hosts} nodes exceeds the limit of {HOSTS_MAX}")]
 pub struct TooManyHosts {
     hosts: usize,
 }

@@ -56,11 +56,11 @@ pub(crate) struct RecordHeader {
 /// Why 64 bytes are not a header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub(crate) enum BadHeader {
-    #[error("no record begins here")]
+    #[error("no record header at this offset")]
     Magic,
     #[error("checksum mismatch")]
     Check,
-    #[error("kind, encoding or lengths that no release writes")]
+    #[error("invalid record kind, encoding or length")]
     Content,
 }
 

@@ -52,7 +52,7 @@ impl Default for SplitParameters {
 
 /// Parameters that cannot cut.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("cannot cut with {parameters:?}: {reason}")]
+#[error("invalid chunking parameters {parameters:?}: {reason}")]
 pub struct InvalidParameters {
     parameters: SplitParameters,
     reason: &'static str,
@@ -77,7 +77,7 @@ impl SplitParameters {
             return invalid("sizes must be even");
         }
         if smallest >= average || average >= largest {
-            return invalid("sizes must ascend");
+            return invalid("sizes must be in ascending order");
         }
         if !(v2020::MINIMUM_MIN..=v2020::MINIMUM_MAX).contains(&smallest)
             || !(v2020::AVERAGE_MIN..=v2020::AVERAGE_MAX).contains(&average)

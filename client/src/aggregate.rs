@@ -83,7 +83,7 @@ impl<T> Aggregate<T> {
         documents
             .into_iter()
             .next()
-            .ok_or_else(|| Error::malformed("the node explained nothing"))
+            .ok_or_else(|| Error::malformed("the node returned no query plan"))
     }
 }
 

@@ -103,15 +103,15 @@ impl ClientBuilder {
     /// Makes the client; it connects with its first request.
     pub fn connect_lazily(self) -> Result<Client> {
         if self.endpoints.is_empty() {
-            return Err(Error::invalid("a client needs at least one endpoint"));
+            return Err(Error::invalid("a client requires at least one endpoint"));
         }
         if self.endpoints.len() > ENDPOINTS_MAX {
             return Err(Error::invalid(format!(
-                "a client takes at most {ENDPOINTS_MAX} endpoints"
+                "a client accepts at most {ENDPOINTS_MAX} endpoints"
             )));
         }
         if self.env.is_empty() {
-            return Err(Error::invalid("name the environment with env()"));
+            return Err(Error::invalid("no environment is set; call env()"));
         }
         let ca_certificate_pem = self.ca_certificate_pem.as_deref();
         let endpoints: Result<Vec<Endpoint>> = self

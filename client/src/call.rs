@@ -147,7 +147,7 @@ impl Client {
                 Ok(Err(status)) => decide(call.class, &status),
                 Err(_) => {
                     let uri = &endpoints.get(endpoint).uri;
-                    let silent = Error::unavailable(format!("{uri} does not answer"));
+                    let silent = Error::unavailable(format!("{uri} is not responding"));
                     match call.class {
                         Class::Repeatable => Next::Again(silent),
                         Class::Once => Next::Fail(silent.with_unknown(true)),
@@ -162,14 +162,14 @@ impl Client {
                     return Err(error);
                 }
                 Next::Again(because) => {
-                    tracing::debug!(%because, attempt, call.method, "sending a request again");
+                    tracing::debug!(%because, attempt, call.method, "retrying request");
                     endpoints.leave(endpoint);
                     progress.last = Some(because);
                 }
             }
         }
         Err(Error::unavailable(
-            "gave up after as many attempts as can be counted",
+            "gave up after the maximum number of attempts",
         ))
     }
 
@@ -182,7 +182,9 @@ impl Client {
             let method = format!("/yunbase.v1.{}/{}", call.service, call.method);
             let value = credentials.authorization(&method, now_s, &auth::nonce());
             let value = value.parse().map_err(|_| {
-                Error::invalid("the credentials contain characters that a header cannot carry")
+                Error::invalid(
+                    "the credentials contain characters that are not allowed in a header",
+                )
             })?;
             request.metadata_mut().insert("authorization", value);
         }
@@ -199,9 +201,9 @@ fn too_late(deadline: Duration, progress: &Progress) -> Error {
         }
         last => {
             let before = last.as_ref().map_or_else(String::new, |error| {
-                format!("; before that: {}", error.message())
+                format!("; previous error: {}", error.message())
             });
-            let message = format!("no answer within {deadline:?}{before}");
+            let message = format!("no response within {deadline:?}{before}");
             Error::new(ErrorKind::DeadlineExceeded, "DEADLINE_EXCEEDED", message)
         }
     }

@@ -193,7 +193,7 @@ impl Client {
     async fn done(&self, op: Op) -> Result<()> {
         match self.execute(op).await? {
             response::Result::Done(_) => Ok(()),
-            _ => Err(unexpected("change of the catalogue")),
+            _ => Err(unexpected("catalog change")),
         }
     }
 }

@@ -183,7 +183,7 @@ impl Core {
                     hint,
                     ambiguous,
                 } => {
-                    tracing::debug!(%because, attempt, "sending a request again");
+                    tracing::debug!(%because, attempt, "retrying request");
                     leader.forget(endpoint);
                     if !hint.is_some_and(|hint| self.endpoints.follow(&hint)) {
                         self.endpoints.leave(endpoint);
@@ -196,7 +196,7 @@ impl Core {
             }
         }
         Err(Ending::Failed(Error::unavailable(
-            "gave up after as many attempts as can be counted",
+            "gave up after the maximum number of attempts",
         )))
     }
 }
@@ -411,9 +411,9 @@ impl Client {
             }
             last => {
                 let before = last.as_ref().map_or_else(String::new, |error| {
-                    format!("; before that: {}", error.message())
+                    format!("; previous error: {}", error.message())
                 });
-                let message = format!("no answer within {:?}{before}", self.deadline);
+                let message = format!("no response within {:?}{before}", self.deadline);
                 Error::new(ErrorKind::DeadlineExceeded, "DEADLINE_EXCEEDED", message)
             }
         }
@@ -437,13 +437,11 @@ impl Client {
             .await?;
         let response::Result::SessionOpened(opened) = opened else {
             return Err(Error::malformed(
-                "the node answered the opening of a session with something else",
+                "the node returned an unexpected response when opening a session",
             ));
         };
         if opened.session == 0 {
-            return Err(Error::malformed(
-                "the node opened a session without a number",
-            ));
+            return Err(Error::malformed("the node opened a session without an id"));
         }
         let session = Arc::new(Session::new(opened.session, opened.window));
         self.scope.session.set(session.clone());

@@ -183,7 +183,7 @@ impl<T> Collection<T> {
         };
         if inserted.ids.len() != count {
             return Err(Error::malformed(format!(
-                "the node named {} _ids for {count} documents",
+                "the node returned {} _ids for {count} documents",
                 inserted.ids.len()
             )));
         }
@@ -302,7 +302,7 @@ impl<T> Collection<T> {
         documents
             .into_iter()
             .next()
-            .ok_or_else(|| Error::malformed("the node explained nothing"))
+            .ok_or_else(|| Error::malformed("the node returned no query plan"))
     }
 }
 

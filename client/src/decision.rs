@@ -61,7 +61,7 @@ pub(crate) fn decide(class: Class, status: &Status) -> Next {
         Code::Unimplemented => Next::Fail(Error::new(
             ErrorKind::Refused,
             "UNIMPLEMENTED",
-            "the node does not know this request: it is older than this client",
+            "the node does not support this request: it is older than this client",
         )),
         code => {
             let error = Error::unavailable(format!("{code}: {}", causes(status)));

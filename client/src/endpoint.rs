@@ -129,7 +129,7 @@ impl Endpoint {
             .is_some_and(|until| until > Instant::now())
         {
             return Err(LinkError::Broken(format!(
-                "{} could not be reached a moment ago",
+                "{} was unreachable on a recent attempt",
                 self.uri
             )));
         }
@@ -142,7 +142,7 @@ impl Endpoint {
             Link::open(channel, credentials).await
         })
         .await
-        .unwrap_or_else(|_| Err(LinkError::Broken("connecting took too long".to_owned())));
+        .unwrap_or_else(|_| Err(LinkError::Broken("connection timed out".to_owned())));
         let mut state = self.state();
         match opened {
             Ok(link) => {

@@ -84,7 +84,7 @@ impl Error {
         Self::new(
             ErrorKind::Decode,
             "DECODE",
-            format!("a document does not have the shape of its type: {error}"),
+            format!("cannot deserialize a document into the requested type: {error}"),
         )
     }
 

@@ -184,7 +184,7 @@ impl<T> Find<T> {
         documents
             .into_iter()
             .next()
-            .ok_or_else(|| Error::malformed("the node explained nothing"))
+            .ok_or_else(|| Error::malformed("the node returned no query plan"))
     }
 
     async fn raw_page(&self, page: u64) -> Result<proto::Found> {
@@ -309,7 +309,7 @@ impl<T> Reading<T> {
 
 pub(crate) fn unexpected(operation: &str) -> Error {
     Error::malformed(format!(
-        "the node answered a {operation} with something else"
+        "the node returned an unexpected response to the {operation} request"
     ))
 }
 

@@ -340,7 +340,7 @@ impl Functions {
 }
 
 fn required(function: Option<FunctionInfo>) -> Result<FunctionInfo> {
-    function.ok_or_else(|| Error::malformed("the node did not say what has become of the function"))
+    function.ok_or_else(|| Error::malformed("the node's response does not include the function"))
 }
 
 /// Logs on their way to a caller.
@@ -362,7 +362,7 @@ impl Following {
                 Ok(Some(entry)) if self.is_new(&entry) => return Ok(Some(entry)),
                 Ok(Some(_)) => continue,
                 Ok(None) if !self.query.follow => return Ok(None),
-                Ok(None) => Error::unavailable("the node has stopped telling logs"),
+                Ok(None) => Error::unavailable("the node closed the log stream"),
                 Err(Next::Fail(error)) => return Err(error),
                 Err(Next::Again(error)) if !self.query.follow => return Err(error),
                 Err(Next::Again(error)) => error,
@@ -375,7 +375,7 @@ impl Following {
             if self.failures > FUNCTION_LOG_RESUMES_MAX {
                 return Err(because);
             }
-            tracing::debug!(%because, "following logs elsewhere");
+            tracing::debug!(%because, "log stream interrupted; reconnecting");
             let endpoints = &self.functions.client.core().endpoints;
             endpoints.leave(endpoints.pick());
             let pause = crate::retry::pause(self.failures - 1, endpoints.len(), &mut rand::rng());

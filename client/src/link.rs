@@ -114,7 +114,8 @@ impl Link {
             let value = credentials.authorization(auth::CALL_METHOD, now_s, &auth::nonce());
             let value = value.parse().map_err(|_| {
                 LinkError::Unauthenticated(
-                    "the credentials contain characters that a header cannot carry".to_owned(),
+                    "the credentials contain characters that are not allowed in a header"
+                        .to_owned(),
                 )
             })?;
             request.metadata_mut().insert("authorization", value);
@@ -166,10 +167,10 @@ async fn read(mut answers: Streaming<ResponseFrame>, shared: Arc<Shared>) {
     let reason = loop {
         match answers.message().await {
             Ok(Some(frame)) => shared.answer(frame),
-            Ok(None) => break LinkError::Broken("the endpoint ended the stream".to_owned()),
+            Ok(None) => break LinkError::Broken("the endpoint closed the stream".to_owned()),
             Err(status) => break LinkError::from(status),
         }
     };
-    tracing::debug!(?reason, "a connection ended");
+    tracing::debug!(?reason, "connection closed");
     shared.end(&reason);
 }

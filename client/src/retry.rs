@@ -68,8 +68,7 @@ pub(crate) fn decide(class: Class, was_ambiguous: bool, attempt: Attempt) -> Nex
         }
         Attempt::Answered(Some(result)) => Next::Finish(result),
         Attempt::Answered(None) => Next::Fail(
-            Error::malformed("the node sent an answer without content")
-                .with_unknown(may_have_happened),
+            Error::malformed("the node sent an empty response").with_unknown(may_have_happened),
         ),
         Attempt::NotSent(LinkError::Unauthenticated(text))
         | Attempt::Lost(LinkError::Unauthenticated(text)) => Next::Fail(

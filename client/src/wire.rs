@@ -16,7 +16,7 @@ pub(crate) fn from_document(document: &Document, name: &str) -> Result<Bytes> {
     let bytes = document.to_vec();
     bytes
         .map(Bytes::from)
-        .map_err(|error| Error::invalid(format!("the {name} cannot be written as BSON: {error}")))
+        .map_err(|error| Error::invalid(format!("cannot encode the {name} as BSON: {error}")))
 }
 
 /// The bytes of a caller's value.

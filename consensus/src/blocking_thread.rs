@@ -60,7 +60,7 @@ impl BlockingThread {
                 let _ = done.send(value);
             }
         };
-        let ended = || io::Error::other("the work on a blocking thread panicked");
+        let ended = || io::Error::other("a task on a blocking thread panicked");
         queue.send(Box::new(work)).map_err(|_| ended())?;
         result.await.map_err(|_| ended())
     }

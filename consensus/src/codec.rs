@@ -22,7 +22,7 @@ pub(crate) enum CodecError {
     #[error("{what}: record of {length} bytes is too short")]
     TooShort { what: &'static str, length: usize },
     /// Another kind of record, or garbage.
-    #[error("{what}: found magic {found:#04x} where {expected:#04x} belongs")]
+    #[error("{what}: found magic {found:#04x}, expected {expected:#04x}")]
     WrongMagic {
         what: &'static str,
         found: u8,
@@ -30,7 +30,7 @@ pub(crate) enum CodecError {
     },
     /// Written by a later release.
     #[error(
-        "{what}: version {found} is unknown to this release, which reads {known}; upgrade this node"
+        "{what}: version {found} is not supported by this release, which reads {known}; upgrade this node"
     )]
     UnknownVersion {
         what: &'static str,

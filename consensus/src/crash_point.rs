@@ -88,7 +88,7 @@ pub(crate) fn arm_from_environment() {
         }
         None => tracing::warn!(
             value,
-            "{VARIABLE} names no crash point; expected name or name:n"
+            "{VARIABLE} is not a valid crash point; expected name or name:n"
         ),
     }
 }

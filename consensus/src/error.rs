@@ -12,13 +12,13 @@ pub type LeaderHint = Option<(NodeId, Peer)>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum UnknownReason {
     /// No answer before the deadline.
-    #[error("no answer before the deadline")]
+    #[error("no response before the deadline")]
     Deadline,
     /// Leadership changed while the command was on its way; another leader may yet commit it.
-    #[error("leadership changed while the command was on its way")]
+    #[error("leadership changed while the command was in flight")]
     LeaderChanged,
     /// The group stopped on this node while the command was on its way.
-    #[error("the group stopped while the command was on its way")]
+    #[error("the group stopped while the command was in flight")]
     Stopped,
 }
 
@@ -26,13 +26,13 @@ pub enum UnknownReason {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// This node does not lead the group. Nothing happened; ask the leader.
-    #[error("this node does not lead the group")]
+    #[error("this node is not the leader of the group")]
     NotLeader {
         /// Who does, if known.
         leader: LeaderHint,
     },
     /// Too much is under way in this group. Nothing happened; try again later.
-    #[error("the group is overloaded: {commands} commands with {bytes} bytes are under way")]
+    #[error("the group is overloaded: {commands} commands with {bytes} bytes are in flight")]
     Overloaded {
         /// Commands under way.
         commands: usize,
@@ -41,7 +41,7 @@ pub enum ProposeError {
     },
     /// The disk of this node, which leads, is nearly full. Nothing happened; another node may lead soon,
     /// or there is room again.
-    #[error("the disk of the leader is nearly full")]
+    #[error("the leader's disk is nearly full")]
     DiskFull,
     /// The command exceeds the limit. Nothing happened, and never will.
     #[error("a command of {bytes} bytes exceeds the limit of {max_bytes} bytes")]
@@ -68,7 +68,7 @@ pub enum ProposeError {
 pub enum ReadError {
     /// No leader confirmed by a quorum answered, or the state did not catch up, before the deadline;
     /// or it cannot catch up, as the disk is full.
-    #[error("no read barrier in time: {reason}")]
+    #[error("read barrier timed out: {reason}")]
     Unavailable {
         /// What stood in the way last.
         reason: String,
@@ -93,7 +93,7 @@ pub enum MembershipError {
         found: MembershipVersion,
     },
     /// This node does not lead the group. Nothing happened; ask the leader.
-    #[error("this node does not lead the group")]
+    #[error("this node is not the leader of the group")]
     NotLeader {
         /// Who does, if known.
         leader: LeaderHint,
@@ -108,13 +108,13 @@ pub enum MembershipError {
         node: NodeId,
     },
     /// The change would leave the group without voters, or names a node twice.
-    #[error("the membership would not be valid: {detail}")]
+    #[error("invalid membership: {detail}")]
     Invalid {
         /// What is wrong with it.
         detail: String,
     },
     /// The group has members already.
-    #[error("the group has been bootstrapped already")]
+    #[error("the group is already bootstrapped")]
     AlreadyBootstrapped,
     /// The change may or may not be in effect, now or later. Look at the status.
     #[error("the outcome is unknown: {reason}")]
@@ -137,7 +137,7 @@ pub enum HostError {
     #[error("consensus storage failed: {0}")]
     Storage(#[from] std::io::Error),
     /// The group is open already.
-    #[error("group {0} is open already")]
+    #[error("group {0} is already open")]
     AlreadyOpen(GroupId),
     /// Raft refused what the storage holds.
     #[error("group {group} cannot start: {detail}")]

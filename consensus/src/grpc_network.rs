@@ -229,7 +229,7 @@ impl LaneLink {
             mpsc::error::TrySendError::Full(_) => PeerError::Full { to },
             mpsc::error::TrySendError::Closed(_) => PeerError::Unreachable {
                 to,
-                detail: "the connection just broke".to_owned(),
+                detail: "the connection was just lost".to_owned(),
             },
         })?;
         Ok(answer)
@@ -264,7 +264,7 @@ impl Link {
                 detail: error.to_string(),
             };
         }
-        tracing::debug!(peer = self.parties.to, address = self.lane.address, %error, "peer connection ended");
+        tracing::debug!(peer = self.parties.to, address = self.lane.address, %error, "peer connection closed");
         self.waiting.end(error);
     }
 
@@ -321,7 +321,7 @@ impl Link {
                         tracing::warn!(
                             peer = to,
                             detail = refused.detail,
-                            "peer refused the conversation"
+                            "peer rejected the connection"
                         );
                         return PeerError::Refused {
                             to,

@@ -252,7 +252,7 @@ async fn hand_over(group: &Group) {
     if let Some((successor, _)) = successor {
         let deadline = Instant::now() + HANDOVER_TIMEOUT;
         if let Err(error) = group.transfer_leader(*successor, deadline).await {
-            tracing::info!(group = %group.id(), successor, %error, "leadership could not be handed over");
+            tracing::info!(group = %group.id(), successor, %error, "leadership transfer failed");
         }
     }
 }
@@ -371,7 +371,7 @@ impl HostInner {
         }
         if parties.from == options.node_id {
             return Err(format!(
-                "this is node {} itself: another process uses its id, perhaps on a copy of its data folder",
+                "duplicate node id {}: another process uses this node's id, possibly with a copy of its data directory",
                 options.node_id
             ));
         }

@@ -28,9 +28,7 @@ pub(crate) async fn answer(group: &Group, from: NodeId, body: Option<RequestBody
         Some(RequestBody::SnapshotInstall(install)) => {
             group.inner.receiver.install(group, install).await
         }
-        Some(RequestBody::Hello(_)) | None => {
-            Err(Malformed("the request says nothing this node knows").into())
-        }
+        Some(RequestBody::Hello(_)) | None => Err(Malformed("unknown peer request type").into()),
     };
     result.unwrap_or_else(|refusal| refused(refusal.reason, refusal.detail))
 }
@@ -74,7 +72,7 @@ async fn append_entries(group: &Group, append: proto::Append) -> Answer {
 fn no_room() -> Refusal {
     Refusal {
         reason: Reason::Storage,
-        detail: "the disk of this node is nearly full".to_owned(),
+        detail: "this node's disk is nearly full".to_owned(),
     }
 }
 
@@ -84,7 +82,7 @@ async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
     if !request.leadership_transfer && Instant::now() < group.inner.abstains_until {
         return Err(Refusal {
             reason: Reason::Busy,
-            detail: "this node has just started, and its last leader may still have a lease"
+            detail: "this node has just started, and its previous leader may still hold a lease"
                 .to_owned(),
         });
     }

@@ -32,7 +32,7 @@ impl fmt::Debug for ClusterId {
 
 /// A text that is not a cluster id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a cluster id is 32 hexadecimal digits, with or without hyphens")]
+#[error("a cluster id must be 32 hexadecimal digits, with or without hyphens")]
 pub struct InvalidClusterId;
 
 impl FromStr for ClusterId {
@@ -101,7 +101,7 @@ pub enum PeerError {
         detail: String,
     },
     /// No answer in time; the request may or may not have been handled.
-    #[error("peer {to} did not answer within {after:?}")]
+    #[error("peer {to} did not respond within {after:?}")]
     Timeout {
         /// The peer.
         to: NodeId,
@@ -109,7 +109,7 @@ pub enum PeerError {
         after: Duration,
     },
     /// The peer is not who we think, or belongs to another cluster. Nothing was handled.
-    #[error("peer {to} refused the conversation: {detail}")]
+    #[error("peer {to} rejected the connection: {detail}")]
     Refused {
         /// The peer.
         to: NodeId,
@@ -117,7 +117,7 @@ pub enum PeerError {
         detail: String,
     },
     /// More requests wait for this peer than the lane may hold. Nothing was sent.
-    #[error("too many requests wait for peer {to}")]
+    #[error("too many requests are queued for peer {to}")]
     Full {
         /// The peer.
         to: NodeId,

@@ -115,11 +115,14 @@ async fn serve_stream(
 /// Checks the first message; returns who speaks.
 fn admit(handler: &dyn PeerHandler, first: proto::Request) -> Result<u64, ResponseBody> {
     let Some(RequestBody::Hello(hello)) = first.body else {
-        return Err(refused(Reason::Invalid, "a conversation starts with hello"));
+        return Err(refused(
+            Reason::Invalid,
+            "the first message on a peer connection must be hello",
+        ));
     };
     if hello.protocol != PROTOCOL {
         let detail = format!(
-            "this node speaks peer protocol {PROTOCOL}, not {}",
+            "this node uses peer protocol {PROTOCOL}, not {}",
             hello.protocol
         );
         return Err(refused(Reason::WrongProtocol, detail));
@@ -127,7 +130,7 @@ fn admit(handler: &dyn PeerHandler, first: proto::Request) -> Result<u64, Respon
     let Ok(cluster) = <[u8; 16]>::try_from(hello.cluster_id.as_ref()) else {
         return Err(refused(
             Reason::WrongCluster,
-            "the cluster id must have 16 bytes",
+            "the cluster id must be 16 bytes long",
         ));
     };
     let parties = Parties {

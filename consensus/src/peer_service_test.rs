@@ -145,13 +145,17 @@ async fn only_a_peer_of_ours_that_means_this_node_is_heard() {
             hello(OURS, 9, 2, PROTOCOL),
             "this is node 1, not 2",
         ),
-        ("our own id", hello(OURS, 1, 1, PROTOCOL), "node 1 itself"),
+        (
+            "our own id",
+            hello(OURS, 1, 1, PROTOCOL),
+            "duplicate node id 1",
+        ),
         (
             "another protocol",
             hello(OURS, 9, 1, PROTOCOL + 1),
-            "speaks peer protocol",
+            "uses peer protocol",
         ),
-        ("no hello", candidacy(), "starts with hello"),
+        ("no hello", candidacy(), "must be hello"),
     ];
     for (who, first, reason) in strangers {
         let said = converse(&url, first, usize::MAX).await;

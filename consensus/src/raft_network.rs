@@ -110,7 +110,7 @@ impl GroupPeer {
             let response = answer.await?;
             response.0.body.ok_or_else(|| PeerError::Unreachable {
                 to,
-                detail: "the answer is empty".to_owned(),
+                detail: "the response is empty".to_owned(),
             })
         }
     }
@@ -144,7 +144,7 @@ impl GroupPeer {
         let reign = (self.group, request.vote.leader_id.term);
         let sent = if lane == Lane::Control && self.context.silent.read().contains(&reign) {
             Err(RPCError::Unreachable(Unreachable::from_string(
-                "this leader has no quorum, and leaves time to elect another",
+                "this leader has no quorum and is pausing heartbeats so that a new leader can be elected",
             )))
         } else {
             wire::append_to_wire(request)
@@ -166,7 +166,9 @@ impl GroupPeer {
                 AppendEntriesResponse::PartialSuccess(matched) => *matched == last,
                 // A conflict with nothing before the entries cannot be; without this check openraft panics.
                 AppendEntriesResponse::Conflict if previous.is_none() => {
-                    return Err(malformed(Malformed("a conflict before the first entry")));
+                    return Err(malformed(Malformed(
+                        "conflict reported before the first entry",
+                    )));
                 }
                 AppendEntriesResponse::Conflict | AppendEntriesResponse::HigherVote(_) => false,
             };
@@ -183,9 +185,13 @@ fn malformed(error: Malformed) -> RpcError {
 fn unexpected(answer: &ResponseBody) -> RpcError {
     let detail = match answer {
         ResponseBody::Refused(refused) => {
-            format!("peer refused: {:?} {}", refused.reason(), refused.detail)
+            format!(
+                "peer rejected the request: {:?} {}",
+                refused.reason(),
+                refused.detail
+            )
         }
-        _ => "peer answered another question".to_owned(),
+        _ => "peer returned an unexpected response type".to_owned(),
     };
     RPCError::Unreachable(Unreachable::from_string(detail))
 }

@@ -143,7 +143,7 @@ impl ReadIndex {
             Ok(Ok(index)) => ResponseBody::ReadIndex(proto::ReadIndexReply { index }),
             Ok(Err(reason)) => refused(Reason::NoQuorum, reason, None),
             Err(ReadError::Overloaded) => {
-                refused(Reason::Busy, "too many reads wait".to_owned(), None)
+                refused(Reason::Busy, "too many reads are queued".to_owned(), None)
             }
             Err(_) => refused(Reason::Stopped, String::new(), None),
         }
@@ -181,7 +181,7 @@ impl ReadIndex {
                 Ok(reached.map_or(0, |applied| applied.index))
             }
             () = self.until_entries_are_refused() => Err(ReadError::Unavailable {
-                reason: "this node lags behind, and its disk is too full to catch up".to_owned(),
+                reason: "this node is lagging, and its disk is too full to catch up".to_owned(),
             }),
         }
     }
@@ -267,7 +267,7 @@ impl Round {
     async fn ask(&self, leader: NodeId, peer: &Peer) -> RoundResult {
         if leader == self.peers.node_id {
             return Err(RoundError::Transient(
-                "this node is about to lead".to_owned(),
+                "this node is about to become the leader".to_owned(),
             ));
         }
         let asked = GroupPeer::new(
@@ -284,14 +284,14 @@ impl Round {
             biased;
             answer = asked.call(Lane::Control, request, ROUND_TIMEOUT) => answer,
             _ = roles.wait_until(|now| now.current_leader.is_some_and(|id| id != leader)) => {
-                return Err(RoundError::Transient("another node leads now".to_owned()));
+                return Err(RoundError::Transient("another node is now the leader".to_owned()));
             }
         };
         match answer {
             Ok(ResponseBody::ReadIndex(reply)) => Ok(reply.index),
             Ok(ResponseBody::Refused(refused)) => Err(RoundError::Transient(refused.detail)),
             Ok(_) => Err(RoundError::Transient(
-                "the leader answered another question".to_owned(),
+                "the leader returned an unexpected response type".to_owned(),
             )),
             Err(error) => Err(RoundError::Transient(error.to_string())),
         }

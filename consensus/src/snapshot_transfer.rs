@@ -29,11 +29,11 @@ pub(crate) enum SendError {
     Peer(#[from] PeerError),
     #[error("the snapshot cannot be read: {0}")]
     Read(#[from] io::Error),
-    #[error("the receiver refused: {0}")]
+    #[error("the receiver rejected the snapshot: {0}")]
     Refused(String),
     #[error(transparent)]
     Malformed(#[from] Malformed),
-    #[error("the receiver asks again for a part it has confirmed")]
+    #[error("the receiver requested a part that it had already acknowledged")]
     NoProgress,
 }
 
@@ -42,7 +42,7 @@ fn unexpected(answer: ResponseBody) -> SendError {
         ResponseBody::Refused(refused) => {
             SendError::Refused(format!("{:?} {}", refused.reason(), refused.detail))
         }
-        _ => SendError::Malformed(Malformed("an answer to another question")),
+        _ => SendError::Malformed(Malformed("unexpected response type")),
     }
 }
 
@@ -178,7 +178,7 @@ impl SnapshotReceiver {
         if self.installing.try_lock().is_err() {
             return Err(Refusal {
                 reason: Reason::Busy,
-                detail: "a snapshot is being installed; offer this one later".to_owned(),
+                detail: "another snapshot is being installed; retry later".to_owned(),
             });
         }
         let manifest = offer.manifest;
@@ -202,7 +202,9 @@ impl SnapshotReceiver {
     /// Checks and stores one part.
     pub(crate) async fn part(&self, group: &Group, part: proto::SnapshotPart) -> Answer {
         let staging = self.arriving(&part.snapshot)?;
-        let id = part.part.ok_or(Malformed("a part without its number"))?;
+        let id = part
+            .part
+            .ok_or(Malformed("snapshot part has no part number"))?;
         let id = PartId {
             file: id.file,
             part: id.part,
@@ -244,7 +246,7 @@ impl SnapshotReceiver {
         });
         let stopped = |_| Refusal {
             reason: Reason::Stopped,
-            detail: "the installation was cut off".to_owned(),
+            detail: "snapshot installation was interrupted".to_owned(),
         };
         let response = installed.await.map_err(stopped)??;
         *self.staging.lock() = None;
@@ -262,7 +264,7 @@ impl SnapshotReceiver {
             .filter(|staging| staging.id().as_bytes() == id);
         staging.ok_or_else(|| Refusal {
             reason: Reason::Invalid,
-            detail: "this snapshot has not been offered, or another one took its place".to_owned(),
+            detail: "this snapshot was not offered, or was superseded by another".to_owned(),
         })
     }
 }

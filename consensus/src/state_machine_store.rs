@@ -191,7 +191,7 @@ impl Shared {
         crash_point(CrashPoint::InstallAfterRestore, true);
         if restored.last_applied != meta.last_log_id {
             let message = format!(
-                "{}: restored a snapshot that its own state contradicts",
+                "{}: the restored state does not match the snapshot's metadata",
                 self.group
             );
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
@@ -219,7 +219,7 @@ impl Shared {
 fn malformed(group: GroupId, log_id: &LogId) -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidData,
-        format!("{group}: entry {log_id} does not hold the commands it counts"),
+        format!("{group}: the commands in entry {log_id} do not match its command count"),
     )
 }
 

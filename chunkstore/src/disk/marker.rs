@@ -34,7 +34,7 @@ pub(crate) struct Marker {
 #[derive(Debug, Error)]
 pub enum MarkerError {
     /// There is no marker.
-    #[error("{path} has no marker file: not a disk of a chunk store, or not mounted")]
+    #[error("{path} has no marker file: it is not a chunk store disk, or is not mounted")]
     Missing {
         /// The directory.
         path: String,
@@ -79,21 +79,21 @@ impl Marker {
     }
 
     pub(crate) fn decode(text: &str) -> Result<Self, &'static str> {
-        let line = text.strip_suffix('\n').ok_or("cut short")?;
-        let (body, check) = line.rsplit_once(' ').ok_or("not a marker")?;
+        let line = text.strip_suffix('\n').ok_or("truncated")?;
+        let (body, check) = line.rsplit_once(' ').ok_or("not a marker file")?;
         let fields = body
             .strip_prefix(MAGIC)
             .and_then(|rest| rest.strip_prefix(' '))
-            .ok_or("not a marker")?;
+            .ok_or("not a marker file")?;
         if checksum(body) != check {
             return Err("checksum mismatch");
         }
-        let (format, id) = fields.split_once(' ').ok_or("not a marker")?;
+        let (format, id) = fields.split_once(' ').ok_or("not a marker file")?;
         if format != FORMAT {
             return Err("written by a later release");
         }
         let mut disk = [0; 16];
-        hex::decode_to_slice(id, &mut disk).map_err(|_| "not an id")?;
+        hex::decode_to_slice(id, &mut disk).map_err(|_| "invalid disk id")?;
         Ok(Self { disk: DiskId(disk) })
     }
 

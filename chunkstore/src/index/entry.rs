@@ -185,7 +185,7 @@ fn decode_numbers<const N: usize>(value: &[u8]) -> io::Result<[u64; N]> {
 fn invalid(what: &str, value: &[u8]) -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidData,
-        format!("index has a {what} record that no release writes: {value:02x?}"),
+        format!("index contains an invalid {what} record: {value:02x?}"),
     )
 }
 

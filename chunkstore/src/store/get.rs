@@ -141,7 +141,10 @@ impl Inner {
                 return Ok(None);
             };
             if entry.is_corrupt {
-                return Err(Unread::Corrupt(entry, "it was found damaged before"));
+                return Err(Unread::Corrupt(
+                    entry,
+                    "it was previously marked as corrupt",
+                ));
             }
             if let Some(bytes) = self.cache.get(hash) {
                 return Ok(Some(bytes));
@@ -157,7 +160,7 @@ impl Inner {
             }
         }
         last.map_or(Ok(None), |entry| {
-            Err(Unread::Corrupt(entry, "its segment is gone"))
+            Err(Unread::Corrupt(entry, "its segment file is missing"))
         })
     }
 

@@ -44,7 +44,7 @@ impl Store {
         for disk in 0..self.inner.disks.len() {
             if let Err(error) = self.compact_disk(disk, &mut step).await {
                 let disk = self.inner.disks[disk].volume.name();
-                tracing::warn!(disk, %error, "compaction did not go on");
+                tracing::warn!(disk, %error, "compaction step failed");
             }
         }
         step
@@ -137,7 +137,7 @@ impl Store {
         let part = match part {
             Ok(part) => part,
             Err(error) => {
-                tracing::warn!(disk = volume.name(), %error, "scrub did not go on");
+                tracing::warn!(disk = volume.name(), %error, "scrub step failed");
                 return;
             }
         };

@@ -217,7 +217,7 @@ impl Store {
             tracing::warn!(
                 disk = self.inner.disks[disk].volume.name(),
                 %hash,
-                "chunk is corrupt and set aside"
+                "corrupt chunk quarantined"
             );
             let mark = Change::MarkCorrupt { hash, at };
             // A disk that cannot note it finds it out again at the next read.

@@ -91,7 +91,7 @@ pub(crate) enum Outcome {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub(crate) enum CommitError {
     /// There is no room; the change has not happened.
-    #[error("no room on the disk")]
+    #[error("no space left on the disk")]
     Full,
     /// The disk failed, now or before.
     #[error("disk is read-only: {reason}")]

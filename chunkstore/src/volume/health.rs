@@ -55,7 +55,7 @@ impl Health {
             tracing::error!(
                 disk,
                 reason,
-                "disk is read-only until the store is opened again"
+                "disk is read-only until the store is reopened"
             );
             *failure = Some(reason);
             self.has_failed.store(true, Ordering::Release);
@@ -66,9 +66,12 @@ impl Health {
     pub(crate) fn set_full(&self, disk: &str, is_full: bool) {
         if self.is_full.swap(is_full, Ordering::Relaxed) != is_full {
             if is_full {
-                tracing::warn!(disk, "disk takes no new chunks: its reserve is reached");
+                tracing::warn!(
+                    disk,
+                    "disk no longer accepts new chunks: free space is down to the reserve"
+                );
             } else {
-                tracing::info!(disk, "disk takes new chunks again");
+                tracing::info!(disk, "disk accepts new chunks again");
             }
         }
     }

@@ -51,7 +51,7 @@ pub(crate) struct VolumeOptions {
 #[derive(Debug, Error)]
 pub(crate) enum ReadError {
     /// Its segment is gone: it was compacted, or the file was taken away.
-    #[error("the segment is gone")]
+    #[error("the segment file is missing")]
     Gone,
     /// Its bytes are not the chunk's.
     #[error("{0}")]
@@ -206,12 +206,12 @@ impl Volume {
     fn read_failed(&self, error: io::Error) -> ReadError {
         const EIO: i32 = 5;
         if error.kind() == io::ErrorKind::UnexpectedEof {
-            return ReadError::Corrupt("the segment ends before the record does");
+            return ReadError::Corrupt("the segment ends in the middle of the record");
         }
         if error.raw_os_error() == Some(EIO) {
             self.health
                 .read_error(&self.name, self.options.read_errors_max);
-            return ReadError::Corrupt("the device cannot read it");
+            return ReadError::Corrupt("the device returned a read error");
         }
         ReadError::Io(error)
     }
@@ -258,11 +258,11 @@ impl Volume {
 /// Decodes what was stored and compares it with the chunk's name.
 fn check(hash: &ChunkHash, at: &Location, stored: Bytes) -> Result<Bytes, ReadError> {
     let plain = compression::decode(stored, at.encoding, at.plain_bytes as usize)
-        .map_err(|_| ReadError::Corrupt("it does not decompress to its length"))?;
+        .map_err(|_| ReadError::Corrupt("it does not decompress to the recorded length"))?;
     if ChunkHash::of(&plain) == *hash {
         Ok(plain)
     } else {
-        Err(ReadError::Corrupt("its hash is not its name"))
+        Err(ReadError::Corrupt("its content does not match its hash"))
     }
 }
 

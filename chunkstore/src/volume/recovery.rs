@@ -125,14 +125,14 @@ impl Volume {
                 disk = self.name,
                 segment = number,
                 bytes = file_bytes - end,
-                "cut what cannot be read off the end of the last segment"
+                "truncating unreadable data at the end of the last segment"
             );
             if let Err(error) = segment
                 .file
                 .truncate(end)
                 .and_then(|()| segment.file.sync())
             {
-                self.fail("cut the last segment", &error);
+                self.fail("truncate the last segment", &error);
             }
             if let Some(stats) = self.segments.write().get_mut(&number) {
                 stats.file_bytes = end;
@@ -182,7 +182,7 @@ impl Volume {
                         segment = number,
                         from,
                         to,
-                        "no record can be read here"
+                        "segment range contains no readable record"
                     );
                 }
             }
@@ -236,12 +236,12 @@ fn open_index(
         Ok((index, known)) => match distrust(&known, files) {
             None => Ok(Some((index, known))),
             Some(reason) => {
-                tracing::error!(disk = disk.name(), reason, "the index is made anew");
+                tracing::error!(disk = disk.name(), reason, "rebuilding the index");
                 Ok(None)
             }
         },
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            tracing::error!(disk = disk.name(), %error, "the index is damaged and made anew");
+            tracing::error!(disk = disk.name(), %error, "the index is corrupt; rebuilding it");
             Ok(None)
         }
         Err(error) => Err(error),
@@ -278,9 +278,9 @@ fn distrust(known: &Known, files: &BTreeMap<u64, u64>) -> Option<&'static str> {
         stats.live_chunks > 0 && !files.contains_key(number)
     };
     if known.segments.iter().any(is_lost) {
-        return Some("a segment with chunks is gone");
+        return Some("a segment file that contains chunks is missing");
     }
     let position = known.position?;
     let bytes = files.get(&position.segment).copied().unwrap_or(0);
-    (bytes < position.offset).then_some("a segment is shorter than what was synced of it")
+    (bytes < position.offset).then_some("a segment is shorter than its synced length")
 }

@@ -148,7 +148,7 @@ impl Volume {
     ) -> io::Result<()> {
         self.for_each_in(segment, |hash, entry| {
             if (from..to).contains(&entry.location.offset) {
-                tracing::warn!(disk = self.name(), %hash, "scrub found a damaged record");
+                tracing::warn!(disk = self.name(), %hash, "scrub found a corrupt record");
                 part.chunks += 1;
                 part.corrupt.push((hash, entry.location));
             }

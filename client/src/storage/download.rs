@@ -161,7 +161,9 @@ impl Storage {
         let deadline = self.client.deadline();
         let first = tokio::time::timeout(deadline, answer.message()).await;
         let first = first
-            .map_err(|_| Error::unavailable("the node began to answer and went silent"))?
+            .map_err(|_| {
+                Error::unavailable("the node stopped sending in the middle of its response")
+            })?
             .map_err(|status| match decide(Class::Repeatable, &status) {
                 Next::Fail(error) | Next::Again(error) => error,
             })?;
@@ -179,7 +181,7 @@ impl Course {
             }
             let because = match self.receive().await {
                 Ok(piece) if piece.len() as u64 > self.until - self.offset => {
-                    return Err(Error::malformed("the node sent more than was asked for"));
+                    return Err(Error::malformed("the node sent more data than requested"));
                 }
                 Ok(piece) => {
                     self.offset += piece.len() as u64;
@@ -194,7 +196,7 @@ impl Course {
             if self.failures > FILE_RESUMES_MAX {
                 return Err(because);
             }
-            tracing::debug!(%because, offset = self.offset, "going on with a download");
+            tracing::debug!(%because, offset = self.offset, "resuming download");
             let endpoints = &self.storage.client.core().endpoints;
             let attempt = self.failures - 1;
             let pause = crate::retry::pause(attempt, endpoints.len(), &mut rand::rng());
@@ -222,14 +224,14 @@ impl Course {
         loop {
             let message = tokio::time::timeout(deadline, answer.message())
                 .await
-                .map_err(|_| Next::Again(Error::unavailable("the content stopped coming")))?
+                .map_err(|_| Next::Again(Error::unavailable("the download stalled")))?
                 .map_err(|status| decide(Class::Repeatable, &status))?;
             match message {
                 Some(message) if message.content.is_empty() => {}
                 Some(message) => return Ok(message.content),
                 None => {
                     return Err(Next::Again(Error::unavailable(
-                        "the content ended before its end",
+                        "the download ended prematurely",
                     )));
                 }
             }

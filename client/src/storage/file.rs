@@ -47,7 +47,7 @@ impl From<proto::StoredFile> for StoredFile {
 /// The file that an answer must have.
 pub(super) fn required(file: Option<proto::StoredFile>) -> Result<StoredFile> {
     file.map(StoredFile::from)
-        .ok_or_else(|| Error::malformed("the node's answer names no file"))
+        .ok_or_else(|| Error::malformed("the node's response does not include a file"))
 }
 
 /// A deleted file.

@@ -178,11 +178,13 @@ impl Storage {
         loop {
             let told = tokio::time::timeout(pause_max, reports.message()).await;
             let told = told
-                .map_err(|_| Error::unavailable(format!("no report for {pause_max:?}")))?
+                .map_err(|_| {
+                    Error::unavailable(format!("no progress report received for {pause_max:?}"))
+                })?
                 .map_err(|status| match decide(Class::Repeatable, &status) {
                     Next::Fail(error) | Next::Again(error) => error,
                 })?
-                .ok_or_else(|| Error::unavailable("the check ended before its end"))?;
+                .ok_or_else(|| Error::unavailable("verification ended before the final report"))?;
             let is_final = told.is_final;
             let report = VerifyReport::from(told);
             progress(&report);

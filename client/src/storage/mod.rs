@@ -171,7 +171,9 @@ impl Storage {
                 match page.next {
                     // A page that does not go on would be asked for for ever.
                     Some(next) if next <= walk.query.after => {
-                        return Err(Error::malformed("the node's listing does not go on"));
+                        return Err(Error::malformed(
+                            "the node returned a listing cursor that does not advance",
+                        ));
                     }
                     Some(next) => walk.query.after = next,
                     None => walk.ended = true,

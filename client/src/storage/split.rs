@@ -30,7 +30,7 @@ impl Parameters {
     pub(super) fn of(told: &StorageParametersResponse) -> Result<Self> {
         if told.algorithm != ALGORITHM || told.normalization_level != 1 {
             return Err(Error::malformed(format!(
-                "the cluster cuts files by `{}`, which this client does not know: use a newer one",
+                "the cluster uses chunking algorithm `{}`, which this client does not support; upgrade the client",
                 told.algorithm
             )));
         }
@@ -57,7 +57,7 @@ impl Parameters {
         let is_small = parameters.small_file_bytes_max <= FILE_CHUNK_BYTES_MAX;
         if !(in_range && in_order && even && has_lists && is_small) {
             return Err(Error::malformed(format!(
-                "the node tells sizes of chunks that cannot be: {told:?}"
+                "the node returned invalid chunking parameters: {told:?}"
             )));
         }
         Ok(parameters)

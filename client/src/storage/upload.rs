@@ -279,7 +279,7 @@ fn found(told: &proto::MissingChunksResponse, asked: usize) -> Option<Vec<Option
 }
 
 fn unanswered() -> Error {
-    Error::malformed("the node did not answer for each of the chunks")
+    Error::malformed("the node did not return a result for every chunk")
 }
 
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.

@@ -11,7 +11,9 @@ use crate::types::GroupId;
 pub enum LogError {
     /// A write or sync failed earlier, so what is on disk is unknown. The node must stop; after a
     /// restart the log is read back and the rest comes from the other replicas.
-    #[error("log storage failed earlier and refuses everything until a restart: {reason}")]
+    #[error(
+        "log storage failed earlier and rejects all operations until the node is restarted: {reason}"
+    )]
     Poisoned {
         /// The first failure.
         reason: String,
@@ -24,7 +26,7 @@ pub enum LogError {
     Dropped(GroupId),
     /// Entries that the log must have are not there.
     #[error(
-        "log of {group} lacks index {index}, which lies between its first and last entry; restore this node from its peers"
+        "log of {group} is missing index {index}, which is between its first and last entry; restore this node from its peers"
     )]
     Hole {
         /// Whose log.
@@ -44,7 +46,7 @@ pub enum LogError {
     },
     /// Last entry and last-log-id record disagree: the disk lost or kept something it must not.
     #[error(
-        "log of {group} ends at {found}, its record says {recorded}; restore this node from its peers"
+        "log of {group} ends at {found}, but the recorded end is {recorded}; restore this node from its peers"
     )]
     Inconsistent {
         /// Whose log.
@@ -56,7 +58,7 @@ pub enum LogError {
     },
     /// The log ends before what was synced and acknowledged: its end was cut off or replaced.
     #[error(
-        "the log ends at batch {last}, but {watermark} says that batch {durable} was durable: entries that this node has acknowledged are lost, so it must not vote or lead with what is left. Give the node an empty data folder and let it join again, or restore the folder of the log from a copy that is not older. Only if no other node has a copy: remove {watermark} to start with what is left"
+        "the log ends at batch {last}, but {watermark} records batch {durable} as durable: entries that this node acknowledged are lost, so it must not vote or lead with the remaining log. Rejoin the node with an empty data directory, or restore the log directory from an up-to-date copy. Only if no other node has a copy, remove {watermark} to start with the remaining log"
     )]
     TailLost {
         /// Number of the last batch found.
@@ -68,7 +70,7 @@ pub enum LogError {
     },
     /// The record of how far the log was durable cannot be read.
     #[error(
-        "{watermark} is damaged, so whether the log has lost its end cannot be told. Restore the file from a copy, or give the node an empty data folder and let it join again. Only if no other node has a copy: remove the file to start without it"
+        "{watermark} is corrupt, so the log cannot be checked for lost entries. Restore the file from a copy, or rejoin the node with an empty data directory. Only if no other node has a copy, remove the file to start without it"
     )]
     WatermarkDamaged {
         /// The file.

@@ -103,7 +103,9 @@ impl Group {
             };
             let last = read(recorded.index, u64::MAX)?;
             let [last] = last.as_slice() else {
-                return Err(inconsistent(format!("{} entries from there on", last.len())).into());
+                return Err(
+                    inconsistent(format!("{} entries at or after that index", last.len())).into(),
+                );
             };
             let entry = decode(last)?;
             if entry.log_id != recorded {

@@ -58,7 +58,7 @@ impl GroupLog {
     /// entries that took their place, after the state that came of those was flushed. Blocks.
     pub(crate) fn catch_up_to(&self, applied: LogId) -> io::Result<()> {
         if self.contradicts(applied)? {
-            tracing::warn!(group = %self.id(), %applied, "dropping log entries that committed ones took the place of");
+            tracing::warn!(group = %self.id(), %applied, "dropping log entries superseded by committed entries");
             self.change(|state| state.truncate_after(state.purged))?;
         }
         self.change(|state| {

@@ -57,7 +57,7 @@ impl RocksDisk {
         if known.is_none() && last_batch > 0 {
             tracing::warn!(
                 folder = %dir.display(),
-                "no record of how far the log was durable: whether it has lost its end cannot be told"
+                "no durability watermark found; cannot check whether the end of the log was lost"
             );
         }
         Ok(Self {
@@ -89,7 +89,7 @@ fn last_batch(db: &DB) -> io::Result<u64> {
         return Ok(0);
     };
     let number = number.as_slice().try_into().map_err(|_| {
-        let message = "the number of the log's last batch is not a number";
+        let message = "the log's last batch number is malformed";
         io::Error::new(io::ErrorKind::InvalidData, message)
     })?;
     Ok(u64::from_be_bytes(number))

@@ -175,7 +175,7 @@ impl State {
     /// be asked again.
     fn fail(&mut self, error: &io::Error) {
         self.has_failed = true;
-        tracing::error!(%error, "the log's watermark cannot be written: after a restart a lost end of the log might go unnoticed");
+        tracing::error!(%error, "cannot write the log watermark; loss of the end of the log may go undetected after a restart");
     }
 }
 
@@ -187,7 +187,7 @@ impl Drop for Watermark {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!("the thread that keeps the log's watermark panicked");
+            tracing::error!("the log watermark thread panicked");
         }
     }
 }

@@ -149,7 +149,7 @@ impl Drop for Folder {
         }
         let path = self.path.get_mut();
         if let Err(error) = files::remove_dir(path) {
-            tracing::warn!(%error, path = %path.display(), "an old snapshot could not be removed; it goes at the next start");
+            tracing::warn!(%error, path = %path.display(), "cannot remove an old snapshot; it will be removed at the next startup");
         }
     }
 }

@@ -37,7 +37,7 @@ pub(crate) use store::SnapshotStore;
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub(crate) enum SnapshotError {
     /// A manifest with too many files.
-    #[error("snapshot of {files} files is beyond the limit of {max}", max = manifest::FILES_MAX)]
+    #[error("snapshot of {files} files exceeds the limit of {max}", max = manifest::FILES_MAX)]
     TooManyFiles {
         /// Files in the manifest.
         files: usize,
@@ -68,7 +68,7 @@ pub(crate) enum SnapshotError {
     },
     /// A part whose bytes are not what the manifest says: damaged on the way, or on the sender's disk.
     #[error(
-        "part {part} of snapshot file {name} does not have the hash in its manifest; send it again"
+        "part {part} of snapshot file {name} does not match the hash in the manifest; send it again"
     )]
     Corrupted {
         /// The file.
@@ -77,7 +77,7 @@ pub(crate) enum SnapshotError {
         part: u32,
     },
     /// A file whose parts were right when they were written and which is wrong as a whole.
-    #[error("snapshot file {name} does not have the hash in its manifest")]
+    #[error("snapshot file {name} does not match the hash in the manifest")]
     CorruptedFile {
         /// The file.
         name: String,
@@ -97,7 +97,7 @@ pub(crate) enum SnapshotError {
         missing: usize,
     },
     /// Another snapshot took the place of this one, or it was finished already.
-    #[error("this snapshot transfer has ended; begin again")]
+    #[error("this snapshot transfer has ended; start a new one")]
     Ended,
 }
 

@@ -45,7 +45,7 @@ impl RestoreFolder {
 impl Drop for RestoreFolder {
     fn drop(&mut self) {
         if let Err(error) = files::remove_dir(&self.path) {
-            tracing::warn!(%error, path = %self.path.display(), "a restore folder could not be removed; it goes at the next start");
+            tracing::warn!(%error, path = %self.path.display(), "cannot remove a restore directory; it will be removed at the next startup");
         }
     }
 }

@@ -110,14 +110,14 @@ fn encode_reply(reply: &Result<CommandReply>) -> Vec<u8> {
 pub(crate) fn reply_too_large(problem: impl std::fmt::Display) -> Vec<u8> {
     let error = Error::new(
         ErrorCode::ExceedSize,
-        format!("the write was carried out, but its reply is too large: {problem}"),
+        format!("the write was applied, but its reply is too large: {problem}"),
     );
     command::encode_reply(&Err(error)).unwrap_or_default()
 }
 
 /// What stands for the reply to a command that an earlier process, or another replica, has applied to this store.
 pub(crate) fn reply_lost() -> Vec<u8> {
-    let message = "the outcome of the write is not known on this node; read the documents";
+    let message = "the outcome of the write is unknown on this node; read the documents to check";
     encode_reply(&Err(Error::internal(message)))
 }
 
@@ -169,7 +169,7 @@ fn execute(
         }
         WriteOp::WriteStep(step) => {
             if step.ids.len() > STEP_DOCUMENTS_MAX {
-                return Err(Error::internal("a step names too many documents").into());
+                return Err(Error::internal("a write step lists too many documents").into());
             }
             let collection = find(state, &step.target.collection)?;
             let mut writer = Writer::new(draft, state, &collection, place.now_ms);
@@ -235,7 +235,7 @@ fn execute(
         WriteOp::CommitChecked(checked) => {
             transaction::commit_checked(state, draft, &place, env, checked)
         }
-        WriteOp::Guarded { .. } => Err(Error::internal("a guard inside a guard").into()),
+        WriteOp::Guarded { .. } => Err(Error::internal("access guards cannot be nested").into()),
         WriteOp::Expire {
             collection,
             index,

@@ -106,7 +106,7 @@ pub(crate) fn check_access(access: &RawDocument) -> Result<()> {
         return Err(Error::new(
             ErrorCode::ExceedSize,
             format!(
-                "the access document has {size} bytes, more than {ACCESS_BYTES_MAX}; shorten its rules"
+                "the access document is {size} bytes, which exceeds the limit of {ACCESS_BYTES_MAX}; shorten its rules"
             ),
         ));
     }
@@ -201,7 +201,7 @@ impl Catalog {
         let mut cursor = view.scan(Family::Meta, &keys::collections(), Direction::Forward);
         while cursor.advance()? {
             let id = keys::meta_number(cursor.key()).ok_or_else(|| {
-                crate::kv::StorageError::corrupt("a collection's key has a wrong length")
+                crate::kv::StorageError::corrupt("a collection key has an invalid length")
             })?;
             catalog.put(Collection::decode(CollectionId(id), cursor.value())?);
         }
@@ -257,7 +257,7 @@ impl Catalog {
             Some(_) => Err(Error::new(
                 ErrorCode::CollectionAlreadyExist,
                 format!(
-                    "collection '{to}' exists already in environment '{env}'; drop it first or choose another name"
+                    "collection '{to}' already exists in environment '{env}'; drop it first or choose another name"
                 ),
             )),
         }
@@ -270,7 +270,7 @@ impl Catalog {
         if self.get(env, name).is_some() {
             return Err(Error::new(
                 ErrorCode::CollectionAlreadyExist,
-                format!("collection '{name}' exists already in environment '{env}'"),
+                format!("collection '{name}' already exists in environment '{env}'"),
             ));
         }
         if self
@@ -281,7 +281,7 @@ impl Catalog {
             return Err(Error::new(
                 ErrorCode::CollectionExceedLimit,
                 format!(
-                    "environment '{env}' has {COLLECTIONS_PER_ENV_MAX} collections, the most there may be; drop one"
+                    "environment '{env}' has reached the limit of {COLLECTIONS_PER_ENV_MAX} collections; drop one"
                 ),
             ));
         }
@@ -314,7 +314,7 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
         return Err(Error::new(
             ErrorCode::CollectionExceedLimit,
             format!(
-                "collection '{}' has {INDEXES_PER_COLLECTION_MAX} indexes, the most there may be; drop one",
+                "collection '{}' has reached the limit of {INDEXES_PER_COLLECTION_MAX} indexes; drop one",
                 collection.name
             ),
         ));
@@ -333,7 +333,7 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
                 .any(|part| part.is_empty() || part.starts_with('$'))
         {
             return Err(Error::invalid(format!(
-                "index '{}' has the field path '{}'; name a field",
+                "index '{}' has the invalid field path '{}'; specify a field name",
                 spec.name, field.path
             )));
         }
@@ -349,7 +349,7 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
             .any(|earlier| earlier.path == field.path)
         {
             return Err(Error::invalid(format!(
-                "index '{}' names the field '{}' twice",
+                "index '{}' lists the field '{}' twice",
                 spec.name, field.path
             )));
         }

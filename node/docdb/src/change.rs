@@ -203,7 +203,7 @@ fn with_id(document: RawDocumentBuf, id: &str) -> Result<RawDocumentBuf> {
     }
     if id.is_empty() {
         return Err(Error::invalid(
-            "the upsert names no _id for a new document; give one",
+            "the upsert has no _id for the new document; specify one",
         ));
     }
     let mut out = RawDocumentBuf::new();

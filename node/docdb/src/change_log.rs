@@ -151,8 +151,9 @@ impl ChangeLog {
         let mut log = Self::default();
         let mut cursor = view.scan(Family::Meta, &keys::segments(), Direction::Forward);
         while cursor.advance()? {
-            let start = keys::segment_start(cursor.key())
-                .ok_or_else(|| StorageError::corrupt("a segment's key has a wrong length"))?;
+            let start = keys::segment_start(cursor.key()).ok_or_else(|| {
+                StorageError::corrupt("a change log segment key has an invalid length")
+            })?;
             let segment: Segment = codec::decode_record(Magic::Segment, cursor.value())?;
             log.bytes += segment.bytes;
             log.segments.push_back((start, segment));
@@ -239,7 +240,7 @@ impl ChangeLog {
 pub enum ChangesError {
     /// Changes behind the position are gone. Read the documents anew and resume from [`Changes::next`] of a fresh read.
     #[error(
-        "changes behind the position are no longer kept; the oldest position to resume after is {oldest:?}"
+        "changes after the requested position are no longer retained; the oldest position to resume after is {oldest:?}"
     )]
     TooOld {
         /// The smallest position that can be resumed after.
@@ -290,7 +291,7 @@ pub(crate) fn read(
             break;
         }
         let position = keys::change_position(cursor.key())
-            .ok_or_else(|| StorageError::corrupt("a change's key has a wrong length"))?;
+            .ok_or_else(|| StorageError::corrupt("a change log key has an invalid length"))?;
         read.changes.push((
             position,
             codec::decode_record(Magic::Change, cursor.value())?,

@@ -35,7 +35,7 @@ const VERSION: u8 = 1;
 pub(crate) enum DecodeError {
     #[error("wrong kind of record: expected {expected:#04x}")]
     Magic { expected: u8 },
-    #[error("record version {0} is not known to this release")]
+    #[error("record version {0} is not supported by this release")]
     Version(u8),
     #[error("{0}")]
     Body(String),
@@ -64,7 +64,7 @@ fn encode_as<T: Serialize>(magic: Magic, version: u8, value: &T) -> Result<Vec<u
         .map_err(|error| error.to_string())?;
     if out.len() > COMMAND_BYTES_MAX {
         return Err(format!(
-            "{} bytes are more than {COMMAND_BYTES_MAX}; send less at once",
+            "{} bytes exceed the limit of {COMMAND_BYTES_MAX}; send less data per request",
             out.len()
         ));
     }

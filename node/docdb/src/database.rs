@@ -173,7 +173,9 @@ impl Database {
             let mut reply = apply::command(state, &mut draft, entry.log_index, entry.payload)?;
             reply_bytes += reply.len();
             if reply_bytes > APPLY_REPLY_BYTES_MAX && reply.len() > OUTCOME_BYTES_MAX {
-                reply = apply::reply_too_large("many others were asked for at the same time");
+                reply = apply::reply_too_large(
+                    "too many other large replies were requested at the same time",
+                );
             }
             replies.push(reply);
             if is_doubled && let Some(again) = without_session(entry.payload) {

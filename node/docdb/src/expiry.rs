@@ -131,7 +131,8 @@ fn expired_range(index: &Index, descending: bool, expired_to: i64) -> Result<Key
     )?;
     let joined = |bytes: &[u8]| [prefix.as_slice(), bytes].concat();
     let behind = |bytes: Vec<u8>| {
-        prefix_successor(bytes).ok_or_else(|| Error::internal("dates are not the last type"))
+        prefix_successor(bytes)
+            .ok_or_else(|| Error::internal("cannot compute the upper bound of the date key range"))
     };
     Ok(if descending {
         KeyRange {
@@ -155,7 +156,7 @@ pub(crate) fn step(
     ids: &[ByteBuf],
 ) -> Result<Executed, Failure> {
     if ids.len() > STEP_DOCUMENTS_MAX {
-        return Err(Error::internal("a step names too many documents").into());
+        return Err(Error::internal("an expiry step lists too many documents").into());
     }
     let nothing = Ok(OpReply::Removed { removed: 0 }.into());
     let Some(collection) = collection_by_id(&state.catalog, collection).cloned() else {

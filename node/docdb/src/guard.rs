@@ -59,7 +59,7 @@ impl Guard {
             || self.stamp.iter_elements().count() > GUARD_FIELDS_MAX
         {
             return Err(Error::invalid(format!(
-                "a guard keeps or stamps more than {GUARD_FIELDS_MAX} fields"
+                "an access guard protects or sets more than {GUARD_FIELDS_MAX} fields"
             )));
         }
         Checks::parse(self, 0).map(|_| ())
@@ -134,7 +134,7 @@ pub(crate) fn check_version(collection: &Collection, version: u64) -> Result<()>
     Err(Error::new(
         ErrorCode::AccessChanged,
         format!(
-            "the access rules of collection '{}' have changed meanwhile; try again",
+            "the access rules of collection '{}' changed during the request; try again",
             collection.name
         ),
     ))
@@ -207,7 +207,7 @@ impl Checks {
         hold(
             self.after.as_ref(),
             document,
-            "a document to become what this update makes of it",
+            "the document that would result from this update",
             collection,
         )
     }
@@ -247,7 +247,9 @@ pub(crate) fn denied(what: &str, collection: &str) -> Error {
 fn fixed(field: &str, collection: &str) -> Error {
     Error::new(
         ErrorCode::PermissionDenied,
-        format!("field '{field}' of collection '{collection}' is set by the server; leave it out"),
+        format!(
+            "field '{field}' of collection '{collection}' is set by the server; remove it from the request"
+        ),
     )
 }
 

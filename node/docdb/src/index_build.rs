@@ -37,7 +37,7 @@ pub(crate) fn create(
             Err(Failure::Refused(Error::new(
                 ErrorCode::IndexConflict,
                 format!(
-                    "index '{}' exists with another definition or has failed; drop it first",
+                    "index '{}' already exists with a different definition, or its build failed; drop it first",
                     spec.name
                 ),
             )))

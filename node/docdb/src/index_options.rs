@@ -14,7 +14,7 @@ use crate::op::{IndexOptions, IndexSpec};
 pub(crate) fn check(spec: &IndexSpec, options: &IndexOptions) -> Result<()> {
     if options.sparse && !options.partial.is_empty() {
         return Err(Error::invalid(format!(
-            "index '{}' is both sparse and partial; leave out 'sparse' and ask for '$exists: true' in the partial filter",
+            "index '{}' is both sparse and partial; remove 'sparse' and use '$exists: true' in the partial filter",
             spec.name
         )));
     }
@@ -42,12 +42,14 @@ fn check_geo(spec: &IndexSpec, options: &IndexOptions) -> Result<()> {
     };
     let field = usize::try_from(at).ok().and_then(|at| spec.fields.get(at));
     let problem = match field {
-        None => "the place of the field with GeoJSON is beyond its fields",
-        Some(field) if field.descending => "a field with GeoJSON has no order; leave it ascending",
-        Some(field) if field.path == "_id" => "'_id' is no field with GeoJSON",
-        _ if spec.unique => "places cannot be unique",
-        _ if options.expire_after_seconds.is_some() => "a time to live needs a field with a date",
-        _ if options.sparse => "an index on places is sparse by itself; leave out 'sparse'",
+        None => "the position of the GeoJSON field is out of range",
+        Some(field) if field.descending => {
+            "a GeoJSON field cannot be descending; leave it ascending"
+        }
+        Some(field) if field.path == "_id" => "'_id' cannot be a GeoJSON field",
+        _ if spec.unique => "a geospatial index cannot be unique",
+        _ if options.expire_after_seconds.is_some() => "a TTL index requires a date field",
+        _ if options.sparse => "a geospatial index is always sparse; remove 'sparse'",
         _ => return Ok(()),
     };
     Err(Error::invalid(format!(
@@ -62,11 +64,11 @@ fn check_expiry(spec: &IndexSpec, options: &IndexOptions) -> Result<()> {
         return Ok(());
     };
     let problem = if spec.fields.len() != 1 {
-        "a time to live needs an index on one field"
+        "a TTL index must have exactly one field"
     } else if spec.fields[0].path == "_id" {
-        "a time to live needs a field with a date, and '_id' is none"
+        "a TTL index requires a date field and cannot use '_id'"
     } else if seconds > EXPIRE_AFTER_SECONDS_MAX {
-        "a time to live is at most 2147483647 seconds"
+        "the TTL must be at most 2147483647 seconds"
     } else {
         return Ok(());
     };

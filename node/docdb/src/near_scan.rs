@@ -37,7 +37,7 @@ impl Scan<'_> {
     ) -> Result<()> {
         let filter = self.filter;
         let Some((path, near)) = filter.near() else {
-            return Err(Error::internal("a plan by distance without a point"));
+            return Err(Error::internal("distance query plan has no origin point"));
         };
         let path = Path::parse(path)?;
         let mut seen = HashSet::new();
@@ -55,8 +55,9 @@ impl Scan<'_> {
                     };
                     bytes += id.len() + document.as_bytes().len();
                     if bytes > bytes_max {
-                        let limit =
-                            format!("the limit of {bytes_max} bytes held to sort by distance");
+                        let limit = format!(
+                            "the limit of {bytes_max} bytes of memory for sorting by distance"
+                        );
                         return Err(exceeded(
                             &limit,
                             "set a '$maxDistance' or narrow the filter",

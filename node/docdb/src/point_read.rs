@@ -79,10 +79,7 @@ fn may_see(
         return Ok(false);
     }
     if !holds(&guard.before)? {
-        return Err(denied(
-            "reading the document that the query names",
-            collection,
-        ));
+        return Err(denied("reading the requested document", collection));
     }
     Ok(true)
 }

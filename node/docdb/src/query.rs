@@ -101,7 +101,7 @@ impl<'a> Budget<'a> {
         if entries.is_multiple_of(DEADLINE_CHECK_ENTRIES) && (self.expired)() {
             return Err(exceeded(
                 "the time limit",
-                "add an index, narrow the filter or ask for less",
+                "add an index, narrow the filter or request fewer documents",
             ));
         }
         Ok(())
@@ -133,13 +133,13 @@ impl Query {
         let sort = normal(Sort::parse(&find.sort)?);
         if !find.after.is_empty() && !sort.is_empty() {
             return Err(Error::invalid(
-                "a position to continue after needs results in _id order; leave out the sort",
+                "a continuation cursor requires results in _id order; remove the sort",
             ));
         }
         let filter = parse_filter(&find.filter, now_ms)?;
         if !find.after.is_empty() && filter.near().is_some() {
             return Err(Error::invalid(
-                "a position to continue after needs results in _id order, and these are by distance; ask for more at once",
+                "a continuation cursor requires results in _id order, but these are sorted by distance; use a larger limit instead",
             ));
         }
         Ok(Self {

@@ -70,7 +70,7 @@ impl<'a> Snapshot<'a> {
             Op::Guarded { op, guard } => self.guarded(env, op, guard, &[]),
             Op::GuardedJoin { op, guard, joined } => {
                 if !matches!(**op, Op::Aggregate { .. }) {
-                    return Err(Error::internal("only aggregations join"));
+                    return Err(Error::internal("only aggregations can join collections"));
                 }
                 for other in joined {
                     let collection = self.catalog.require(env, &other.collection)?;
@@ -80,7 +80,7 @@ impl<'a> Snapshot<'a> {
             }
             Op::Positioned(op) => {
                 if matches!(**op, Op::Positioned(_)) {
-                    return Err(Error::internal("a position of a position"));
+                    return Err(Error::internal("positioned reads cannot be nested"));
                 }
                 Ok(OpReply::Positioned {
                     reply: Box::new(self.read(env, op)?),
@@ -88,7 +88,7 @@ impl<'a> Snapshot<'a> {
                     now_ms: self.now_ms,
                 })
             }
-            _ => Err(Error::internal("a write reached the reading side")),
+            _ => Err(Error::internal("a write operation reached the read path")),
         }
     }
 
@@ -114,7 +114,11 @@ impl<'a> Snapshot<'a> {
         let (name, filter) = match op {
             Op::Find { collection, find } => (collection, &find.filter),
             Op::Count { collection, filter } => (collection, filter),
-            _ => return Err(Error::internal("a guard for a read that takes none")),
+            _ => {
+                return Err(Error::internal(
+                    "this read operation does not accept an access guard",
+                ));
+            }
         };
         let collection = self.catalog.require(env, name)?;
         guard.check_version(collection)?;

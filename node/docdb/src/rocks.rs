@@ -235,7 +235,7 @@ impl Store for RocksStore {
         let open = self.open.read_recursive();
         // RocksDB insists on making the folder itself.
         fs::remove_dir(into)
-            .map_err(|e| StorageError::io("take the empty checkpoint folder", e))?;
+            .map_err(|e| StorageError::io("remove the empty checkpoint directory", e))?;
         let checkpoint = Checkpoint::new(&open.db).map_err(engine("prepare a checkpoint"))?;
         // Never with a log size: without a write-ahead log that would silently leave out what is not flushed.
         checkpoint
@@ -307,7 +307,7 @@ fn read_pointer(root: &Path) -> StorageResult<Option<u64>> {
     match fs::read_to_string(&path) {
         Ok(text) => text.trim().parse().map(Some).map_err(|_| {
             StorageError::corrupt(format!(
-                "{} does not hold the number of a state folder",
+                "{} does not contain a state directory number",
                 path.display()
             ))
         }),

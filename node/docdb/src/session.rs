@@ -80,7 +80,7 @@ impl Sessions {
         let mut cursor = view.scan(Family::Meta, &keys::sessions(), Direction::Forward);
         while cursor.advance()? {
             let session = keys::meta_number(cursor.key())
-                .ok_or_else(|| StorageError::corrupt("a session's key has a wrong length"))?;
+                .ok_or_else(|| StorageError::corrupt("a session key has an invalid length"))?;
             sessions.note(
                 session,
                 codec::decode_record(Magic::Session, cursor.value())?,
@@ -206,7 +206,7 @@ fn unknown(session: u64) -> Error {
     Error::new(
         ErrorCode::SessionExpired,
         format!(
-            "session {session} is unknown or expired; open a new one, the outcome of a retried request is unknown"
+            "session {session} is unknown or expired, so the outcome of a retried request is unknown; open a new session"
         ),
     )
 }
@@ -228,7 +228,7 @@ fn interpret(record: Option<&[u8]>, request: SessionSequence) -> StorageResult<R
         std::cmp::Ordering::Greater => Err(Error::new(
             ErrorCode::SessionExpired,
             format!(
-                "request {} of session {} is older than the last {SESSION_WINDOW}; its outcome is no longer known",
+                "request {} of session {} is older than the last {SESSION_WINDOW} requests; its outcome is no longer known",
                 request.sequence, request.session
             ),
         )),
@@ -237,7 +237,7 @@ fn interpret(record: Option<&[u8]>, request: SessionSequence) -> StorageResult<R
             SlotState::Finished(reply) => Ok(Seen::Finished(reply)),
             SlotState::Forgotten => Err(Error::new(
                 ErrorCode::RequestFailed,
-                "the write was carried out before, but its reply was too large to keep; read the documents instead",
+                "the write was already applied, but its reply was too large to keep; read the documents instead",
             )),
         },
     })

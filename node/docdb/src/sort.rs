@@ -44,7 +44,7 @@ impl Sort {
                 Some(-1) => true,
                 _ => {
                     return Err(Error::invalid(format!(
-                        "sort field '{path}' has no direction; use 1 or -1"
+                        "sort field '{path}' has no valid direction; use 1 or -1"
                     )));
                 }
             };
@@ -53,7 +53,7 @@ impl Sort {
                 .any(|part| part.is_empty() || part.starts_with('$'))
             {
                 return Err(Error::invalid(format!(
-                    "'{path}' is not a field to sort by; use a dotted path"
+                    "'{path}' is not a valid sort field; use a dotted path"
                 )));
             }
             if fields.iter().any(|field| field.path.as_str() == path) {
@@ -63,7 +63,7 @@ impl Sort {
             }
             if fields.len() >= SORT_FIELDS_MAX {
                 return Err(Error::invalid(format!(
-                    "the sort has more than {SORT_FIELDS_MAX} fields; drop some"
+                    "the sort has more than {SORT_FIELDS_MAX} fields; remove some"
                 )));
             }
             fields.push(SortField {

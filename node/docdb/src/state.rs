@@ -118,7 +118,7 @@ impl State {
         let mut cursor = view.scan(Family::Meta, &keys::tallies(), Direction::Forward);
         while cursor.advance()? {
             let id = keys::meta_number(cursor.key())
-                .ok_or_else(|| StorageError::corrupt("a tally's key has a wrong length"))?;
+                .ok_or_else(|| StorageError::corrupt("a counter key has an invalid length"))?;
             tallies.insert(CollectionId(id), Tally::decode(cursor.value())?);
         }
         let counters = Counters::load(view)?;

@@ -47,7 +47,7 @@ impl Total {
         let is_name = |part: &str| !part.is_empty() && !part.starts_with('$');
         if !path.split('.').all(is_name) {
             return Err(Error::invalid(format!(
-                "a total cannot be of the field path '{path}'; name a field"
+                "cannot compute a total for the field path '{path}'; specify a field name"
             )));
         }
         Ok(Self {

@@ -175,7 +175,7 @@ impl CheckedTransaction {
             return Err(Error::new(
                 ErrorCode::ExceedSize,
                 format!(
-                    "a transaction may read by at most {TRANSACTION_QUERIES_MAX} queries of {TRANSACTION_QUERY_BYTES_MAX} bytes, under the rules of {TRANSACTION_CONDITIONS_MAX} collections; split it"
+                    "a transaction may use at most {TRANSACTION_QUERIES_MAX} queries of {TRANSACTION_QUERY_BYTES_MAX} bytes, and the access rules of {TRANSACTION_CONDITIONS_MAX} collections; split it"
                 ),
             ));
         }
@@ -231,7 +231,7 @@ pub(crate) fn commit_checked(
             None => false,
         };
         if !is_there {
-            return Err(conflict("who may commit this transaction").into());
+            return Err(conflict("the permission to commit this transaction").into());
         }
     }
     queries::check(state, draft, env, &checked.queries)?;
@@ -241,7 +241,10 @@ pub(crate) fn commit_checked(
 /// The database's own encoding of an `_id` given as `{"": _id}`: equal for `_id`s that name the same document.
 pub fn id_key(id: &RawDocument) -> Result<Vec<u8>> {
     let value = id.get("").ok().flatten();
-    encode_id(value.ok_or_else(|| Error::internal("a transaction names a document without _id"))?)
+    encode_id(
+        value
+            .ok_or_else(|| Error::internal("a transaction refers to a document without an _id"))?,
+    )
 }
 
 /// Carries out a commit.

@@ -184,7 +184,7 @@ fn parse_path(name: &str, path: &str) -> Result<Path> {
     for part in path.split('.') {
         if part.is_empty() {
             return Err(Error::invalid(format!(
-                "'{name}': the path '{path}' has an empty component; name a field"
+                "'{name}': the path '{path}' has an empty component; specify a field name"
             )));
         }
         if part.starts_with('$') {
@@ -228,6 +228,6 @@ fn check_id(before: &RawDocument, after: &RawDocument) -> Result<()> {
 fn id_change() -> Error {
     Error::new(
         ErrorCode::RequestFailed,
-        "the update changes '_id', which never changes; insert a new document instead",
+        "the update changes '_id', which is immutable; insert a new document instead",
     )
 }

@@ -30,7 +30,7 @@ impl Validator {
             return Err(Error::new(
                 ErrorCode::ExceedSize,
                 format!(
-                    "the schema has {size} bytes, more than {VALIDATOR_BYTES_MAX}; simplify it"
+                    "the schema is {size} bytes, which exceeds the limit of {VALIDATOR_BYTES_MAX}; simplify it"
                 ),
             ));
         }
@@ -51,7 +51,7 @@ impl Validator {
             Some(violation) => Err(Error::new(
                 ErrorCode::RequestFailed,
                 format!(
-                    "{violation}, by the schema of collection '{collection}'; correct the document"
+                    "{violation}, according to the schema of collection '{collection}'; correct the document"
                 ),
             )),
         }

@@ -129,7 +129,7 @@ impl<'a, 's> Writer<'a, 's> {
             return Err(Failure::Refused(Error::new(
                 ErrorCode::DuplicateWrite,
                 format!(
-                    "a document with this _id exists already in collection '{}'; choose another _id",
+                    "a document with this _id already exists in collection '{}'; choose another _id",
                     self.collection.name
                 ),
             )));
@@ -156,7 +156,7 @@ impl<'a, 's> Writer<'a, 's> {
         check_size(after)?;
         if encoded_id(after)? != id {
             return Err(Failure::Refused(Error::invalid(
-                "the _id of a document cannot be changed; leave it out",
+                "the _id of a document cannot be changed; omit it",
             )));
         }
         self.validate(after)?;
@@ -422,7 +422,7 @@ fn check_size(document: &RawDocument) -> Result<()> {
         return Err(Error::new(
             ErrorCode::ExceedSize,
             format!(
-                "the document would have {size} bytes, more than {DOCUMENT_BYTES_MAX}; split it"
+                "the document would be {size} bytes, which exceeds the limit of {DOCUMENT_BYTES_MAX}; split it"
             ),
         ));
     }
@@ -435,7 +435,7 @@ pub(crate) fn id_value(document: &RawDocument) -> Result<RawBsonRef<'_>> {
         .get("_id")
         .ok()
         .flatten()
-        .ok_or_else(|| Error::invalid("the document has no _id; give it one"))
+        .ok_or_else(|| Error::invalid("the document has no _id; specify one"))
 }
 
 /// The document's `_id` in the order-preserving encoding.

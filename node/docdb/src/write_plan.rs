@@ -119,7 +119,9 @@ impl WritePlan {
                     &*op,
                     Op::Insert { .. } | Op::Update { .. } | Op::Remove { .. }
                 ) {
-                    return Err(Error::internal("a guard for a write that takes none"));
+                    return Err(Error::internal(
+                        "this write operation does not accept an access guard",
+                    ));
                 }
                 guard.check()?;
                 (*op, Some(guard))
@@ -268,27 +270,23 @@ impl WritePlan {
                     progress.counts = counts;
                 }
                 _ => {
-                    return Err(Error::internal(
-                        "a step was answered that was not asked for",
-                    ));
+                    return Err(Error::internal("unexpected reply to a write step"));
                 }
             },
             Ok(CommandReply::SessionOpened { .. }) => {
-                return Err(Error::internal(
-                    "a session was opened that was not asked for",
-                ));
+                return Err(Error::internal("unexpected session-opened reply"));
             }
             Err(error) if error.code == ErrorCode::Replan => {
                 self.replans += 1;
                 if self.replans > REPLANS_MAX {
                     if matches!(self.work, Work::Commit(_)) {
                         return Err(transaction::conflict(
-                            "so much meanwhile that it cannot be checked",
+                            "too much data to check for conflicts",
                         ));
                     }
                     return Err(Error::new(
                         ErrorCode::RequestFailed,
-                        "other writes changed the matching document again and again; try again later",
+                        "concurrent writes repeatedly changed the matching document; try again later",
                     ));
                 }
             }
@@ -361,7 +359,7 @@ fn work(op: Op) -> Result<Work> {
         Op::Update { collection, update } => {
             if update.multi && update.replace {
                 return Err(Error::invalid(
-                    "a replacement is for one document; use update operators for many",
+                    "a replacement applies to one document; use update operators to change several",
                 ));
             }
             let change = if update.replace {
@@ -405,7 +403,7 @@ fn work(op: Op) -> Result<Work> {
         | Op::GuardedJoin { .. }
         | Op::DescribeCollections { .. }
         | Op::Guarded { .. } => {
-            return Err(Error::internal("a read reached the writing side"));
+            return Err(Error::internal("a read operation reached the write path"));
         }
     };
     Ok(Work::Direct(Box::new(direct)))

@@ -128,25 +128,25 @@ pub enum Reason {
     NotLoaded(String),
     /// It took longer than it may.
     #[error(
-        "the function did not end within its time limit of {0:?}: raise its timeout, or make it shorter"
+        "the function did not finish within its time limit of {0:?}; raise its timeout or reduce its run time"
     )]
     TimedOut(Duration),
     /// It needed more memory than it may.
     #[error(
-        "the function needed more than its {0} MiB of memory: raise its memory, or make it smaller"
+        "the function exceeded its memory limit of {0} MiB; raise the limit or reduce its memory use"
     )]
     OutOfMemory(u32),
     /// Its process ended during the call.
-    #[error("the function's process ended during the call ({0})")]
+    #[error("the function's process exited during the call ({0})")]
     Exited(String),
     /// The runner was stopped during the call, which may have had its effect or not.
-    #[error("the node was stopped while the function ran: what it does may be done or not")]
+    #[error("node shut down during the call; the function may or may not have completed")]
     CutOff,
     /// Its result is not JSON, or too large.
     #[error("the function's result cannot be returned: {0}")]
     BadResult(String),
     /// The event is too large.
-    #[error("the event has {bytes} bytes; {bytes_max} are allowed")]
+    #[error("the event is {bytes} bytes, which exceeds the limit of {bytes_max}")]
     EventTooLarge {
         /// Its size.
         bytes: usize,
@@ -157,7 +157,7 @@ pub enum Reason {
     #[error("{0}")]
     Overloaded(String),
     /// The caller's deadline passed before a worker was free.
-    #[error("no worker was free in time: {0}")]
+    #[error("timed out waiting for a free worker: {0}")]
     NotStarted(String),
     /// Workers cannot be started on this node.
     #[error("{0}")]

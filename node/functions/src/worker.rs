@@ -132,7 +132,8 @@ impl Worker {
         limits: &Arc<RunnerLimits>,
     ) -> Result<Self, SandboxError> {
         let socket = sandbox.channel.take();
-        let socket = socket.ok_or_else(|| SandboxError::Refused("it has no channel".into()))?;
+        let socket =
+            socket.ok_or_else(|| SandboxError::Refused("the worker has no channel".into()))?;
         let mut worker = Self {
             channel: Channel::new(socket, limits.result_bytes_max + FRAME_EXTRA_BYTES),
             pipes: Pipes::new(sandbox.stdout.take(), sandbox.stderr.take(), limits),
@@ -156,7 +157,7 @@ impl Worker {
             .take(8)
             .collect();
         Err(SandboxError::Refused(format!(
-            "Node.js did not get ready ({how}): {}",
+            "Node.js did not become ready ({how}): {}",
             said.join(" / ")
         )))
     }
@@ -181,7 +182,11 @@ impl Worker {
         match timeout(Sandbox::ASSIGN_TIMEOUT, assigned).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => return Err(LoadError::Gone(error.to_string())),
-            Err(_) => return Err(LoadError::Gone("it did not take its package".into())),
+            Err(_) => {
+                return Err(LoadError::Gone(
+                    "timed out assigning the package to the worker".into(),
+                ));
+            }
         }
         let folder = self.sandbox.package_path().to_owned();
         self.send_json(
@@ -200,13 +205,13 @@ impl Worker {
         let problem = loop {
             let message = tokio::select! {
                 message = self.channel.receive() => message,
-                () = &mut late => break Some(format!("its module did not end within {LOAD_MAX:?}")),
+                () = &mut late => break Some(format!("its module did not finish loading within {LOAD_MAX:?}")),
             };
             match message {
                 Ok((_, Message::Loaded)) => return Ok(()),
                 Ok((_, Message::NotLoaded(why))) => break Some(why),
                 Err(Closed::Gone { is_unread: true }) => {
-                    return Err(LoadError::Gone("it had ended".into()));
+                    return Err(LoadError::Gone("the worker had already exited".into()));
                 }
                 Err(_) => break None,
                 message => _ = self.note(message, &mut Calls::default()),
@@ -216,7 +221,7 @@ impl Worker {
         let reason = match (problem, self.why_gone(how, version)) {
             (Some(why), _) => Reason::NotLoaded(why),
             (None, Reason::Exited(how)) => {
-                Reason::NotLoaded(format!("its process ended while it loaded ({how})"))
+                Reason::NotLoaded(format!("its process exited while loading ({how})"))
             }
             (None, reason) => reason,
         };
@@ -406,7 +411,7 @@ impl Worker {
                 () = &mut grace => {
                     self.sandbox.kill();
                     let how = self.gone().await;
-                    break if is_asked { how } else { format!("it left its connection to the node, {how}") };
+                    break if is_asked { how } else { format!("it closed its connection to the node, {how}") };
                 }
             }
         };
@@ -439,7 +444,7 @@ impl Worker {
 
     async fn gone(&mut self) -> String {
         let how = timeout(KILL_MAX, self.sandbox.ended()).await;
-        how.unwrap_or_else(|_| "it cannot be killed".into())
+        how.unwrap_or_else(|_| "the process could not be killed".into())
     }
 
     fn why_gone(&self, how: String, version: &Version) -> Reason {

@@ -104,7 +104,7 @@ fn too_large() -> Error {
     Error::new(
         ErrorCode::ExceedSize,
         format!(
-            "a group gathers more than {DOCUMENT_BYTES_MAX} bytes in one array; gather fewer fields or count instead"
+            "a group accumulates more than {DOCUMENT_BYTES_MAX} bytes in one array; accumulate fewer fields or use a count"
         ),
     )
 }

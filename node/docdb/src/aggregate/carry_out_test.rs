@@ -261,7 +261,7 @@ fn refusals_name_what_is_wrong() {
         InvalidParam,
         "a.b",
     );
-    refused(doc! { "$unwind": "tags" }, InvalidParam, "dollar");
+    refused(doc! { "$unwind": "tags" }, InvalidParam, "begins with '$'");
     refused(
         doc! { "$lookup": { "from": "x", "as": "y" } },
         InvalidParam,

@@ -111,7 +111,7 @@ impl<'a> Engine<'a> {
         let filter = match &self.visible {
             None => filter,
             Some(visible) => {
-                let what = "this aggregation to join it";
+                let what = "this aggregation to join that collection";
                 let visible = visible.get(&*collection.name).cloned();
                 let visible = visible.ok_or_else(|| denied(what, &collection.name))?;
                 // First, so that no condition of the request is evaluated on what it cannot see.
@@ -265,7 +265,7 @@ impl<'a> Engine<'a> {
         Ok(match stage {
             Stage::Match(filter) => Link::new(name, Matching(filter)),
             Stage::GeoNear(_) => {
-                return Err(Error::internal("'$geoNear' behind another stage"));
+                return Err(Error::internal("'$geoNear' is not the first stage"));
             }
             Stage::Shape(shape) => Link::new(name, Shaping::new(shape)),
             Stage::Unwind(unwind) => Link::new(name, Unwinding::new(unwind)),

@@ -152,7 +152,7 @@ fn key_of<'a>(key: &'a GroupKey, document: &'a RawDocument) -> Result<Value<'a>>
                 Some(bound) => Ok(Value::Borrowed(bound.as_raw_bson_ref())),
                 None => Err(Error::new(
                     ErrorCode::RequestFailed,
-                    "a value lies outside the boundaries of '$bucket'; give it a default",
+                    "a value is outside the boundaries of '$bucket'; specify a default",
                 )),
             }
         }

@@ -181,7 +181,7 @@ fn local_values<'a>(document: &'a RawDocument, path: &Path) -> Result<Vec<RawBso
 /// A filter for documents whose field equals one of the values.
 pub(super) fn equality(path: &Path, values: &[RawBsonRef<'_>]) -> Result<Filter> {
     let field = bson::raw::CString::try_from(path.as_str())
-        .map_err(|_| crate::Error::invalid("a field path holds U+0000"))?;
+        .map_err(|_| crate::Error::invalid("a field path contains U+0000"))?;
     let mut filter = RawDocumentBuf::new();
     // In a list a regular expression would be a pattern; here it is a value.
     let patterns = values

@@ -141,7 +141,7 @@ impl<'a> Parser<'a> {
         let filter = Filter::parse_with(filter, &self.bindings)?;
         if filter.near().is_some() {
             return Err(Error::operator(format!(
-                "{place} cannot have '$near' or '$nearSphere'; begin the pipeline with '$geoNear', or use '$geoWithin' with '$centerSphere'"
+                "{place} cannot contain '$near' or '$nearSphere'; begin the pipeline with '$geoNear', or use '$geoWithin' with '$centerSphere'"
             )));
         }
         Ok(filter)
@@ -196,7 +196,7 @@ impl<'a> Parser<'a> {
 
     fn facet(&mut self, spec: &RawDocument) -> Result<Vec<(String, Vec<Stage>)>> {
         if self.in_facet {
-            return Err(Error::invalid("'$facet' cannot stand inside '$facet'"));
+            return Err(Error::invalid("'$facet' is not allowed inside '$facet'"));
         }
         let mut facets: Vec<(String, Vec<Stage>)> = Vec::new();
         self.in_facet = true;
@@ -205,12 +205,12 @@ impl<'a> Parser<'a> {
             let name = name.as_str();
             if name.is_empty() || name.starts_with('$') || name.contains('.') {
                 return Err(Error::invalid(format!(
-                    "'$facet': '{name}' cannot be the name of a field"
+                    "'$facet': '{name}' is not a valid field name"
                 )));
             }
             if facets.len() >= FACETS_MAX {
                 return Err(Error::invalid(format!(
-                    "'$facet' has more than {FACETS_MAX} outputs; drop some"
+                    "'$facet' has more than {FACETS_MAX} outputs; remove some"
                 )));
             }
             let text = pipeline_of("$facet", value)?;
@@ -249,7 +249,7 @@ impl<'a> Parser<'a> {
 fn refuse(name: &str) -> Error {
     match name {
         "$out" | "$merge" => Error::operator(format!(
-            "stage '{name}' would write, and an aggregation only reads: write its result with a request of your own"
+            "stage '{name}' is not supported because aggregations are read-only; write the result with a separate request"
         )),
         _ if UNSUPPORTED.contains(&name) => {
             Error::operator(format!("stage '{name}' is not supported"))
@@ -284,7 +284,7 @@ fn check_members(stage: &str, spec: &RawDocument, known: &[&str]) -> Result<()> 
         let name = member.map_err(malformed)?.key().as_str();
         if !known.contains(&name) {
             return Err(Error::invalid(format!(
-                "stage '{stage}' does not know '{name}' (or not yet)"
+                "stage '{stage}' does not support the option '{name}'"
             )));
         }
     }
@@ -294,7 +294,7 @@ fn check_members(stage: &str, spec: &RawDocument, known: &[&str]) -> Result<()> 
 fn text_of<'v>(stage: &str, member: &str, value: RawBsonRef<'v>) -> Result<&'v str> {
     value.as_str().ok_or_else(|| {
         Error::invalid(format!(
-            "'{member}' of stage '{stage}' is a string, not a {}",
+            "'{member}' of stage '{stage}' must be a string, not a {}",
             type_name(value)
         ))
     })
@@ -308,7 +308,7 @@ fn count(stage: &str, value: RawBsonRef<'_>, least: u64) -> Result<u64> {
         .filter(|number| *number >= least)
         .ok_or_else(|| {
             Error::invalid(format!(
-                "stage '{stage}' takes a whole number from {least} on"
+                "stage '{stage}' takes an integer of at least {least}"
             ))
         })
 }
@@ -324,7 +324,7 @@ fn count_field(value: RawBsonRef<'_>) -> Result<String> {
             Ok(name.to_owned())
         }
         _ => Err(Error::invalid(
-            "stage '$count' takes the name of the field for the number, such as 'total'",
+            "stage '$count' takes the name of the output field, such as 'total'",
         )),
     }
 }
@@ -334,7 +334,7 @@ fn sort(spec: &RawDocument) -> Result<Sort> {
         let (path, direction) = member.map_err(malformed)?;
         if let RawBsonRef::Document(_) = direction {
             return Err(Error::operator(format!(
-                "sort field '{}' asks for '$meta', which needs a text query; that is not supported yet",
+                "sort field '{}' uses '$meta', which requires a text query; text queries are not supported yet",
                 path.as_str()
             )));
         }
@@ -375,7 +375,7 @@ fn path(stage: &str, text: &str) -> Result<Vec<Box<str>>> {
     let is_wrong = |part: &str| part.is_empty() || part.starts_with('$') || part.contains('\0');
     if parts.len() > PATH_PARTS_MAX || parts.iter().any(|part| is_wrong(part)) {
         return Err(Error::invalid(format!(
-            "stage '{stage}': '{}' is not a path of a field",
+            "stage '{stage}': '{}' is not a valid field path",
             text.chars().take(60).collect::<String>()
         )));
     }
@@ -399,7 +399,7 @@ fn unwind(value: RawBsonRef<'_>) -> Result<Unwind> {
                 Some(RawBsonRef::Boolean(preserve)) => preserve,
                 Some(_) => {
                     return Err(Error::invalid(
-                        "'preserveNullAndEmptyArrays' of stage '$unwind' is true or false",
+                        "'preserveNullAndEmptyArrays' of stage '$unwind' must be true or false",
                     ));
                 }
             };
@@ -409,7 +409,7 @@ fn unwind(value: RawBsonRef<'_>) -> Result<Unwind> {
         value => (text_of("$unwind", "path", value)?, Vec::new(), false),
     };
     let text = text.strip_prefix('$').ok_or_else(|| {
-        Error::invalid("stage '$unwind' takes a path that begins with a dollar, such as '$tags'")
+        Error::invalid("stage '$unwind' takes a path that begins with '$', such as '$tags'")
     })?;
     Ok(Unwind {
         path: path("$unwind", text)?,

@@ -56,7 +56,7 @@ fn judge(expression: &Expression, root: &RawDocument, part: &RawDocument) -> Res
         Some("$$KEEP") => Ok(Verdict::Keep),
         _ => Err(Error::new(
             ErrorCode::RequestFailed,
-            "'$redact' must come to '$$DESCEND', '$$PRUNE' or '$$KEEP'",
+            "'$redact' must evaluate to '$$DESCEND', '$$PRUNE' or '$$KEEP'",
         )),
     }
 }

@@ -29,7 +29,7 @@ impl<'a> Resources<'a> {
         };
         spill
             .run()
-            .map_err(|error| Error::internal(format!("begin a temporary file: {error}")))
+            .map_err(|error| Error::internal(format!("cannot create a temporary file: {error}")))
     }
 
     /// Counts bytes that go to a run.
@@ -55,7 +55,7 @@ impl<'a> Resources<'a> {
 
     fn out_of_memory(&self) -> Error {
         let limit = format!(
-            "the limit of {} bytes held by an aggregation",
+            "the limit of {} bytes of memory for an aggregation",
             self.budget.aggregate_memory_bytes_max
         );
         exceeded(&limit, "filter earlier or keep fewer fields and elements")

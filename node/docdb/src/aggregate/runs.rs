@@ -13,7 +13,7 @@ use crate::limits::{SPILL_BUFFER_BYTES, SPILL_RUNS_MAX};
 use crate::spill::SpillRun;
 
 fn failed(error: &io::Error) -> Error {
-    Error::internal(format!("use a temporary file: {error}"))
+    Error::internal(format!("cannot read or write a temporary file: {error}"))
 }
 
 /// One run being written. Its records must come in order.

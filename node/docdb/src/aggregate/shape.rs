@@ -236,7 +236,7 @@ impl Shape {
 pub(super) fn check_depth(depth: usize) -> Result<()> {
     if depth > NESTING_DEPTH_MAX {
         return Err(Error::invalid(format!(
-            "a document made by the pipeline nests deeper than {NESTING_DEPTH_MAX} levels; flatten it"
+            "a document produced by the pipeline nests deeper than {NESTING_DEPTH_MAX} levels; flatten it"
         )));
     }
     Ok(())

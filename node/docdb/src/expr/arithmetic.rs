@@ -129,7 +129,7 @@ fn shift(date: i64, millis: &RawBson, sign: i64) -> Result<Computed> {
     let moved = millis
         .and_then(|millis| millis.checked_mul(sign))
         .and_then(|millis| date.checked_add(millis));
-    let moved = moved.ok_or_else(|| refused("a date leaves its range of 64 bits".to_owned()))?;
+    let moved = moved.ok_or_else(|| refused("date arithmetic overflows 64 bits".to_owned()))?;
     Ok(Some(RawBson::DateTime(DateTime::from_millis(moved))))
 }
 
@@ -173,7 +173,7 @@ fn multiply(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
 fn divide(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     match (number(name, &operands[0])?, number(name, &operands[1])?) {
         (Some(_), Some(divisor)) if divisor.as_f64() == 0.0 => {
-            Err(refused("'$divide' divides by zero".to_owned()))
+            Err(refused("'$divide' cannot divide by zero".to_owned()))
         }
         (Some(dividend), Some(divisor)) => {
             Ok(Some(RawBson::Double(dividend.as_f64() / divisor.as_f64())))
@@ -190,7 +190,7 @@ fn modulo(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<C
         &operands[1],
     ) {
         (Some(_), Some(divisor), ..) if divisor.as_f64() == 0.0 => {
-            Err(refused("'$mod' divides by zero".to_owned()))
+            Err(refused("'$mod' cannot divide by zero".to_owned()))
         }
         (Some(_), Some(_), Some(a), Some(b)) => {
             Ok(widen(a, b, |a, b| Some(a.wrapping_rem(b)), |a, b| a % b))
@@ -206,7 +206,7 @@ fn pow(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
     };
     if base.as_f64() == 0.0 && exponent.as_f64() < 0.0 {
         return Err(refused(
-            "'$pow' takes zero to a negative exponent".to_owned(),
+            "'$pow' cannot raise zero to a negative exponent".to_owned(),
         ));
     }
     let Some(exponent) = exponent.as_exact_i64() else {
@@ -250,9 +250,7 @@ fn abs(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
         Some(Number::Integer(v)) => match v.checked_abs() {
             Some(result) => integer_result(result, matches!(operands[0], Some(RawBson::Int32(_)))),
             None => {
-                return Err(refused(
-                    "'$abs' of the smallest int64 does not fit".to_owned(),
-                ));
+                return Err(refused("'$abs' of the smallest int64 overflows".to_owned()));
             }
         },
     }))
@@ -281,7 +279,11 @@ fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
                 .and_then(|place| i32::try_from(place).ok())
             {
                 Some(place) if (-20..=100).contains(&place) => place,
-                _ => return Err(refused(format!("'{name}' takes a place from -20 to 100"))),
+                _ => {
+                    return Err(refused(format!(
+                        "'{name}' takes a decimal place from -20 to 100"
+                    )));
+                }
             },
         },
     };
@@ -325,7 +327,9 @@ fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
 fn sqrt(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     match number(name, &operands[0])?.map(Number::as_f64) {
         None => Ok(Some(RawBson::Null)),
-        Some(value) if value < 0.0 => Err(refused("'$sqrt' takes a number from 0".to_owned())),
+        Some(value) if value < 0.0 => {
+            Err(refused("'$sqrt' takes a non-negative number".to_owned()))
+        }
         Some(value) => Ok(Some(RawBson::Double(value.sqrt()))),
     }
 }

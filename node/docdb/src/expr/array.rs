@@ -70,7 +70,7 @@ pub(super) fn array<'a>(elements: impl IntoIterator<Item = RawBsonRef<'a>>) -> C
 fn whole(name: &str, operand: &Computed) -> Result<i64> {
     number(name, operand)?
         .and_then(Number::as_exact_i64)
-        .ok_or_else(|| wrong_type(name, "whole numbers", operand))
+        .ok_or_else(|| wrong_type(name, "integers", operand))
 }
 
 fn size(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -146,7 +146,7 @@ fn slice(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
         None => (0, first),
         Some(count) => match whole(name, count)? {
             count if count > 0 => (from_end(first), count),
-            _ => return Err(refused("'$slice' takes a count above 0".to_owned())),
+            _ => return Err(refused("'$slice' takes a positive count".to_owned())),
         },
     };
     let end = start.saturating_add(count).min(length);
@@ -178,7 +178,7 @@ fn index_of(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
     let bound = |at: usize, otherwise: usize| match operands.get(at) {
         None => Ok(otherwise),
         Some(operand) => usize::try_from(whole(name, operand)?)
-            .map_err(|_| refused("'$indexOfArray' takes positions from 0".to_owned())),
+            .map_err(|_| refused("'$indexOfArray' takes non-negative positions".to_owned())),
     };
     let (start, end) = (bound(2, 0)?, bound(3, elements.len())?.min(elements.len()));
     let sought = operands[1]
@@ -200,11 +200,11 @@ fn range(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Resu
         None => Ok(otherwise),
         Some(operand) => i32::try_from(whole(name, operand)?)
             .map(i64::from)
-            .map_err(|_| refused("'$range' takes numbers of 32 bits".to_owned())),
+            .map_err(|_| refused("'$range' takes 32-bit integers".to_owned())),
     };
     let (start, end, step) = (bound(0, 0)?, bound(1, 0)?, bound(2, 1)?);
     if step == 0 {
-        return Err(refused("'$range' takes a step other than 0".to_owned()));
+        return Err(refused("'$range' takes a non-zero step".to_owned()));
     }
     let mut numbers = RawArrayBuf::new();
     let mut next = start;
@@ -282,7 +282,7 @@ fn zip(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result
             .filter(|defaults| longest && defaults.len() == arrays.len())
             .ok_or_else(|| {
                 refused(
-                    "'$zip' takes one of 'defaults' for each array, and only with 'useLongestLength'"
+                    "'$zip' takes one 'defaults' value for each array, and only with 'useLongestLength'"
                         .to_owned(),
                 )
             })?,
@@ -311,7 +311,7 @@ fn some(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Com
     let count = usize::try_from(whole(name, &operands[0])?)
         .ok()
         .filter(|count| *count > 0)
-        .ok_or_else(|| wrong_type(name, "a whole number above 0 as 'n'", &operands[0]))?;
+        .ok_or_else(|| wrong_type(name, "a positive integer as 'n'", &operands[0]))?;
     let mut values = elements(name, &operands[1])?
         .ok_or_else(|| wrong_type(name, "an array as 'input'", &operands[1]))?;
     if matches!(name, "$minN" | "$maxN") {

@@ -43,7 +43,7 @@ fn to_bool(_: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Com
 
 fn cannot_parse(name: &str, text: &str) -> crate::error::Error {
     refused(format!(
-        "'{name}' cannot read \"{}\" as a number",
+        "'{name}' cannot parse \"{}\" as a number",
         text.chars().take(40).collect::<String>()
     ))
 }
@@ -60,7 +60,7 @@ fn to_integer(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
         },
         None => None,
     };
-    let out_of_range = || refused(format!("'{name}': the number does not fit"));
+    let out_of_range = || refused(format!("'{name}': the number is out of range"));
     let value = value.ok_or_else(out_of_range)?;
     Ok(Some(match name {
         "$toLong" => RawBson::Int64(value),

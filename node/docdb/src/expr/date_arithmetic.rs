@@ -62,7 +62,7 @@ impl Unit {
         let text = match operand {
             value if is_null(value) => return Ok(None),
             Some(RawBson::String(text)) => text.as_str(),
-            value => return Err(wrong_type(name, "the name of a unit", value)),
+            value => return Err(wrong_type(name, "a unit name", value)),
         };
         Ok(Some(match text {
             "year" => Self::Months(12),
@@ -76,7 +76,7 @@ impl Unit {
             "millisecond" => Self::Millis(1),
             _ => {
                 return Err(refused(format!(
-                    "'{name}' takes a unit from year, quarter, month, week, day, hour, minute, second, millisecond"
+                    "'{name}' takes one of the units year, quarter, month, week, day, hour, minute, second, millisecond"
                 )));
             }
         }))
@@ -84,7 +84,7 @@ impl Unit {
 }
 
 fn out_of_range() -> Error {
-    refused("a date leaves the range that can be calculated with".to_owned())
+    refused("a date is outside the supported range".to_owned())
 }
 
 fn in_range(millis: i64) -> Result<i64> {
@@ -117,7 +117,7 @@ fn add(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
                 amount.checked_neg()
             }
         })
-        .ok_or_else(|| wrong_type(name, "a whole number as 'amount'", &operands[2]))?;
+        .ok_or_else(|| wrong_type(name, "an integer as 'amount'", &operands[2]))?;
     let start = in_range(start)?;
     let moved = match unit {
         Unit::Millis(unit) => amount
@@ -151,7 +151,7 @@ fn start_of_week(name: &str, operand: &Computed) -> Result<Option<i64>> {
         None => return Ok(Some(6)),
         value if is_null(value) => return Ok(None),
         Some(RawBson::String(text)) => text.to_ascii_lowercase(),
-        value => return Err(wrong_type(name, "the name of a day", value)),
+        value => return Err(wrong_type(name, "a weekday name", value)),
     };
     let names = [
         "monday",
@@ -216,7 +216,7 @@ fn truncate(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
                     .as_exact_i64()
                     .filter(|bin| (1..=100_000_000_000).contains(bin))
                     .ok_or_else(|| {
-                        wrong_type(name, "a whole number from 1 to 10^11 as 'binSize'", value)
+                        wrong_type(name, "an integer from 1 to 10^11 as 'binSize'", value)
                     })?,
             ),
         },

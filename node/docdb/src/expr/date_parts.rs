@@ -51,7 +51,7 @@ fn from_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
     }
     if operands[used.start].is_none() {
         return Err(refused(
-            "'$dateFromParts' needs a year or an isoWeekYear that is not missing".to_owned(),
+            "'$dateFromParts' requires a value for year or isoWeekYear".to_owned(),
         ));
     }
     let Some(zone) = Zone::optional(name, &operands[10])? else {
@@ -71,7 +71,7 @@ fn from_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
             value => {
                 let number = number(name, value)?.and_then(Number::as_exact_i64);
                 let number =
-                    number.ok_or_else(|| wrong_type(name, "whole numbers as parts", value))?;
+                    number.ok_or_else(|| wrong_type(name, "integers as date parts", value))?;
                 if !range.contains(&number) {
                     return Err(refused(format!(
                         "'$dateFromParts': '{}' must be from {} to {}",

@@ -162,7 +162,7 @@ fn from_string(name: &'static str, operands: &[Computed], _: &mut Budget) -> Res
 
 fn unreadable(text: &str, expected: &str) -> Error {
     refused(format!(
-        "'$dateFromString' cannot read \"{}\" as {expected}",
+        "'$dateFromString' cannot parse \"{}\" as {expected}",
         text.chars().take(40).collect::<String>()
     ))
 }
@@ -197,7 +197,7 @@ fn read_iso(text: &str, zone: Option<&Zone>) -> Result<i64> {
     let failed = || {
         unreadable(
             text,
-            "a date such as 2017-02-08T12:10:40.787Z; give a 'format'",
+            "a date such as 2017-02-08T12:10:40.787Z; specify a 'format'",
         )
     };
     let mut rest = text.trim();
@@ -262,7 +262,7 @@ fn read_zone(rest: &str) -> Option<Option<Zone>> {
 fn instant(local: i64, own: Option<Zone>, given: Option<&Zone>) -> Result<i64> {
     match (own, given) {
         (Some(_), Some(_)) => Err(refused(
-            "'$dateFromString' has a time zone in the text and as 'timezone'; leave one out"
+            "'$dateFromString' has a time zone both in the string and in 'timezone'; remove one"
                 .to_owned(),
         )),
         (Some(zone), None) => Ok(zone.instant(local)),
@@ -286,7 +286,7 @@ struct Fields {
 }
 
 fn read_format(text: &str, format: &str, zone: Option<&Zone>) -> Result<i64> {
-    let failed = || unreadable(text, &format!("a date of the format \"{format}\""));
+    let failed = || unreadable(text, &format!("a date in the format \"{format}\""));
     let mut fields = Fields::default();
     let mut rest = text;
     let mut chars = format.chars();

@@ -154,7 +154,7 @@ impl<'a> Scope<'a> {
         match default {
             Some(default) => self.node(default),
             None => Err(refused(
-                "no branch of '$switch' applies; give it a default".to_owned(),
+                "no branch of '$switch' matches; specify a default".to_owned(),
             )),
         }
     }
@@ -179,7 +179,7 @@ impl<'a> Scope<'a> {
                         .and_then(|limit| usize::try_from(limit).ok());
                     limit
                         .filter(|limit| *limit > 0)
-                        .ok_or_else(|| wrong_type("$filter", "a 'limit' above 0", &value))?
+                        .ok_or_else(|| wrong_type("$filter", "a positive 'limit'", &value))?
                 }
             }
         };

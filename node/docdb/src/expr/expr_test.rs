@@ -340,7 +340,7 @@ fn dates_as_text_and_parts() {
         refused(
             bson!({ "$dateFromString": { "dateString": wrong } }),
             ErrorCode::RequestFailed,
-            "cannot read",
+            "cannot parse",
         );
     }
     refused(

@@ -102,14 +102,14 @@ impl<'a> Parser<'a> {
             if name.starts_with('$') {
                 if document.iter_elements().count() > 1 {
                     return Err(Error::operator(format!(
-                        "expression operator '{name}' must stand alone in its object"
+                        "expression operator '{name}' must be the only field in its object"
                     )));
                 }
                 return self.operator(name, value);
             }
             if name.is_empty() || name.contains('.') {
                 return Err(Error::invalid(format!(
-                    "'{name}' cannot be a field of an expression object; nest objects"
+                    "'{name}' is not a valid field name in an expression object; use nested objects"
                 )));
             }
             if fields.iter().any(|(known, _)| known.as_str() == name) {
@@ -351,7 +351,7 @@ fn field_path(text: &str) -> Result<Vec<Box<str>>> {
             .any(|part| part.is_empty() || part.starts_with('$'))
     {
         return Err(Error::invalid(format!(
-            "'${text}' is not a field path; use '$' and a dotted path, or '$literal' for a text with a dollar"
+            "'${text}' is not a field path; use '$' and a dotted path, or '$literal' for a string that begins with '$'"
         )));
     }
     Ok(parts)
@@ -366,7 +366,7 @@ fn variable_name(operator: &str, name: &str) -> Result<String> {
         return Ok(name.to_owned());
     }
     Err(Error::invalid(format!(
-        "'{operator}': '{name}' cannot name a variable; begin with a lower-case letter"
+        "'{operator}': '{name}' is not a valid variable name; begin with a lower-case letter"
     )))
 }
 
@@ -375,7 +375,7 @@ fn as_name(operator: &str, document: &RawDocument) -> Result<String> {
         None => Ok("this".to_owned()),
         Some(RawBsonRef::String(name)) => variable_name(operator, name),
         Some(other) => Err(Error::invalid(format!(
-            "'{operator}': 'as' is a {}; it takes a name",
+            "'{operator}': 'as' must be a variable name, not a {}",
             type_name(other)
         ))),
     }
@@ -399,7 +399,7 @@ fn check_members(operator: &str, document: &RawDocument, known: &[&str]) -> Resu
         let key = element.map_err(malformed)?.key().as_str();
         if !known.contains(&key) {
             return Err(Error::operator(format!(
-                "expression operator '{operator}' does not know '{key}' (or not yet)"
+                "expression operator '{operator}' does not support the argument '{key}'"
             )));
         }
     }

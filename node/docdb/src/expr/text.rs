@@ -94,12 +94,12 @@ fn length(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<C
 fn whole(name: &str, operand: &Computed) -> Result<i64> {
     number(name, operand)?
         .and_then(Number::truncate_i64)
-        .ok_or_else(|| wrong_type(name, "whole numbers as positions", operand))
+        .ok_or_else(|| wrong_type(name, "integers as positions", operand))
 }
 
 fn position(name: &str, operand: &Computed) -> Result<usize> {
     usize::try_from(whole(name, operand)?)
-        .map_err(|_| refused(format!("'{name}' takes positions from 0")))
+        .map_err(|_| refused(format!("'{name}' takes non-negative positions")))
 }
 
 fn substring_bytes(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -119,7 +119,7 @@ fn substring_bytes(name: &'static str, operands: &[Computed], _: &mut Budget) ->
     match text.get(start..end) {
         Some(part) => string(part),
         None => Err(refused(format!(
-            "'{name}' would cut a character in two; use '$substrCP'"
+            "'{name}' would split a multi-byte character; use '$substrCP'"
         ))),
     }
 }
@@ -181,9 +181,7 @@ fn split(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
     }
     let (text, separator) = (text(name, &operands[0])?, text(name, &operands[1])?);
     if separator.is_empty() {
-        return Err(refused(
-            "'$split' takes a separator that is not empty".to_owned(),
-        ));
+        return Err(refused("'$split' takes a non-empty separator".to_owned()));
     }
     Ok(Some(RawBson::Array(RawArrayBuf::from_iter(
         text.split(separator),

@@ -68,7 +68,7 @@ fn logarithm(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resul
         return Ok(Some(RawBson::Null));
     };
     if value <= 0.0 {
-        return Err(refused(format!("'{name}' takes a number above 0")));
+        return Err(refused(format!("'{name}' takes a positive number")));
     }
     Ok(Some(RawBson::Double(if name == "$ln" {
         libm::log(value)
@@ -89,7 +89,7 @@ fn logarithm_to_base(
     let (value, base) = (value.as_f64(), base.as_f64());
     if value <= 0.0 || base <= 0.0 || base == 1.0 {
         return Err(refused(
-            "'$log' takes a number above 0 and a base above 0 other than 1".to_owned(),
+            "'$log' takes a positive number and a positive base other than 1".to_owned(),
         ));
     }
     Ok(Some(RawBson::Double(libm::log(value) / libm::log(base))))

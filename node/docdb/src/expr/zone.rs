@@ -33,11 +33,11 @@ impl Zone {
             Some(RawBson::String(name)) => match Self::parse(name) {
                 Some(zone) => Ok(Some(zone)),
                 None => Err(refused(format!(
-                    "'{operator}' does not know the time zone \"{}\"; use a name such as Asia/Shanghai or an offset such as +08:00",
+                    "'{operator}': unknown time zone \"{}\"; use a name such as Asia/Shanghai or an offset such as +08:00",
                     name.chars().take(NAME_BYTES_MAX).collect::<String>()
                 ))),
             },
-            value => Err(wrong_type(operator, "the name of a time zone", value)),
+            value => Err(wrong_type(operator, "a time zone name", value)),
         }
     }
 

@@ -30,7 +30,7 @@ impl Filter {
                 return Err(Error::new(
                     ErrorCode::RequestFailed,
                     format!(
-                        "cannot insert from the filter: '{other}' and '{path}' fix the same field; keep one"
+                        "cannot build the upserted document from the filter: '{other}' and '{path}' set the same field; keep one"
                     ),
                 ));
             }

@@ -81,7 +81,7 @@ fn region(operand: &RawDocument) -> Result<Region> {
     let geometry = geometry(operand)?;
     if geometry.polygons.is_empty() || !geometry.points.is_empty() || !geometry.lines.is_empty() {
         return Err(Error::invalid(
-            "takes a Polygon or MultiPolygon; only areas have an inside",
+            "takes a Polygon or MultiPolygon; other geometries do not enclose an area",
         ));
     }
     Ok(Region::Polygons(geometry.polygons))
@@ -91,7 +91,7 @@ fn region(operand: &RawDocument) -> Result<Region> {
 fn center_sphere(value: RawBsonRef<'_>) -> Result<Region> {
     let refused = || {
         Error::invalid(
-            "'$centerSphere' takes [[longitude, latitude], radius], the radius in radians from 0",
+            "'$centerSphere' takes [[longitude, latitude], radius], with a non-negative radius in radians",
         )
     };
     let RawBsonRef::Array(parts) = value else {
@@ -136,7 +136,7 @@ pub(crate) fn distance(operand: &RawDocument, name: &str) -> Result<Option<f64>>
         Some(value) => match Number::of(value).map(Number::as_f64) {
             Some(metres) if metres >= 0.0 => Ok(Some(metres)),
             _ => Err(Error::invalid(format!(
-                "'{name}' is a number of metres from 0, not {}",
+                "'{name}' must be a non-negative number of metres, not {}",
                 show(value)
             ))),
         },
@@ -147,7 +147,7 @@ fn geometry(operand: &RawDocument) -> Result<Geometry> {
     match operand.get("$geometry").map_err(malformed)? {
         Some(RawBsonRef::Document(document)) => Geometry::parse(document),
         Some(other) => Err(Error::invalid(format!(
-            "'$geometry' is a {}; it takes GeoJSON",
+            "'$geometry' must be a GeoJSON object, not a {}",
             type_name(other)
         ))),
         None => Err(Error::invalid("needs a '$geometry' with GeoJSON")),
@@ -167,7 +167,7 @@ fn only(operand: &RawDocument, known: &[&str]) -> Result<()> {
         let (name, _) = element.map_err(malformed)?;
         if !known.contains(&name.as_str()) {
             return Err(Error::operator(format!(
-                "does not take '{}'; use {}",
+                "does not accept '{}'; use {}",
                 name.as_str(),
                 known.join(" or ")
             )));
@@ -203,10 +203,10 @@ impl Filter {
         match (count(&self.root), self.near().is_some()) {
             (0, _) | (1, true) => Ok(()),
             (1, false) => Err(Error::operator(
-                "'$near' orders the whole result, so it cannot stand in '$or', '$nor', '$not' or '$elemMatch'; use '$geoWithin' with '$centerSphere' there",
+                "'$near' sorts the whole result, so it is not allowed inside '$or', '$nor', '$not' or '$elemMatch'; use '$geoWithin' with '$centerSphere' there",
             )),
             _ => Err(Error::operator(
-                "a query has one '$near' or '$nearSphere'; use '$geoWithin' for the others",
+                "a query can have only one '$near' or '$nearSphere'; use '$geoWithin' for the others",
             )),
         }
     }

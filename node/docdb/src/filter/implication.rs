@@ -160,13 +160,13 @@ fn check_partial_condition(path: &str, condition: &Condition) -> Result<()> {
         ) => Ok(()),
         Condition::Not(_) => Err(unusable("a negation")),
         Condition::Test(_) => Err(Error::operator(format!(
-            "field '{path}' has an operator that a partial index cannot be limited by; use comparisons, '$in', '$exists: true' or '$type'"
+            "field '{path}' uses an operator that is not allowed in a partial index filter; use comparisons, '$in', '$exists: true' or '$type'"
         ))),
     }
 }
 
 fn unusable(what: &str) -> Error {
     Error::operator(format!(
-        "{what} cannot limit a partial index; use comparisons, '$in', '$exists: true' or '$type'"
+        "{what} is not allowed in a partial index filter; use comparisons, '$in', '$exists: true' or '$type'"
     ))
 }

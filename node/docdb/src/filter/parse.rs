@@ -102,7 +102,7 @@ impl<'a> Parser<'a> {
                 }
                 other => {
                     return Err(Error::invalid(format!(
-                        "'$jsonSchema' takes a schema, an object, not a {}",
+                        "'$jsonSchema' takes a schema object, not a {}",
                         type_name(other)
                     )));
                 }
@@ -121,7 +121,7 @@ impl<'a> Parser<'a> {
                 RawBsonRef::Document(document) => nodes.push(self.document(document)?),
                 other => {
                     return Err(Error::invalid(format!(
-                        "'{operator}' holds a {}; it takes an array of filter objects",
+                        "'{operator}' contains a {}; it takes an array of filter objects",
                         type_name(other)
                     )));
                 }
@@ -129,7 +129,7 @@ impl<'a> Parser<'a> {
         }
         if nodes.is_empty() {
             return Err(Error::invalid(format!(
-                "'{operator}' is empty; give it at least one filter"
+                "'{operator}' is empty; specify at least one filter"
             )));
         }
         Ok(nodes)
@@ -232,7 +232,7 @@ impl<'a> Parser<'a> {
             "$type" => Test::Type(types(field, value)?),
             "$near" | "$nearSphere" if !self.may_order => {
                 return Err(Error::operator(format!(
-                    "field '{field}': '{operator}' orders the result of a query, and there is none here; use '$geoWithin' with '$centerSphere'"
+                    "field '{field}': '{operator}' sorts query results and is not allowed here; use '$geoWithin' with '$centerSphere'"
                 )));
             }
             "$geoWithin" | "$geoIntersects" | "$near" | "$nearSphere" => {
@@ -243,13 +243,13 @@ impl<'a> Parser<'a> {
             "$options" if siblings.get("$regex").map_err(malformed)?.is_some() => return Ok(None),
             "$options" => {
                 return Err(Error::operator(format!(
-                    "field '{field}': '$options' needs a '$regex' beside it"
+                    "field '{field}': '$options' requires '$regex'"
                 )));
             }
             "$comment" | "$expr" => return Ok(None),
             "$jsonSchema" => {
                 return Err(Error::operator(format!(
-                    "field '{field}': '$jsonSchema' is about whole documents; put it at the top level, with '{field}' among its 'properties'"
+                    "field '{field}': '$jsonSchema' applies to whole documents; put it at the top level, with '{field}' in its 'properties'"
                 )));
             }
             _ => return Err(unknown(operator, Some(field))),
@@ -302,7 +302,7 @@ impl<'a> Parser<'a> {
                         }
                         _ => {
                             return Err(Error::operator(format!(
-                                "field '{field}': '$all' lists an operator object; only '$elemMatch' may stand there"
+                                "field '{field}': '$all' lists an operator object; only '$elemMatch' is allowed there"
                             )));
                         }
                     }
@@ -363,7 +363,7 @@ impl<'a> Parser<'a> {
             Some(RawBsonRef::String(options)) => Some(options),
             Some(other) => {
                 return Err(Error::invalid(format!(
-                    "field '{field}': '$options' is a {}; it takes a string of flags",
+                    "field '{field}': '$options' must be a string of flags, not a {}",
                     type_name(other)
                 )));
             }
@@ -378,7 +378,7 @@ impl<'a> Parser<'a> {
                 options.unwrap_or(regex.options.as_str()),
             ),
             other => Err(Error::invalid(format!(
-                "field '{field}': '$regex' is a {}; it takes a string or a regular expression",
+                "field '{field}': '$regex' must be a string or a regular expression, not a {}",
                 type_name(other)
             ))),
         }
@@ -429,11 +429,11 @@ fn unknown(operator: &str, field: Option<&str>) -> Error {
     );
     if UNSUPPORTED.contains(&operator) {
         Error::operator(format!(
-            "query operator '{operator}' {place} is not supported yet; leave it out"
+            "query operator '{operator}' {place} is not supported yet; remove it"
         ))
     } else {
         Error::operator(format!(
-            "unknown query operator '{operator}' {place}; check its spelling and place"
+            "unknown query operator '{operator}' {place}; check its spelling and position"
         ))
     }
 }
@@ -488,7 +488,7 @@ fn size_operand(field: &str, value: RawBsonRef<'_>) -> Result<u64> {
         .and_then(|size| u64::try_from(size).ok())
         .ok_or_else(|| {
             Error::invalid(format!(
-                "field '{field}': '$size' takes a whole number from 0, not {}",
+                "field '{field}': '$size' takes a non-negative integer, not {}",
                 show(value)
             ))
         })
@@ -497,7 +497,7 @@ fn size_operand(field: &str, value: RawBsonRef<'_>) -> Result<u64> {
 fn modulo(field: &str, value: RawBsonRef<'_>) -> Result<Test> {
     let refused = || {
         Error::invalid(format!(
-            "field '{field}': '$mod' takes [divisor, remainder], two numbers, the divisor not zero"
+            "field '{field}': '$mod' takes two numbers, [divisor, remainder], with a non-zero divisor"
         ))
     };
     let mut operands = Vec::with_capacity(2);
@@ -520,7 +520,7 @@ pub(super) fn types(field: &str, value: RawBsonRef<'_>) -> Result<Vec<ElementTyp
             }
             if types.is_empty() {
                 return Err(Error::invalid(format!(
-                    "field '{field}': '$type' is empty; name at least one type"
+                    "field '{field}': '$type' is empty; specify at least one type"
                 )));
             }
         }
@@ -554,7 +554,7 @@ fn add_type(field: &str, value: RawBsonRef<'_>, types: &mut Vec<ElementType>) ->
     };
     types.push(found.ok_or_else(|| {
         Error::invalid(format!(
-            "field '{field}': '$type' does not know the type {}; use an alias such as \"string\"",
+            "field '{field}': unknown type {} in '$type'; use an alias such as \"string\"",
             show(value)
         ))
     })?);

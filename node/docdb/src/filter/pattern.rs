@@ -135,7 +135,7 @@ impl Pattern {
     pub(crate) fn compile(pattern: &str, flags: &str) -> Result<Self> {
         if pattern.len() > REGEX_PATTERN_BYTES_MAX {
             return Err(Error::invalid(format!(
-                "a regular expression has {} bytes, more than {REGEX_PATTERN_BYTES_MAX}; shorten it",
+                "a regular expression of {} bytes exceeds the limit of {REGEX_PATTERN_BYTES_MAX}; shorten it",
                 pattern.len()
             )));
         }
@@ -184,8 +184,8 @@ impl Pattern {
         Error::new(
             ErrorCode::ExceedBudget,
             format!(
-                "the regular expressions take more than {} steps or {REGEX_FRAMES_MAX} open alternatives \
-                 on one document or in one write, at last '{}'; simplify it, begin it with '^', or use it on shorter texts",
+                "the regular expressions take more than {} steps or {REGEX_FRAMES_MAX} backtracking points on one document or \
+                 in one write (last pattern: '{}'); simplify it, anchor it with '^', or use it on shorter strings",
                 work::max(),
                 self.pattern.chars().take(60).collect::<String>()
             ),

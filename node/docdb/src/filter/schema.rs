@@ -102,7 +102,7 @@ impl Schema {
         if let Some(values) = &self.one_of_values
             && !values.iter().any(|one| equal(one.as_raw_bson_ref(), value))
         {
-            return wrong("has none of the values of 'enum'");
+            return wrong("is not one of the values in 'enum'");
         }
         if let Some(number) = Number::of(value)
             && let Some(what) = self.number.violation(number)
@@ -242,7 +242,7 @@ impl ObjectRules {
                         if document.get(field).map_err(malformed)?.is_none() {
                             let (path, name) = (inside(path, field), inside(path, name));
                             return Ok(Some(format!(
-                                "field '{path}' is missing, which '{name}' needs"
+                                "field '{path}' is missing but is required by '{name}'"
                             )));
                         }
                     }
@@ -271,7 +271,9 @@ impl ArrayRules {
                 (None, Some(place), _) => Some(place),
                 (None, None, Some(Additional::Like(schema))) => Some(&**schema),
                 (None, None, Some(Additional::None)) => {
-                    return Ok(Some(format!("field '{at}' is one element too many")));
+                    return Ok(Some(format!(
+                        "field '{at}' is an additional array element, which is not allowed"
+                    )));
                 }
                 (None, None, None) => None,
             };
@@ -296,7 +298,7 @@ impl ArrayRules {
         }
         keys.sort_unstable();
         let is_twice = keys.windows(2).any(|pair| pair[0] == pair[1]);
-        Ok(is_twice.then(|| format!("{} holds an element twice", named(path))))
+        Ok(is_twice.then(|| format!("{} contains duplicate elements", named(path))))
     }
 }
 
@@ -319,7 +321,7 @@ impl NumberRules {
             (Some(value), Some(divisor)) => value.wrapping_rem(divisor) == 0,
             _ => value % divisor.as_f64() == 0.0,
         };
-        (!is_multiple).then(|| format!("is {value}, no multiple of {}", divisor.as_f64()))
+        (!is_multiple).then(|| format!("is {value}, not a multiple of {}", divisor.as_f64()))
     }
 }
 
@@ -403,7 +405,7 @@ impl Parser {
             "exclusiveMaximum" => schema.number.below_high = boolean(keyword, value)?,
             "multipleOf" => {
                 if number(keyword, value)? <= 0.0 {
-                    return Err(wrong(keyword, "a number above 0"));
+                    return Err(wrong(keyword, "a positive number"));
                 }
                 schema.number.multiple_of = Some(value.into());
             }
@@ -416,7 +418,7 @@ impl Parser {
             "not" => schema.not = Some(Box::new(self.inner(keyword, value, depth)?)),
             "$ref" | "$schema" | "definitions" | "default" | "format" | "id" | "encrypt" => {
                 return Err(Error::operator(format!(
-                    "the schema keyword '{keyword}' is not supported; leave it out"
+                    "the schema keyword '{keyword}' is not supported; remove it"
                 )));
             }
             _ => {
@@ -431,7 +433,7 @@ impl Parser {
     fn inner(&mut self, keyword: &str, value: RawBsonRef<'_>, depth: usize) -> Result<Schema> {
         match value {
             RawBsonRef::Document(document) => self.schema(document, depth + 1),
-            _ => Err(wrong(keyword, "a schema, an object")),
+            _ => Err(wrong(keyword, "a schema object")),
         }
     }
 
@@ -579,7 +581,7 @@ fn size(keyword: &str, value: RawBsonRef<'_>) -> Result<u64> {
     Number::of(value)
         .and_then(Number::as_exact_i64)
         .and_then(|size| u64::try_from(size).ok())
-        .ok_or_else(|| wrong(keyword, "a whole number from 0"))
+        .ok_or_else(|| wrong(keyword, "a non-negative integer"))
 }
 
 fn wrong(keyword: &str, wanted: &str) -> Error {

@@ -62,7 +62,7 @@ fn each_keyword_passes_and_names_what_breaks_it() {
             doc! { "properties": { "a": { "multipleOf": 3 } } },
             doc! { "a": 9 },
             doc! { "a": 10 },
-            "no multiple of 3",
+            "not a multiple of 3",
         ),
         (
             doc! { "properties": { "a": { "minLength": 2, "maxLength": 3 } } },
@@ -86,7 +86,7 @@ fn each_keyword_passes_and_names_what_breaks_it() {
             doc! { "properties": { "a": { "items": [{ "type": "string" }], "additionalItems": false } } },
             doc! { "a": ["x"] },
             doc! { "a": ["x", "y"] },
-            "one element too many",
+            "additional array element",
         ),
         (
             doc! { "properties": { "a": { "minItems": 1, "maxItems": 2 } } },
@@ -98,7 +98,7 @@ fn each_keyword_passes_and_names_what_breaks_it() {
             doc! { "properties": { "a": { "uniqueItems": true } } },
             doc! { "a": [1, "1"] },
             doc! { "a": [1, 1.0] },
-            "twice",
+            "duplicate elements",
         ),
         (
             doc! { "additionalProperties": false, "properties": { "a": {} }, "patternProperties": { "^_": {} } },

@@ -165,11 +165,11 @@ fn what_is_no_geometry_is_refused_by_name() {
         ),
         (
             doc! { "type": "LineString", "coordinates": [[0, 0], [180, 0]] },
-            "opposite",
+            "antipodal",
         ),
         (
             doc! { "type": "Polygon", "coordinates": [[[0, 0], [1, 0], [1, 1], [0, 1]]] },
-            "last the same",
+            "last must equal the first",
         ),
         (
             doc! { "type": "Polygon", "coordinates": [[[0, 0], [1, 0], [0, 0]]] },

@@ -120,7 +120,7 @@ impl Polygon {
             .any(|vertex| dot(*vertex, cap.center) <= 1e-6);
         if too_large {
             return Err(Error::invalid(
-                "a polygon must fit into a hemisphere; split it or list its positions [longitude, latitude]",
+                "a polygon must fit within a hemisphere; split it, or check that its positions are [longitude, latitude]",
             ));
         }
         rings.iter().try_for_each(|ring| check_edges(ring))?;
@@ -206,7 +206,7 @@ fn check_edges(vertices: &[Vector]) -> Result<()> {
         .any(|edge| dot(edge[0], edge[1]) < -1.0 + 1e-12)
     {
         true => Err(Error::invalid(
-            "two positions that follow each other are opposite points of the earth; put one between them",
+            "two consecutive positions are antipodal; add a position between them",
         )),
         false => Ok(()),
     }
@@ -255,13 +255,13 @@ impl Reader {
             Some(RawBsonRef::String(kind)) => kind,
             _ => {
                 return Err(Error::invalid(
-                    "a geometry needs a 'type' such as \"Point\" beside its 'coordinates'",
+                    "a geometry needs a 'type' such as \"Point\" in addition to its 'coordinates'",
                 ));
             }
         };
         if document.get("crs").map_err(malformed)?.is_some() {
             return Err(Error::invalid(
-                "'crs' is not supported: coordinates are longitude and latitude; leave it out",
+                "'crs' is not supported: coordinates are longitude and latitude; remove it",
             ));
         }
         if kind == "GeometryCollection" {
@@ -271,7 +271,7 @@ impl Reader {
             Some(RawBsonRef::Array(array)) => array,
             Some(other) => {
                 return Err(Error::invalid(format!(
-                    "the 'coordinates' of a {kind} are an array, not a {}",
+                    "the 'coordinates' of a {kind} must be an array, not a {}",
                     type_name(other)
                 )));
             }
@@ -289,7 +289,7 @@ impl Reader {
             other => {
                 let shown: String = other.chars().take(40).collect();
                 Err(Error::invalid(format!(
-                    "'{shown}' is no type of geometry; use Point, LineString, Polygon, MultiPoint, MultiLineString, MultiPolygon or GeometryCollection"
+                    "'{shown}' is not a geometry type; use Point, LineString, Polygon, MultiPoint, MultiLineString, MultiPolygon or GeometryCollection"
                 )))
             }
         }
@@ -309,13 +309,17 @@ impl Reader {
         let mut is_empty = true;
         for part in parts {
             let RawBsonRef::Document(part) = part.map_err(malformed)? else {
-                return Err(Error::invalid("'geometries' holds what is no geometry"));
+                return Err(Error::invalid(
+                    "'geometries' contains a value that is not a geometry",
+                ));
             };
             self.geometry(part, depth + 1)?;
             is_empty = false;
         }
         if is_empty {
-            return Err(Error::invalid("'geometries' is empty; give it a geometry"));
+            return Err(Error::invalid(
+                "'geometries' is empty; specify at least one geometry",
+            ));
         }
         Ok(())
     }
@@ -344,7 +348,7 @@ impl Reader {
             ring.pop();
             if !is_closed || ring.len() < 3 {
                 return Err(Error::invalid(
-                    "a ring of a Polygon needs at least four positions, the last the same as the first",
+                    "a ring of a Polygon needs at least four positions, and the last must equal the first",
                 ));
             }
             rings.push(ring);
@@ -394,12 +398,12 @@ pub(crate) fn position(coordinates: &RawArray) -> Result<Point> {
     let [longitude, latitude] = numbers;
     if !(2..=3).contains(&count) {
         return Err(Error::invalid(format!(
-            "a position is [longitude, latitude], two numbers, not {count}"
+            "a position must have two numbers, [longitude, latitude], not {count}"
         )));
     }
     if !(-180.0..=180.0).contains(&longitude) || !(-90.0..=90.0).contains(&latitude) {
         return Err(Error::invalid(format!(
-            "[{longitude}, {latitude}] is no position: the longitude is from -180 to 180, then the latitude from -90 to 90"
+            "[{longitude}, {latitude}] is not a valid position: longitude (first) must be from -180 to 180, and latitude from -90 to 90"
         )));
     }
     Ok(Point::new(longitude, latitude))
@@ -407,7 +411,7 @@ pub(crate) fn position(coordinates: &RawArray) -> Result<Point> {
 
 fn no_position(found: RawBsonRef<'_>) -> Error {
     Error::invalid(format!(
-        "a position is [longitude, latitude], not a {}",
+        "a position must be [longitude, latitude], not a {}",
         type_name(found)
     ))
 }
@@ -423,7 +427,7 @@ fn each<'a>(
             RawBsonRef::Array(part) => read(part)?,
             other => {
                 return Err(Error::invalid(format!(
-                    "the 'coordinates' of a {kind} hold a {} where an array should be",
+                    "the 'coordinates' of a {kind} contain a {} where an array is expected",
                     type_name(other)
                 )));
             }

@@ -70,10 +70,10 @@ pub(crate) fn only_path(collection: &Collection) -> Result<&str> {
         ))
     };
     let Some(first) = paths.next() else {
-        return refused("no 2dsphere index that is ready; create one on the field with places");
+        return refused("no 2dsphere index that is ready; create one on the GeoJSON field");
     };
     if paths.any(|other| other != first) {
-        return refused("2dsphere indexes on several fields; name the one by 'key'");
+        return refused("2dsphere indexes on several fields; select one with 'key'");
     }
     Ok(first)
 }

@@ -34,7 +34,7 @@ impl Projection {
         }
         if let (Some(included), Some(excluded)) = (&seen.included, &seen.excluded) {
             return Err(Error::invalid(format!(
-                "the projection includes '{included}' and excludes '{excluded}'; do one of them (only '_id' may differ)"
+                "the projection includes '{included}' and excludes '{excluded}'; use either inclusion or exclusion (only '_id' may differ)"
             )));
         }
         let inclusive = seen.excluded.is_none()
@@ -59,7 +59,7 @@ fn member(path: &str, value: RawBsonRef<'_>, root: &mut Branch, seen: &mut Seen)
     seen.fields += 1;
     if seen.fields > PROJECTION_FIELDS_MAX {
         return Err(Error::invalid(format!(
-            "the projection has more than {PROJECTION_FIELDS_MAX} fields; drop some"
+            "the projection has more than {PROJECTION_FIELDS_MAX} fields; remove some"
         )));
     }
     Path::parse(path)?;
@@ -160,7 +160,7 @@ fn operator(path: &str, document: &RawDocument, seen: &mut Seen) -> Result<Optio
 fn slice(path: &str, value: RawBsonRef<'_>) -> Result<Slice> {
     let refused = || {
         Error::invalid(format!(
-            "projection field '{path}': '$slice' takes a whole number or [skip, count] with count above 0"
+            "projection field '{path}': '$slice' takes an integer, or [skip, count] with a positive count"
         ))
     };
     let whole = |value| Number::of(value).and_then(Number::truncate_i64);

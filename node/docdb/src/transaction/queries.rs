@@ -68,7 +68,7 @@ impl<'q> Watch<'q> {
             let is_noticed = |image: &bson::RawDocumentBuf| filter.matches(image).unwrap_or(true);
             if !of_document || images.into_iter().flatten().any(is_noticed) {
                 return Err(conflict(&format!(
-                    "what a query in collection '{}' found",
+                    "the result of a query on collection '{}'",
                     query.collection
                 )));
             }
@@ -82,7 +82,9 @@ fn first(queries: &[ReadQuery]) -> Option<Position> {
 }
 
 fn too_old() -> Error {
-    conflict("more than can be checked, so long ago did it query")
+    conflict(
+        "data that can no longer be checked for conflicts, because the transaction's queries are too old",
+    )
 }
 
 /// Looks at the changes up to a view, and has the queries begin behind them.
@@ -150,7 +152,7 @@ pub(crate) fn check(
     let mut at = from;
     for (key, change) in &entries {
         at = keys::change_position(key)
-            .ok_or_else(|| Error::internal("a change's key has a wrong length"))?;
+            .ok_or_else(|| Error::internal("a change log key has an invalid length"))?;
         let change: Change = codec::decode_record(Magic::Change, change)?;
         watch.check(at, &change)?;
         if watch.matches > TRANSACTION_MATCHES_MAX {
@@ -166,6 +168,6 @@ pub(crate) fn check(
 fn replan() -> Error {
     Error::new(
         ErrorCode::Replan,
-        "more has changed since the transaction's queries than one apply looks at",
+        "too many changes since the transaction's queries to check in one apply step",
     )
 }

@@ -58,7 +58,7 @@ impl Push {
                     .and_then(Number::as_exact_i64)
                     .ok_or_else(|| {
                         Error::invalid(format!(
-                            "field '{path}': '{what}' of '$push' takes a whole number, not a {}",
+                            "field '{path}': '{what}' of '$push' takes an integer, not a {}",
                             type_name(value)
                         ))
                     })
@@ -305,7 +305,7 @@ pub(super) fn each(name: &str, path: &str, operand: RawBsonRef<'_>) -> Result<Ve
         return match document.get("$each").map_err(malformed)? {
             Some(list) if document.iter_elements().count() == 1 => values(name, path, list),
             _ => Err(Error::operator(format!(
-                "field '{path}': '{name}' takes a value or {{$each: [..]}} alone"
+                "field '{path}': '{name}' takes a value, or {{$each: [..]}} with no other fields"
             ))),
         };
     }

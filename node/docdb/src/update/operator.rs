@@ -108,7 +108,7 @@ impl Operator {
                 Some(-1) => Self::Pop { first: true },
                 _ => {
                     return Err(Error::invalid(format!(
-                        "field '{path}': '$pop' takes 1 for the last or -1 for the first"
+                        "field '{path}': '$pop' takes 1 (remove the last element) or -1 (remove the first)"
                     )));
                 }
             },
@@ -198,7 +198,7 @@ fn arithmetic(
         )),
         None => Err(Error::new(
             ErrorCode::RequestFailed,
-            format!("field '{path}': '{name}' goes beyond 64 bits; store a double"),
+            format!("field '{path}': '{name}' overflows 64 bits; store a double"),
         )),
     }
 }

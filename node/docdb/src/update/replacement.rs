@@ -16,7 +16,7 @@ pub fn replace(before: Option<&RawDocument>, new: &RawDocument) -> Result<RawDoc
         let (key, value) = element.map_err(malformed)?;
         if key.as_str().starts_with('$') {
             return Err(Error::operator(format!(
-                "'{key}' cannot be a field of a whole document; operators belong to an update"
+                "'{key}' is not allowed in a replacement document; use operators only in an update"
             )));
         }
         if key.as_str() == "_id" {

@@ -219,8 +219,12 @@ fn document_of(fields: Vec<(Cow<'_, CStr>, Slot<'_>)>) -> RawDocumentBuf {
 }
 
 fn field_name(name: &str) -> Result<CString> {
-    CString::try_from(name)
-        .map_err(|_| Error::invalid(format!("field '{}' holds a zero byte", name.escape_debug())))
+    CString::try_from(name).map_err(|_| {
+        Error::invalid(format!(
+            "field '{}' contains a zero byte",
+            name.escape_debug()
+        ))
+    })
 }
 
 /// Makes an array long enough for `index`; `padding` counts what that adds over the whole update.
@@ -265,9 +269,7 @@ pub(super) fn field<'a>(document: &'a RawDocument, path: &Path) -> Result<Option
             RawBsonRef::Array(_) => {
                 return Err(Error::new(
                     ErrorCode::RequestFailed,
-                    format!(
-                        "'$rename' cannot reach into an array at '{path}'; rename whole fields"
-                    ),
+                    format!("'$rename' cannot traverse the array at '{path}'; rename whole fields"),
                 ));
             }
             _ => return Ok(None),

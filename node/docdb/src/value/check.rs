@@ -20,7 +20,9 @@ pub(crate) fn check_size(document: &RawDocument) -> Result<()> {
     if size > DOCUMENT_BYTES_MAX {
         return Err(Error::new(
             ErrorCode::ExceedSize,
-            format!("the document has {size} bytes, more than {DOCUMENT_BYTES_MAX}; split it"),
+            format!(
+                "the document is {size} bytes, which exceeds the limit of {DOCUMENT_BYTES_MAX}; split it"
+            ),
         ));
     }
     Ok(())

@@ -238,7 +238,7 @@ impl<'a> Reader<'a> {
             .position
             .checked_add(length)
             .filter(|end| *end <= self.bytes.len());
-        let end = end.ok_or_else(|| corrupt("it ends early"))?;
+        let end = end.ok_or_else(|| corrupt("it is truncated"))?;
         let slice = &self.bytes[self.position..end];
         self.position = end;
         Ok(slice)
@@ -277,7 +277,7 @@ impl<'a> Reader<'a> {
     fn cstring(&mut self) -> Result<bson::raw::CString> {
         self.text()?
             .try_into()
-            .map_err(|_| corrupt("a regular expression holds a zero byte"))
+            .map_err(|_| corrupt("a regular expression contains a zero byte"))
     }
 
     fn number(&mut self) -> Result<Bson> {
@@ -408,6 +408,6 @@ impl<'a> Reader<'a> {
 fn corrupt(what: &str) -> Error {
     Error::new(
         ErrorCode::Internal,
-        format!("an encoded key is damaged: {what}; rebuild the index"),
+        format!("an encoded key is corrupt: {what}; rebuild the index"),
     )
 }

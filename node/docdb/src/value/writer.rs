@@ -85,7 +85,7 @@ impl Writer {
             return Err(Error::new(
                 ErrorCode::ExceedSize,
                 format!(
-                    "a document made by the pipeline has more than {DOCUMENT_BYTES_MAX} bytes; keep fewer fields or elements in one document"
+                    "a document produced by the pipeline exceeds {DOCUMENT_BYTES_MAX} bytes; keep fewer fields or elements in one document"
                 ),
             ));
         }

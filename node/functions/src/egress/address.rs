@@ -16,23 +16,26 @@ const fn v6(a: u16, b: u16, c: u16, length: u8) -> Ipv6Net {
 
 /// What the registry of special addresses (RFC 6890) keeps from the internet, and one cloud's metadata outside of it.
 const SPECIAL_V4: [(Ipv4Net, &str); 17] = [
-    (v4(0, 0, 0, 0, 8), "unspecified: this machine"),
+    (v4(0, 0, 0, 0, 8), "unspecified (this machine)"),
     (v4(10, 0, 0, 0, 8), "private (RFC 1918)"),
-    (v4(100, 64, 0, 0, 10), "private to a provider (RFC 6598)"),
-    (v4(127, 0, 0, 0, 8), "loopback: this machine"),
-    (v4(168, 63, 129, 16, 32), "the metadata service of a cloud"),
+    (
+        v4(100, 64, 0, 0, 10),
+        "in the carrier-grade NAT range (RFC 6598)",
+    ),
+    (v4(127, 0, 0, 0, 8), "loopback (this machine)"),
+    (v4(168, 63, 129, 16, 32), "a cloud metadata service"),
     (
         v4(169, 254, 0, 0, 16),
-        "link-local, where clouds have their metadata",
+        "link-local (used by cloud metadata services)",
     ),
     (v4(172, 16, 0, 0, 12), "private (RFC 1918)"),
     (v4(192, 0, 0, 0, 24), "reserved for protocols"),
-    (v4(192, 0, 2, 0, 24), "for documentation"),
+    (v4(192, 0, 2, 0, 24), "reserved for documentation"),
     (v4(192, 88, 99, 0, 24), "reserved for 6to4"),
     (v4(192, 168, 0, 0, 16), "private (RFC 1918)"),
-    (v4(198, 18, 0, 0, 15), "for benchmarks"),
-    (v4(198, 51, 100, 0, 24), "for documentation"),
-    (v4(203, 0, 113, 0, 24), "for documentation"),
+    (v4(198, 18, 0, 0, 15), "reserved for benchmarks"),
+    (v4(198, 51, 100, 0, 24), "reserved for documentation"),
+    (v4(203, 0, 113, 0, 24), "reserved for documentation"),
     (v4(224, 0, 0, 0, 4), "multicast"),
     (v4(255, 255, 255, 255, 32), "broadcast"),
     (v4(240, 0, 0, 0, 4), "reserved"),
@@ -42,22 +45,22 @@ const SPECIAL_V4: [(Ipv4Net, &str); 17] = [
 const SPECIAL_V6: [(Ipv6Net, &str); 13] = [
     (
         Ipv6Net::new_assert(Ipv6Addr::LOCALHOST, 128),
-        "loopback: this machine",
+        "loopback (this machine)",
     ),
     (
         Ipv6Net::new_assert(Ipv6Addr::UNSPECIFIED, 128),
-        "unspecified: this machine",
+        "unspecified (this machine)",
     ),
     (v6(0x64, 0xff9b, 1, 48), "private (RFC 8215)"),
     (v6(0xfe80, 0, 0, 10), "link-local"),
     (v6(0xfec0, 0, 0, 10), "private (site-local)"),
     (v6(0xfc00, 0, 0, 7), "private (RFC 4193)"),
     (v6(0xff00, 0, 0, 8), "multicast"),
-    (v6(0x2001, 2, 0, 48), "for benchmarks"),
+    (v6(0x2001, 2, 0, 48), "reserved for benchmarks"),
     (v6(0x2001, 0x10, 0, 28), "reserved for protocols"),
     (v6(0x2001, 0x20, 0, 28), "reserved for protocols"),
-    (v6(0x2001, 0xdb8, 0, 32), "for documentation"),
-    (v6(0x3fff, 0, 0, 20), "for documentation"),
+    (v6(0x2001, 0xdb8, 0, 32), "reserved for documentation"),
+    (v6(0x3fff, 0, 0, 20), "reserved for documentation"),
     (v6(0x5f00, 0, 0, 16), "reserved for protocols"),
 ];
 
@@ -77,9 +80,9 @@ pub(super) fn refusal(address: IpAddr, policy: &Policy) -> Option<&'static str> 
         return None;
     }
     if refused.is_some() {
-        return Some("of the cluster itself");
+        return Some("an address of the cluster itself");
     }
-    let own = || is_own(address).then_some("this machine's own");
+    let own = || is_own(address).then_some("an address of this machine");
     match address {
         IpAddr::V4(address) => {
             let special = SPECIAL_V4.iter().find(|(net, _)| net.contains(&address));

@@ -42,7 +42,7 @@ impl Target {
             Some(host) if port != 0 => Ok(Self { host, port }),
             _ => Err(Refusal::new(
                 StatusCode::BAD_REQUEST,
-                format_args!("{host:?} with port {port} is no host to connect to"),
+                format_args!("{host:?} with port {port} is not a valid destination"),
             )),
         }
     }
@@ -76,7 +76,7 @@ impl Refusal {
     fn forbidden(target: &Target, why: impl Display) -> Self {
         Self::new(
             StatusCode::FORBIDDEN,
-            format_args!("the function may not connect to {target}: {why}"),
+            format_args!("the function is not allowed to connect to {target}: {why}"),
         )
     }
 
@@ -84,7 +84,7 @@ impl Refusal {
     pub(super) fn unreachable(target: &Target, why: impl Display) -> Self {
         Self::new(
             StatusCode::BAD_GATEWAY,
-            format_args!("no connection to {target}: {why}"),
+            format_args!("cannot connect to {target}: {why}"),
         )
     }
 }
@@ -132,7 +132,7 @@ impl Dialer {
             Refusal::new(
                 StatusCode::GATEWAY_TIMEOUT,
                 format_args!(
-                    "no connection to {target} within {:?}",
+                    "cannot connect to {target} within {:?}",
                     self.limits.connect_max
                 ),
             )
@@ -170,7 +170,7 @@ impl Dialer {
             return Err(Refusal::forbidden(
                 target,
                 format_args!(
-                    "this host is not among the function's allowed hosts. Whoever deploys the function can add {:?} to them",
+                    "this host is not in the function's allowed hosts; add {:?} to them and deploy again",
                     target.host
                 ),
             ));
@@ -179,8 +179,8 @@ impl Dialer {
             return Err(Refusal::forbidden(
                 target,
                 format_args!(
-                    "port 25 is closed, since spam from it gets the whole machine blocked. Hand in mail on port 465 or 587, or add \
-                     \"{target}\" to the function's allowed hosts, beside all others that it needs"
+                    "port 25 is blocked because spam sent from it can get the whole machine blocklisted; submit mail on port 465 or \
+                     587, or add \"{target}\" to the function's allowed hosts, along with every other host that it needs"
                 ),
             ));
         }
@@ -219,9 +219,12 @@ impl Dialer {
         found.truncate(self.limits.addresses_max);
         match refused {
             _ if !found.is_empty() => Ok(found),
-            None => Err(Refusal::unreachable(target, "the name has no address")),
+            None => Err(Refusal::unreachable(
+                target,
+                "the host name does not resolve to any address",
+            )),
             Some((address, rule)) => {
-                tracing::debug!(%target, %address, rule, "refused a connection of a function");
+                tracing::debug!(%target, %address, rule, "blocked an outbound connection from a function");
                 let net = IpNet::from(address);
                 Err(Refusal::forbidden(
                     target,

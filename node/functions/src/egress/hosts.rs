@@ -57,7 +57,7 @@ impl Allowed {
 /// Checks an entry of a function's list of hosts: `host`, `*.host` or `host:port`. The error says what is wrong.
 pub fn check_host(entry: &str) -> Result<(), String> {
     Allowed::parse(entry).map(drop).ok_or_else(|| {
-        format!("{entry:?} is no host: write `api.example.com`, `*.example.com` or `api.example.com:443`, without `https://` and path")
+        format!("{entry:?} is not a valid host; use `api.example.com`, `*.example.com` or `api.example.com:443`, without `https://` or a path")
     })
 }
 

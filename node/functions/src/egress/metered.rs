@@ -39,9 +39,7 @@ impl Metered {
     fn count(&self, bytes: usize) -> Result<(), Error> {
         let before = self.moved.fetch_add(bytes as u64, Ordering::Relaxed);
         if before.saturating_add(bytes as u64) > self.bytes_max {
-            return Err(Error::other(
-                "the connection has carried as many bytes as it may",
-            ));
+            return Err(Error::other("the connection has reached its byte limit"));
         }
         Ok(())
     }

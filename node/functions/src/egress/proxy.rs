@@ -53,7 +53,7 @@ pub(super) async fn serve(listener: TcpListener, dialer: Arc<Dialer>) {
                     connections.spawn(connection(stream, Arc::clone(&places), Arc::clone(&dialer)));
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "a function's connection could not be accepted");
+                    tracing::warn!(%error, "cannot accept a connection from a function");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
             },
@@ -66,7 +66,7 @@ async fn connection(mut stream: TcpStream, places: Arc<Semaphore>, dialer: Arc<D
     let limits = &dialer.limits;
     let Ok(Ok(_place)) = tokio::time::timeout(limits.wait_max, places.acquire()).await else {
         let text = format!(
-            "the function has {} connections open, as many as it may: close some, or reuse them\n",
+            "the function has reached its limit of {} open connections; close or reuse some\n",
             limits.connections_max
         );
         let head =
@@ -80,7 +80,7 @@ async fn connection(mut stream: TcpStream, places: Arc<Semaphore>, dialer: Arc<D
     let (stream, meter) = Metered::new(stream, limits.bytes_max);
     tokio::select! {
         () = talk(stream, &dialer) => {}
-        () = meter.idle(limits.idle_max) => tracing::debug!("closed an idle connection of a function"),
+        () = meter.idle(limits.idle_max) => tracing::debug!("closed an idle function connection"),
     }
 }
 
@@ -134,7 +134,7 @@ async fn forward(dialer: &Dialer, mut request: Request<Incoming>) -> Result<Answ
     let (Some("http"), Some(host)) = (uri.scheme_str(), uri.host()) else {
         return Err(Refusal::new(
             StatusCode::BAD_REQUEST,
-            "this is a proxy: send CONNECT, or a request for a whole http:// URL",
+            "this is a proxy; send CONNECT, or a request with an absolute http:// URL",
         ));
     };
     let port = uri.port_u16().unwrap_or(80);

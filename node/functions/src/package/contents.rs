@@ -29,7 +29,7 @@ impl Kind {
         if mode & SET_ID_BITS != 0 {
             return Err(refused(
                 path,
-                "is setuid or setgid; take the bit off (`chmod ug-s`)",
+                "is setuid or setgid; clear the bit (`chmod ug-s`)",
             ));
         }
         Ok(Self::File {
@@ -94,7 +94,7 @@ impl Contents {
                 return Err(refused(
                     &path,
                     format_args!(
-                        "and {:?} differ only in case or Unicode form, which not every file system tells apart",
+                        "and {:?} differ only in case or Unicode normalization, which some file systems do not distinguish",
                         there.path
                     ),
                 ));
@@ -111,14 +111,16 @@ impl Contents {
             let most = self.limits.entries_max;
             return Err(refused(
                 &path,
-                format_args!("is one entry too many: a package may hold {most} files and folders"),
+                format_args!("exceeds the limit of {most} files and folders in a package"),
             ));
         }
         self.paths_bytes += path.len();
         if self.paths_bytes > PATHS_BYTES_MAX {
             return Err(refused(
                 &path,
-                format_args!("is too much: all paths together may have {PATHS_BYTES_MAX} bytes"),
+                format_args!(
+                    "exceeds the limit of {PATHS_BYTES_MAX} bytes for all paths in a package"
+                ),
             ));
         }
         let index = self.entries.len();
@@ -142,7 +144,7 @@ impl Contents {
         refused(
             path,
             format_args!(
-                "is too much: the files of a package may have {most} bytes together. Leave out what the function does not need"
+                "exceeds the limit of {most} bytes for all files in a package; remove files that the function does not need"
             ),
         )
     }
@@ -206,12 +208,12 @@ impl Contents {
                 Kind::Folder => Ok(()),
                 Kind::File { .. } => Err(refused(
                     path,
-                    format_args!("lies in {parent:?}, which is a file"),
+                    format_args!("is inside {parent:?}, which is a file"),
                 )),
                 Kind::Link { .. } => Err(refused(
                     path,
                     format_args!(
-                        "lies behind the link {parent:?}; entries may lie in folders only"
+                        "is under the symbolic link {parent:?}; entries must be inside folders"
                     ),
                 )),
             },

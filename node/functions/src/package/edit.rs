@@ -97,7 +97,7 @@ const WRITTEN: Kind = Kind::File {
 fn named(path: &str) -> Result<String, PackageError> {
     let named = names::path(path.as_bytes())?;
     match named.is_empty() {
-        true => Err(refused(path, "names nothing in the package")),
+        true => Err(refused(path, "does not exist in the package")),
         false => Ok(named),
     }
 }
@@ -229,16 +229,24 @@ mod tests {
             (&[("../a", "")][..], &[][..], ["\"../a\"", "`..`"]),
             (&[("/etc/passwd", "")], &[], ["/etc/passwd", "absolute"]),
             (&[("a\\b", "")], &[], ["a\\\\b", "backslash"]),
-            (&[("", "")], &[], ["\"\"", "names nothing"]),
+            (&[("", "")], &[], ["\"\"", "does not exist"]),
             (&[("a", ""), ("./a", "")], &[], ["\"a\"", "twice"]),
             (&[("Index.js", "")], &[], ["Index.js", "only in case"]),
             (&[("lib", "")], &[], ["\"lib\"", "twice"]),
             (&[("index.js/a", "")], &[], ["index.js/a", "a file"]),
-            (&[("link/a", "")], &[], ["link/a", "behind the link"]),
-            (&[("large", &*long)], &[], ["\"large\"", "too much"]),
-            (&many, &[], ["one entry too many", "20 files and folders"]),
+            (
+                &[("link/a", "")],
+                &[],
+                ["link/a", "under the symbolic link"],
+            ),
+            (
+                &[("large", &*long)],
+                &[],
+                ["\"large\"", "bytes for all files"],
+            ),
+            (&many, &[], ["exceeds the limit", "20 files and folders"]),
             (&[], &["../lib"], ["\"../lib\"", "`..`"]),
-            (&[], &["."], ["\".\"", "names nothing"]),
+            (&[], &["."], ["\".\"", "does not exist"]),
         ] {
             let why = edited(Some(&base), edits(written, removed)).unwrap_err();
             let why = why.to_string();

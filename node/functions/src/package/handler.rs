@@ -31,12 +31,12 @@ pub fn check_function(folder: &Path, module: &str) -> Result<(), PackageError> {
         return Ok(());
     }
     let hint = if folder.join(format!("{module}.ts")).is_file() {
-        format!("; there is {module}.ts: compile it to JavaScript first")
+        format!("; found {module}.ts: compile it to JavaScript first")
     } else {
         String::new()
     };
     Err(PackageError::Refused(format!(
-        "the function has no module {module:?}: looked for {} at the top of its package{hint}",
+        "the function has no module {module:?}: looked for {} in the package root{hint}",
         looked_for.join(", ")
     )))
 }

@@ -110,20 +110,20 @@ fn each_trick_is_refused_with_the_entry_and_the_rule() {
         (vec![file("LIB/a"), file("lib/b")], ["LIB", "only in case"]),
         (
             vec![file("\u{e9}"), file("e\u{301}")],
-            ["\u{e9}", "Unicode form"],
+            ["\u{e9}", "Unicode normalization"],
         ),
-        (vec![file("./.")], ["\"\"", "own folder"]),
+        (vec![file("./.")], ["\"\"", "package root"]),
         (vec![file("a"), file("./a")], ["\"a\"", "twice"]),
         (vec![file("a"), file("a/b")], ["\"a/b\"", "a file"]),
         (vec![file("a/b"), link("a", "c")], ["\"a\"", "twice"]),
         (
             vec![link("a", "b"), file("a/c")],
-            ["\"a/c\"", "behind the link"],
+            ["\"a/c\"", "under the symbolic link"],
         ),
         (vec![link("a", "/etc")], ["\"/etc\"", "absolute"]),
         (
             vec![link("a/b", "../../c")],
-            ["\"a/b\"", "out of the package"],
+            ["\"a/b\"", "outside the package"],
         ),
         (
             vec![link("a/b", "c/../../d")],
@@ -145,11 +145,11 @@ fn each_trick_is_refused_with_the_entry_and_the_rule() {
                 0o644,
                 &vec![0; 21 << 20],
             )],
-            ["\"a\"", "too much"],
+            ["\"a\"", "bytes for all files"],
         ),
         (
             vec![b"not a header".repeat(100)],
-            ["no tar file", "damaged"],
+            ["not a tar file", "corrupt"],
         ),
     ] {
         let why = refusal(&entries);
@@ -188,9 +188,15 @@ fn zip_files_are_not_believed() {
             zip_refusal("a", b"harm", size(17 << 20)),
             "100 times its own size",
         ),
-        (zip_refusal("a", b"harm", size(3)), "more bytes"),
-        (zip_refusal("a", b"harm", size(5)), "fewer bytes"),
-        (zip_refusal("a", b"harm", size(u32::MAX)), "too much"),
+        (
+            zip_refusal("a", b"harm", size(3)),
+            "longer than its declared size",
+        ),
+        (
+            zip_refusal("a", b"harm", size(5)),
+            "shorter than its declared size",
+        ),
+        (zip_refusal("a", b"harm", size(u32::MAX)), "exceeds the"),
         (
             zip_refusal("a", b"harm", |zip| patch(zip, listed, 16, b"1234")),
             "checksum",
@@ -205,11 +211,11 @@ fn zip_files_are_not_believed() {
         ),
         (
             zip_refusal("a", b"harm", |zip| patch(zip, end, 10, &[3])),
-            "no zip file",
+            "not a zip file",
         ),
         (
             zip_refusal("a", b"harm", |zip| zip.truncate(zip.len() - 1)),
-            "no zip file",
+            "not a zip file",
         ),
     ] {
         assert!(why.contains(part), "{part}: {why}");

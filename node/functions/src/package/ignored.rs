@@ -29,12 +29,12 @@ impl Ignored {
         for line in lines {
             builder
                 .add_line(None, line)
-                .map_err(|error| refused(line, format_args!("is no pattern: {error}")))?;
+                .map_err(|error| refused(line, format_args!("is not a valid pattern: {error}")))?;
         }
         let built = builder.build();
-        built.map(Self).map_err(|error| {
-            PackageError::Refused(format!("the patterns of what to ignore: {error}"))
-        })
+        built
+            .map(Self)
+            .map_err(|error| PackageError::Refused(format!("invalid ignore patterns: {error}")))
     }
 
     /// Whether a path stays out, for itself or for a folder above it. As in git, what is in an ignored folder cannot be had back.

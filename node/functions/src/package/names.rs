@@ -25,7 +25,7 @@ pub(super) fn path(raw: &[u8]) -> Result<String, PackageError> {
     if names.len() > DEPTH_MAX {
         return Err(refused(
             text,
-            format_args!("lies deeper than {DEPTH_MAX} folders"),
+            format_args!("is nested deeper than {DEPTH_MAX} folders"),
         ));
     }
     if names.iter().any(|name| name.len() > NAME_BYTES_MAX) {
@@ -46,7 +46,7 @@ pub(super) fn link_target(path: &str, raw: &[u8]) -> Result<String, PackageError
         let shown = String::from_utf8_lossy(raw.get(..PATH_BYTES_MAX).unwrap_or(raw));
         refused(
             path,
-            format_args!("links to {shown:?}, which is no name that a package can hold"),
+            format_args!("links to {shown:?}, which is not a valid name in a package"),
         )
     })?;
     if target.is_empty() || target.starts_with('/') {
@@ -62,15 +62,17 @@ pub(super) fn link_target(path: &str, raw: &[u8]) -> Result<String, PackageError
     if names.iter().skip(ups).any(|name| *name == "..") {
         return Err(refused(
             path,
-            format_args!("links to {target:?}; `..` may stand only at the beginning of a link"),
+            format_args!(
+                "links to {target:?}; `..` is allowed only at the beginning of a link target"
+            ),
         ));
     }
     if ups > path.matches('/').count() {
         return Err(refused(
             path,
             format_args!(
-                "links to {target:?}, out of the package. If npm made it for a `file:` dependency, \
-                 `npm install --install-links` copies that instead"
+                "links to {target:?}, which is outside the package; if npm created the link for a `file:` dependency, use `npm \
+                 install --install-links` to copy the dependency instead"
             ),
         ));
     }
@@ -104,7 +106,7 @@ fn text(raw: &[u8]) -> Result<&str, PackageError> {
     if text.contains('\\') {
         return Err(refused(
             text,
-            "has a backslash in its name: a package made on Windows must have `/` between names",
+            "has a backslash in its name; a package created on Windows must use `/` as the path separator",
         ));
     }
     if text.chars().any(char::is_control) {

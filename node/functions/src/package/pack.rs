@@ -33,7 +33,7 @@ pub fn pack(
         if !facts.is_file() {
             return Err(refused(
                 &entry.path,
-                "changed while it was packed: pack again",
+                "changed while it was being packed; pack again",
             ));
         }
         give(facts.len(), &mut &file)
@@ -71,7 +71,7 @@ pub(super) fn list(
             } else if facts.is_file() {
                 Kind::file(&path, facts.mode())?
             } else {
-                return Err(refused(&path, "is neither a file nor a folder nor a link"));
+                return Err(refused(&path, "is not a file, folder or symbolic link"));
             };
             contents.add(path, kind)?;
         }
@@ -189,7 +189,7 @@ impl<'r> Exact<'r> {
         if self.input.read(&mut [0])? > 0 {
             return Err(std::io::Error::new(
                 ErrorKind::InvalidData,
-                "it holds more bytes than it should: pack again",
+                "it is longer than its declared size; pack again",
             ));
         }
         Ok(self.hasher.finalize())
@@ -205,7 +205,7 @@ impl Read for Exact<'_> {
         if read == 0 {
             return Err(std::io::Error::new(
                 ErrorKind::UnexpectedEof,
-                "it holds fewer bytes than it should: pack again",
+                "it is shorter than its declared size; pack again",
             ));
         }
         self.left -= read as u64;

@@ -89,7 +89,7 @@ impl<'r> TarReader<'r> {
             }
         }
         Err(PackageError::Refused(format!(
-            "the package has more than {EXTENSIONS_MAX} extensions before one entry"
+            "the package has more than {EXTENSIONS_MAX} tar extension headers before one entry"
         )))
     }
 
@@ -129,7 +129,7 @@ impl<'r> TarReader<'r> {
     fn extension(&mut self) -> Result<Vec<u8>, PackageError> {
         if self.left > EXTENSION_BYTES_MAX {
             return Err(PackageError::Refused(format!(
-                "the package has an extension of {} bytes; {EXTENSION_BYTES_MAX} are allowed",
+                "the package has a tar extension header of {} bytes, which exceeds the limit of {EXTENSION_BYTES_MAX}",
                 self.left
             )));
         }
@@ -183,7 +183,7 @@ impl Read for TarReader<'_> {
         if read == 0 {
             return Err(Error::new(
                 ErrorKind::UnexpectedEof,
-                "the package is cut short",
+                "the package is truncated",
             ));
         }
         self.left -= read as u64;
@@ -193,9 +193,9 @@ impl Read for TarReader<'_> {
 }
 
 fn cut_short() -> PackageError {
-    PackageError::Refused("the package is cut short: send it again".to_owned())
+    PackageError::Refused("the package is truncated; upload it again".to_owned())
 }
 
 fn damaged() -> PackageError {
-    PackageError::Refused("the package is no tar file, or is damaged".to_owned())
+    PackageError::Refused("the package is not a tar file, or is corrupt".to_owned())
 }

@@ -73,7 +73,7 @@ pub(super) fn fill(
             }
             return Err(refused(
                 &path,
-                "is the package's own folder, not something in it",
+                "is the package root, not an entry inside it",
             ));
         }
         let made = contents.entries().len();
@@ -86,7 +86,7 @@ pub(super) fn fill(
                 let made = folder.join(&entry.path);
                 std::fs::create_dir(&made)
                     .and_then(|()| set_mode(&made, entry.kind.mode()))
-                    .map_err(io(format_args!("make the folder {}", entry.path)))?;
+                    .map_err(io(format_args!("create the folder {}", entry.path)))?;
             }
         }
         if is_file {
@@ -101,7 +101,7 @@ pub(super) fn fill(
     for entry in contents.entries() {
         if let Kind::Link { target } = &entry.kind {
             symlink(target, folder.join(&entry.path))
-                .map_err(io(format_args!("make the link {}", entry.path)))?;
+                .map_err(io(format_args!("create the link {}", entry.path)))?;
         }
     }
     Ok(contents.summary())
@@ -122,11 +122,11 @@ pub(super) fn kind(path: &str, raw: &RawEntry) -> Result<Kind, PackageError> {
         EntryType::Char | EntryType::Block => "a device",
         EntryType::Fifo => "a FIFO",
         EntryType::GNUSparse => "a sparse file; pack it without `--sparse`",
-        _ => "of a kind that is not known",
+        _ => "of an unknown type",
     };
     Err(refused(
         path,
-        format_args!("is {what}: a package may hold files, folders and symbolic links"),
+        format_args!("is {what}: a package may contain only files, folders and symbolic links"),
     ))
 }
 

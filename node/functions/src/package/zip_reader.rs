@@ -57,7 +57,7 @@ impl<R: Read + Seek> ZipReader<R> {
         let most = limits.entries_max;
         if count > most {
             return Err(PackageError::Refused(format!(
-                "the zip file has {count} entries; a package may hold {most} files and folders"
+                "the zip file has {count} entries, which exceeds the limit of {most} files and folders in a package"
             )));
         }
         reader.seek(at)?;
@@ -83,8 +83,9 @@ impl<R: Read + Seek> ZipReader<R> {
             0 => Box::new(packed),
             8 => Box::new(DeflateDecoder::new(packed)),
             other => {
-                let rule =
-                    format!("is compressed by method {other}; use `deflate`, as most tools do");
+                let rule = format!(
+                    "uses unsupported compression method {other}; use `deflate`, the default of most tools"
+                );
                 return Err(refused(&name, rule));
             }
         };
@@ -235,7 +236,7 @@ impl Read for Checked<'_> {
         if read == 0 && !buffer.is_empty() && u64::from(self.crc.sum()) != self.expected {
             return Err(Error::new(
                 ErrorKind::InvalidData,
-                "the checksum is wrong: pack it again",
+                "checksum mismatch; pack it again",
             ));
         }
         Ok(read)
@@ -252,7 +253,7 @@ fn number(bytes: &[u8], at: usize, length: usize) -> u64 {
 }
 
 fn damaged() -> PackageError {
-    PackageError::Refused("the package is no zip file, or is damaged or cut short".to_owned())
+    PackageError::Refused("the package is not a zip file, or is corrupt or truncated".to_owned())
 }
 
 fn unreadable(error: Error) -> PackageError {

@@ -56,7 +56,7 @@ pub fn pack_zip<R: Read + Seek>(
             TYPE_LINK => Kind::Link {
                 target: link_target(&mut zip, &path, &entry)?,
             },
-            _ => return Err(refused(&path, "is neither a file nor a folder nor a link")),
+            _ => return Err(refused(&path, "is not a file, folder or symbolic link")),
         };
         files.insert(contents.add(path, kind)?, entry);
     }
@@ -73,7 +73,7 @@ pub fn pack_zip<R: Read + Seek>(
             return Err(refused(
                 &entry.path,
                 format_args!(
-                    "is too much: a zip file may hold {RATIO_MAX} times its own size, and this one holds more"
+                    "exceeds the expansion limit: a zip file may unpack to at most {RATIO_MAX} times its own size"
                 ),
             ));
         }

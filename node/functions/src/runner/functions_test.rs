@@ -152,7 +152,7 @@ async fn what_is_wrong_with_a_package_is_said_in_a_sentence() {
         (
             "member",
             "exports.handler = () => 1;",
-            r#"no function "main", it exports handler"#,
+            r#"no function "main" (it exports handler)"#,
         ),
         ("throws", "throw new Error('no settings');", "no settings"),
         ("exits", "process.exit(3);", "exit status: 3"),
@@ -244,10 +244,10 @@ async fn whatever_a_function_does_to_its_process_harms_only_its_own_call() {
     let version = Arc::new(version);
     for (event, part) in [
         ("exits", "exit status: 7"),
-        ("closes", "left its connection"),
-        ("garbles", "left its connection"),
+        ("closes", "closed its connection"),
+        ("garbles", "closed its connection"),
         ("aborts", "signal: 6"),
-        ("swells", "256 MiB of memory"),
+        ("swells", "memory limit of 256 MiB"),
         ("deaf", "exit status"),
         ("throws later", "too late"),
         ("prints", "time limit"),

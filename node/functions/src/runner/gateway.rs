@@ -27,7 +27,7 @@ pub(super) async fn accept(listener: TcpListener, gateway: Arc<dyn Gateway>) {
                 });
             }
             Err(error) => {
-                tracing::warn!(%error, "cannot accept connections of functions; trying again");
+                tracing::warn!(%error, "cannot accept connections from functions; retrying");
                 tokio::time::sleep(START_PAUSE).await;
             }
         }

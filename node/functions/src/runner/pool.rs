@@ -226,7 +226,7 @@ fn too_late() -> Answer {
 
 /// What callers are told from when the runner is stopped.
 fn stopping() -> CallError {
-    super::refused(Reason::Unavailable("this node is being stopped".into()))
+    super::refused(Reason::Unavailable("this node is shutting down".into()))
 }
 
 impl Pool {
@@ -292,7 +292,7 @@ impl Pool {
             };
             let (failures, left) = (group.failures, (*until - now).as_secs() + 1);
             return Err(Reason::NotLoaded(format!(
-                "{why} (failed {failures} times in a row; it is tried again in {left} s)"
+                "{why} (failed {failures} times in a row; next attempt in {left} s)"
             )));
         }
         if group.waiting.len() >= self.limits.queue_max {
@@ -301,7 +301,7 @@ impl Pool {
         if group.waiting.len() >= self.limits.queue_max {
             let (state, max) = (group.describe(), self.limits.queue_max);
             return Err(Reason::Overloaded(format!(
-                "{state}; {max} may wait: try again later"
+                "{state}; the queue limit is {max}; try again later"
             )));
         }
         let number = job.number;
@@ -493,7 +493,7 @@ impl Place {
                 Err(LoadError::Gone(why)) => {
                     attempts += 1;
                     if attempts >= GONE_MAX {
-                        let why = format!("workers for functions do not live: {why}");
+                        let why = format!("function workers keep exiting: {why}");
                         return self.failed(super::refused(Reason::Unavailable(why)));
                     }
                 }
@@ -638,7 +638,7 @@ impl Drop for Place {
             return;
         }
         if self.is_starting.load(Ordering::Relaxed) {
-            let why = "the worker's task broke off".to_owned();
+            let why = "the worker task ended unexpectedly".to_owned();
             self.failed(super::refused(Reason::Unavailable(why)));
         } else {
             self.close();

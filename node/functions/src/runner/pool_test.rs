@@ -72,7 +72,9 @@ async fn a_full_queue_and_a_passed_deadline_are_told_apart() {
     let answers = join_all(calls).await;
     let refused: Vec<&CallError> = answers.iter().filter_map(|it| it.as_ref().err()).collect();
     assert_eq!(refused.len(), 2);
-    assert!(matches!(&refused[0].reason, Reason::Overloaded(why) if why.contains("2 may wait")));
+    assert!(
+        matches!(&refused[0].reason, Reason::Overloaded(why) if why.contains("queue limit is 2;"))
+    );
     busy.await.unwrap().unwrap();
 }
 
@@ -139,7 +141,7 @@ async fn a_function_that_cannot_be_loaded_is_left_alone_for_a_while() {
     assert!(begin.elapsed() < Duration::from_secs(1));
     let text = error.to_string();
     assert!(
-        text.contains("no settings") && text.contains("tried again in"),
+        text.contains("no settings") && text.contains("next attempt in"),
         "{text}"
     );
 }

@@ -140,7 +140,7 @@ impl Shelf {
                     count.fetch_add(1, Ordering::Relaxed);
                     place.send(made);
                     if let Some(error) = failed {
-                        tracing::warn!(error, "cannot start a worker for functions; trying again");
+                        tracing::warn!(error, "cannot start a function worker; retrying");
                         tokio::time::sleep(START_PAUSE).await;
                     }
                 }
@@ -154,7 +154,7 @@ impl Shelf {
 
     async fn take(&self) -> Ready {
         let Some(next) = self.ready.lock().await.recv().await else {
-            return Err(SandboxError::Refused("this node is being stopped".into()));
+            return Err(SandboxError::Refused("this node is shutting down".into()));
         };
         self.count.fetch_sub(1, Ordering::Relaxed);
         next
@@ -175,10 +175,11 @@ impl Prewarmed {
             Preload::open(preload, seen)
         });
         if let (Some(folder), None) = (&options.preload, &preload) {
-            tracing::warn!(?folder, "there are no packages to load ahead for functions");
+            tracing::warn!(?folder, "no packages found to preload for functions");
         }
         let listening = gateway::listen().await;
-        let (listener, gateway_port) = listening.map_err(io("listen for functions"))?;
+        let (listener, gateway_port) =
+            listening.map_err(io("listen for connections from functions"))?;
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let policy = Arc::new(options.policy);
         let maker = Arc::new(Maker {

@@ -96,7 +96,8 @@ impl Groups {
                 Err(error) => why = Some(format!("{}: {error}", folder.display())),
             }
         }
-        let why = why.or_else(|| Some("the machine has no such controller".to_owned()));
+        let why = why
+            .or_else(|| Some("the cgroup controller is not available on this machine".to_owned()));
         let is_complete = groups.folders.len() == Controller::ALL.len();
         (groups, why.filter(|_| !is_complete))
     }
@@ -312,7 +313,7 @@ fn delegate(own: &Path) -> io::Result<Vec<(Controller, PathBuf)>> {
     };
     let wanted: Vec<_> = Controller::ALL.into_iter().filter(wanted).collect();
     if wanted.is_empty() {
-        return Err(io::Error::other("it has no controllers"));
+        return Err(io::Error::other("the cgroup has no controllers"));
     }
     let names: Vec<_> = wanted
         .iter()

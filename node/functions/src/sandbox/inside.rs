@@ -77,7 +77,7 @@ fn refuse(control: &OwnedFd, refusal: &Refusal) -> i32 {
 }
 
 fn keep(control: &OwnedFd) -> Result<i32, Refusal> {
-    let lost = |error| Refusal::new("hear from the host", error);
+    let lost = |error| Refusal::new("communicate with the host process", error);
     let mut inbox = Inbox::default();
     let setup: Setup = inbox.receive(control).map_err(lost)?;
     let mut channel = Some(inbox.take_file().map_err(lost)?);
@@ -95,7 +95,7 @@ fn keep(control: &OwnedFd) -> Result<i32, Refusal> {
     }
 
     let (mut go, mut wait) =
-        UnixStream::pair().map_err(|error| Refusal::new("make a socket", error))?;
+        UnixStream::pair().map_err(|error| Refusal::new("create a socket", error))?;
     let namespaces = CloneFlags::CLONE_NEWUSER
         | CloneFlags::CLONE_NEWNS
         | CloneFlags::CLONE_NEWPID
@@ -107,17 +107,18 @@ fn keep(control: &OwnedFd) -> Result<i32, Refusal> {
         // Without the exit of the program other threads would stay.
         std::process::exit(refuse(control, &refusal));
     })
-    .map_err(|error| Refusal::new("make namespaces", error))?;
+    .map_err(|error| Refusal::new("create namespaces", error))?;
     // As long as somebody else has the worker's standard input, the host does not see that it was closed.
     drop(channel.take());
 
-    let refuse = |error: rustix::io::Errno| Refusal::new("hold the first process", error.into());
+    let refuse =
+        |error: rustix::io::Errno| Refusal::new("open a pidfd for the init process", error.into());
     let child = Pid::from_raw(child.as_raw()).ok_or_else(|| refuse(rustix::io::Errno::SRCH))?;
     let handle = pidfd_open(child, PidfdFlags::empty()).map_err(refuse)?;
     send(control, &Said::Born, &[handle.as_fd()]).map_err(lost)?;
     let is_nobody = map_users(child).map_err(|error| Refusal::new("map users", error))?;
     go.write_all(&[u8::from(is_nobody)])
-        .map_err(|error| Refusal::new("start the first process", error))?;
+        .map_err(|error| Refusal::new("start the init process", error))?;
     loop {
         match rustix::process::waitpid(Some(child), WaitOptions::empty()) {
             Ok(Some((_, status))) => return Ok(code(status)),
@@ -158,16 +159,16 @@ fn init(
     let _ = set_parent_process_death_signal(Some(Signal::KILL));
     let mut is_nobody = [0];
     wait.read_exact(&mut is_nobody)
-        .map_err(|error| Refusal::new("wait for the keeper", error))?;
+        .map_err(|error| Refusal::new("wait for the supervisor process", error))?;
     die_with_keeper()?;
     let (user, change) = match is_nobody {
         [0] => (SOMEBODY, None),
         _ => (NOBODY, Some(NOBODY)),
     };
     nix::unistd::sethostname("function")
-        .map_err(|error| Refusal::new("name the host", error.into()))?;
+        .map_err(|error| Refusal::new("set the host name", error.into()))?;
     let listeners =
-        network::listen().map_err(|error| Refusal::new("make a network of its own", error))?;
+        network::listen().map_err(|error| Refusal::new("set up the network namespace", error))?;
     let root = root::build(setup, user)?;
     let place = Place {
         root,
@@ -179,7 +180,8 @@ fn init(
 
 /// The kernel forgets this when a process changes its user.
 fn die_with_keeper() -> Result<(), Refusal> {
-    let refuse = |error: rustix::io::Errno| Refusal::new("tie processes together", error.into());
+    let refuse =
+        |error: rustix::io::Errno| Refusal::new("set the parent-death signal", error.into());
     set_parent_process_death_signal(Some(Signal::KILL)).map_err(refuse)?;
     // The worker may be the same user; this keeps it away from this process's memory and files.
     set_dumpable_behavior(DumpableBehavior::NotDumpable).map_err(refuse)
@@ -207,7 +209,7 @@ fn serve(
     let worker = Worker::new(setup, place.as_ref(), channel);
     let user = worker.user;
     let found = start(setup.clone(), worker)?;
-    let lost = |error| Refusal::new("tell the host", error);
+    let lost = |error| Refusal::new("send status to the host process", error);
     match place {
         Some(place) => {
             let found = Found {

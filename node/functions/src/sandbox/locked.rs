@@ -83,11 +83,12 @@ async fn start(
     namespaces: bool,
     priority: Priority,
 ) -> Result<(Sandbox, Found), SandboxError> {
-    let socket = io_error("make a socket");
+    let socket = io_error("create a socket");
     let (control, inside) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
     let (channel, input) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
     let control = into_tokio(control).map_err(socket)?;
-    let refuse = |error: io::Error| SandboxError::Refused(format!("make a control group: {error}"));
+    let refuse =
+        |error: io::Error| SandboxError::Refused(format!("create a control group: {error}"));
     let parent = Arc::clone(groups);
     let group = blocking(move || parent.create(priority))
         .await
@@ -95,7 +96,7 @@ async fn start(
     let tmp = if namespaces {
         None
     } else {
-        Some(TempDir::new().map_err(io_error("make a temporary folder"))?)
+        Some(TempDir::new().map_err(io_error("create a temporary directory"))?)
     };
     let setup = Setup {
         namespaces,
@@ -113,7 +114,7 @@ async fn start(
         }),
     };
     let (program, arguments) = options.launcher.split_first().ok_or_else(|| {
-        io_error("start a sandbox")(io::Error::other("no program is given as its launcher"))
+        io_error("start a sandbox")(io::Error::other("no launcher program is configured"))
     })?;
     let mut launcher = Command::new(program);
     launcher
@@ -129,7 +130,7 @@ async fn start(
         .map_err(io_error("start the sandbox's launcher"))?;
     let number = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
     let keeper = number.ok_or_else(|| io_error("start a sandbox")(ErrorKind::NotFound.into()))?;
-    send(&control, &setup, &[input.as_fd()]).map_err(io_error("set a sandbox up"))?;
+    send(&control, &setup, &[input.as_fd()]).map_err(io_error("set up a sandbox"))?;
     drop(input);
 
     let mut inbox = Inbox::default();
@@ -196,7 +197,7 @@ async fn hear<T: DeserializeOwned>(
     control: &UnixStream,
     inbox: &mut Inbox,
 ) -> Result<T, SandboxError> {
-    let lost = io_error("hear from the sandbox");
+    let lost = io_error("receive a message from the sandbox");
     loop {
         if let Some(message) = inbox.take().map_err(lost)? {
             return Ok(message);
@@ -209,7 +210,7 @@ async fn hear<T: DeserializeOwned>(
 fn unexpected(said: Said) -> SandboxError {
     SandboxError::Refused(match said {
         Said::Failed(why) => why,
-        said => format!("the inside said {said:?} out of turn"),
+        said => format!("unexpected message from the sandbox: {said:?}"),
     })
 }
 
@@ -287,7 +288,7 @@ impl Locked {
             .as_ref()
             .map(|group| group.stand_back(stands_back));
         if let Some(Err(error)) = weighed {
-            tracing::debug!(%error, "weigh a worker");
+            tracing::debug!(%error, "cannot set a worker's CPU weight");
         }
     }
 

@@ -129,7 +129,7 @@ pub enum SandboxError {
         error: io::Error,
     },
     /// The inside said why.
-    #[error("the sandbox cannot be made: {0}")]
+    #[error("cannot create the sandbox: {0}")]
     Refused(String),
 }
 
@@ -179,7 +179,7 @@ impl Launcher {
         // A worker finds them in another tree, where symlinks would lead astray.
         let node = options.node.canonicalize();
         options.node = node.map_err(|error| missing(&options.node, error))?;
-        let folder = io_error("make the folders of scripts and packages");
+        let folder = io_error("create the script and package directories");
         for own in [&options.scripts, &options.packages] {
             std::fs::create_dir_all(own).map_err(folder)?;
         }

@@ -24,10 +24,10 @@ pub(super) struct Open {
 /// Starts Node.js as a child, with a socket for its standard input.
 pub(super) fn launch(options: &SandboxOptions) -> Result<Sandbox, SandboxError> {
     let (ours, theirs) =
-        std::os::unix::net::UnixStream::pair().map_err(io_error("make a socket"))?;
+        std::os::unix::net::UnixStream::pair().map_err(io_error("create a socket"))?;
     ours.set_nonblocking(true)
-        .map_err(io_error("make a socket"))?;
-    let channel = UnixStream::from_std(ours).map_err(io_error("make a socket"))?;
+        .map_err(io_error("create a socket"))?;
+    let channel = UnixStream::from_std(ours).map_err(io_error("create a socket"))?;
     let mut child = Command::new(&options.node)
         .arg(options.scripts.join(WORKER_SCRIPT))
         .env_clear()

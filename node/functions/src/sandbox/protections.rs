@@ -69,7 +69,9 @@ fn has_namespaces(facts: Facts<'_>) -> bool {
 }
 
 fn why_less(facts: Facts<'_>) -> String {
-    let why = facts.refused.unwrap_or("less isolation was asked for");
+    let why = facts
+        .refused
+        .unwrap_or("a lower isolation level is configured");
     why.to_owned()
 }
 
@@ -87,14 +89,14 @@ fn degraded(how: impl Into<String>) -> ProtectionState {
 fn files(facts: Facts<'_>) -> ProtectionState {
     match (has_namespaces(facts), &facts.found.landlock) {
         (true, None) => ProtectionState::Enforced,
-        (true, Some(missing)) => degraded(format!("by mounts alone: {missing}")),
+        (true, Some(missing)) => degraded(format!("enforced by mounts only: {missing}")),
         (false, None) => degraded(format!(
             "functions can read the machine's programs and each other's packages: {}",
             why_less(facts)
         )),
         (false, Some(missing)) => absent(
             format!("{}; {missing}", why_less(facts)),
-            "use Linux 6.12 or later with `landlock` among the kernel's `lsm=`",
+            "use Linux 6.12 or later with `landlock` in the kernel's `lsm=` parameter",
         ),
     }
 }
@@ -112,7 +114,7 @@ fn processes(facts: Facts<'_>) -> ProtectionState {
     match (has_namespaces(facts), is_limited) {
         (true, true) => ProtectionState::Enforced,
         (true, false) => degraded(
-            "a function sees its own only, but may start any number of them; Linux 5.14 or a control group would limit them",
+            "a function sees only its own processes, but can start any number of them; Linux 5.14 or a control group is required to limit them",
         ),
         (false, _) => degraded(format!(
             "functions see the machine's processes, but cannot signal them: {}",
@@ -125,7 +127,7 @@ fn group_missing(facts: Facts<'_>) -> String {
     let why = facts
         .no_group
         .map_or_else(|| why_less(facts), str::to_owned);
-    format!("{why}; for control groups run as root, or as a systemd service with `Delegate=yes`")
+    format!("{why}; to use control groups, run as root or as a systemd service with `Delegate=yes`")
 }
 
 fn memory(facts: Facts<'_>) -> ProtectionState {
@@ -133,7 +135,7 @@ fn memory(facts: Facts<'_>) -> ProtectionState {
         ProtectionState::Enforced
     } else {
         degraded(format!(
-            "looked at every 20 to 250 ms and not limited between: {}",
+            "checked every 20 to 250 ms and not limited between checks: {}",
             group_missing(facts)
         ))
     }
@@ -144,7 +146,7 @@ fn processor(facts: Facts<'_>) -> ProtectionState {
         ProtectionState::Enforced
     } else {
         degraded(format!(
-            "by a lower priority alone: {}",
+            "limited only by a lower scheduling priority: {}",
             group_missing(facts)
         ))
     }
@@ -173,8 +175,8 @@ fn remedy(settings: &Path) -> String {
         return "sysctl -w kernel.unprivileged_userns_clone=1".to_owned();
     }
     if is("kernel/apparmor_restrict_unprivileged_userns", "1") {
-        return "sysctl -w kernel.apparmor_restrict_unprivileged_userns=0, or for yunbase alone an AppArmor profile: \
-            `profile yunbase /path/to/yunbase flags=(unconfined) { userns, }` in /etc/apparmor.d/yunbase, then \
+        return "sysctl -w kernel.apparmor_restrict_unprivileged_userns=0, or, to allow only yunbase, add the AppArmor profile \
+            `profile yunbase /path/to/yunbase flags=(unconfined) { userns, }` to /etc/apparmor.d/yunbase, then run \
             `apparmor_parser -r /etc/apparmor.d/yunbase`"
             .to_owned();
     }
@@ -183,7 +185,7 @@ fn remedy(settings: &Path) -> String {
             --security-opt systempaths=unconfined"
             .to_owned();
     }
-    "in a systemd service remove `RestrictNamespaces=` and `SystemCallFilter=`; in a container allow it to make user namespaces"
+    "in a systemd service, remove `RestrictNamespaces=` and `SystemCallFilter=`; in a container, allow the creation of user namespaces"
         .to_owned()
 }
 

@@ -86,7 +86,7 @@ pub(super) fn send(
     if sent == line.len() {
         Ok(())
     } else {
-        Err(io::Error::other("the message was cut"))
+        Err(io::Error::other("the message was truncated"))
     }
 }
 
@@ -138,7 +138,7 @@ impl Inbox {
     pub(super) fn take_file(&mut self) -> io::Result<OwnedFd> {
         self.files
             .pop_front()
-            .ok_or_else(|| io::Error::other("an open file is missing"))
+            .ok_or_else(|| io::Error::other("an expected file descriptor is missing"))
     }
 
     /// Waits for the next message on a blocking socket.

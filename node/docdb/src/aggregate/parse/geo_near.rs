@@ -21,7 +21,7 @@ impl Parser<'_> {
     ) -> Result<()> {
         if position > 0 || self.in_facet {
             return Err(Error::invalid(
-                "stage '$geoNear' reads a collection by an index, so it can only be the first of a pipeline, and not inside '$facet'",
+                "stage '$geoNear' uses an index, so it must be the first stage of a pipeline and is not allowed inside '$facet'",
             ));
         }
         check_members(
@@ -45,7 +45,7 @@ impl Parser<'_> {
             None | Some(RawBsonRef::Boolean(_)) => {}
             Some(_) => {
                 return Err(Error::invalid(
-                    "'spherical' of stage '$geoNear' is true or false",
+                    "'spherical' of stage '$geoNear' must be true or false",
                 ));
             }
         }
@@ -106,7 +106,9 @@ fn multiplier(spec: &RawDocument) -> Result<f64> {
             .map(Number::as_f64)
             .filter(|factor| *factor >= 0.0)
             .ok_or_else(|| {
-                Error::invalid("'distanceMultiplier' of stage '$geoNear' is a number from 0")
+                Error::invalid(
+                    "'distanceMultiplier' of stage '$geoNear' must be a non-negative number",
+                )
             }),
     }
 }

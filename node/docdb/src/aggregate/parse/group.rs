@@ -49,7 +49,7 @@ impl Parser<'_> {
             }
             if name.is_empty() || name.starts_with('$') || name.contains('.') || name == "_id" {
                 return Err(Error::invalid(format!(
-                    "'{name}' cannot be a field of stage '{stage}'; use a name without dot and dollar"
+                    "'{name}' is not a valid field name in stage '{stage}'; use a name without '.' or '$'"
                 )));
             }
             if fields.iter().any(|field| *field.name == *name) {
@@ -59,7 +59,7 @@ impl Parser<'_> {
             }
             if fields.len() >= GROUP_FIELDS_MAX {
                 return Err(Error::invalid(format!(
-                    "stage '{stage}' has more than {GROUP_FIELDS_MAX} fields; drop some"
+                    "stage '{stage}' has more than {GROUP_FIELDS_MAX} fields; remove some"
                 )));
             }
             let (operator, argument) = self.accumulator(stage, name, value)?;
@@ -136,7 +136,7 @@ impl Parser<'_> {
         let by = self.group_by(stage, required(stage, spec, "groupBy")?)?;
         let RawBsonRef::Array(list) = required(stage, spec, "boundaries")? else {
             return Err(Error::invalid(
-                "'boundaries' of stage '$bucket' is an array",
+                "'boundaries' of stage '$bucket' must be an array",
             ));
         };
         let mut boundaries: Vec<RawBson> = Vec::new();
@@ -146,13 +146,13 @@ impl Parser<'_> {
                 let (last, next) = (last.as_raw_bson_ref(), boundary.as_raw_bson_ref());
                 if rank_of(last) != rank_of(next) || !compare(last, next).is_lt() {
                     return Err(Error::invalid(
-                        "'boundaries' of stage '$bucket' must be of one type and ascend",
+                        "'boundaries' of stage '$bucket' must be of one type and in ascending order",
                     ));
                 }
             }
             if boundaries.len() > BUCKETS_MAX {
                 return Err(Error::invalid(format!(
-                    "stage '$bucket' has more than {BUCKETS_MAX} buckets; make them larger"
+                    "stage '$bucket' has more than {BUCKETS_MAX} buckets; use larger buckets"
                 )));
             }
             boundaries.push(boundary);
@@ -173,7 +173,7 @@ impl Parser<'_> {
                     && compare(value, most.as_raw_bson_ref()).is_lt()
                 {
                     return Err(Error::invalid(
-                        "'default' of stage '$bucket' must lie outside of the boundaries",
+                        "'default' of stage '$bucket' must be outside the boundaries",
                     ));
                 }
                 Some(default)
@@ -202,7 +202,7 @@ impl Parser<'_> {
         let buckets = count(stage, required(stage, spec, "buckets")?, 1)?;
         if buckets > BUCKETS_MAX as u64 {
             return Err(Error::invalid(format!(
-                "stage '$bucketAuto' has more than {BUCKETS_MAX} buckets; make them larger"
+                "stage '$bucketAuto' has more than {BUCKETS_MAX} buckets; use larger buckets"
             )));
         }
         Ok(BucketAuto {
@@ -220,7 +220,7 @@ impl Parser<'_> {
         };
         if !is_expression {
             return Err(Error::invalid(format!(
-                "'groupBy' of stage '{stage}' is a field path such as '$age' or an expression object, not a {}",
+                "'groupBy' of stage '{stage}' must be a field path such as '$age' or an expression object, not a {}",
                 type_name(value)
             )));
         }
@@ -233,7 +233,7 @@ impl Parser<'_> {
         let constant = expression.fold()?;
         constant.ok_or_else(|| {
             Error::invalid(format!(
-                "'{member}' of stage '$bucket' takes constants, not expressions of the document"
+                "'{member}' of stage '$bucket' takes constants, not expressions that depend on the document"
             ))
         })
     }

@@ -114,7 +114,7 @@ impl Parser<'_> {
                 .is_some_and(|first| first.is_ascii_lowercase() || !first.is_ascii());
             if !begins || !chars.all(|c| c.is_ascii_alphanumeric() || c == '_' || !c.is_ascii()) {
                 return Err(Error::invalid(format!(
-                    "'let' of stage '$lookup': '{name}' cannot name a variable; begin with a lower-case letter"
+                    "'let' of stage '$lookup': '{name}' is not a valid variable name; begin with a lower-case letter"
                 )));
             }
             definitions.push((name.to_owned(), self.expression(value)?));
@@ -170,7 +170,7 @@ fn depth_max(value: RawBsonRef<'_>) -> Result<u64> {
     let depth = count("$graphLookup", value, 0)?;
     if depth > GRAPH_LOOKUP_DEPTH_MAX {
         return Err(Error::invalid(format!(
-            "'maxDepth' of stage '$graphLookup' is at most {GRAPH_LOOKUP_DEPTH_MAX}"
+            "'maxDepth' of stage '$graphLookup' must be at most {GRAPH_LOOKUP_DEPTH_MAX}"
         )));
     }
     Ok(depth)

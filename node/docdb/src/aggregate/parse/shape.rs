@@ -34,7 +34,7 @@ impl Parser<'_> {
             seen.included.as_ref().or(seen.computed.as_ref()),
         ) {
             return Err(Error::invalid(format!(
-                "stage '$project' excludes '{excluded}' and includes or computes '{other}'; do one of them (only '_id' may differ)"
+                "stage '$project' excludes '{excluded}' and includes or computes '{other}'; use either inclusion or exclusion (only '_id' may differ)"
             )));
         }
         let only_id = seen.included.is_none() && seen.computed.is_none();
@@ -163,7 +163,7 @@ pub(super) fn unset(value: RawBsonRef<'_>) -> Result<Shape> {
         check_count("$unset", fields)?;
         let text = value.as_str().ok_or_else(|| {
             Error::invalid(format!(
-                "stage '$unset' takes paths of fields, not a {}",
+                "stage '$unset' takes field paths, not a {}",
                 type_name(value)
             ))
         })?;
@@ -189,7 +189,7 @@ fn is_operator(document: &RawDocument) -> Result<bool> {
 fn check_count(stage: &str, fields: usize) -> Result<()> {
     if fields > PROJECTION_FIELDS_MAX {
         return Err(Error::invalid(format!(
-            "stage '{stage}' has more than {PROJECTION_FIELDS_MAX} fields; drop some"
+            "stage '{stage}' has more than {PROJECTION_FIELDS_MAX} fields; remove some"
         )));
     }
     Ok(())

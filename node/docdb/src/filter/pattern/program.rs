@@ -77,14 +77,14 @@ pub(super) enum Inst {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Refusal {
     #[error(
-        "with its repetitions written out it has more than {INSTRUCTIONS_MAX} instructions; repeat less"
+        "it expands to more than {INSTRUCTIONS_MAX} instructions; use smaller repetition counts"
     )]
     TooLarge,
     #[error("{0} is not supported")]
     Unsupported(String),
-    #[error("the class {0} is unknown or malformed")]
+    #[error("the character class {0} is unknown or malformed")]
     Class(String),
-    #[error("it refers to group {0}, which it does not have")]
+    #[error("it refers to group {0}, which does not exist")]
     Group(usize),
 }
 
@@ -223,13 +223,13 @@ impl Compiler {
                 false_branch,
             } => self.conditional(condition, true_branch, false_branch)?,
             Expr::BackrefExistsCondition { .. } => {
-                return Err(unsupported("a condition on a level of recursion"));
+                return Err(unsupported("a condition on a recursion level"));
             }
             Expr::SubroutineCall(_) | Expr::DefineGroup { .. } => {
-                return Err(unsupported("a call of a group"));
+                return Err(unsupported("a subroutine call to a group"));
             }
             Expr::BackrefWithRelativeRecursionLevel { .. } => {
-                return Err(unsupported("a reference to a level of recursion"));
+                return Err(unsupported("a reference to a recursion level"));
             }
             Expr::BacktrackingControlVerb(_) => {
                 return Err(unsupported("a backtracking verb such as (*SKIP)"));

@@ -252,15 +252,15 @@ fn engines_are_chosen_by_need() {
 #[test]
 fn what_the_machine_does_not_run_is_refused_by_name() {
     for (pattern, why) in [
-        (r"(a|b\g<1>)", "call of a group"),
+        (r"(a|b\g<1>)", "call to a group"),
         ("a(*SKIP)b", "backtracking verb"),
         ("(?~abc)", "absent operator"),
         (r"(?=a)\2", "group 2"),
         (r"(?=[\p{Nonsense}])", "class ["),
-        ("(?:(?:ab(?=c)){1000}){1000}", "repetitions written out"),
+        ("(?:(?:ab(?=c)){1000}){1000}", "expands to more than"),
         (
             "(?:(?:(?:a(?=b)){0}){99999}){99999}",
-            "repetitions written out",
+            "expands to more than",
         ),
     ] {
         let error = Pattern::compile(pattern, "").unwrap_err();

@@ -215,7 +215,7 @@ fn what_cannot_be_is_refused_by_name() {
     );
     refused(
         doc! { "loc": { "$geoWithin": { "$geometry": point(0., 0.) } } },
-        "areas",
+        "enclose an area",
     );
     refused(
         doc! { "loc": { "$geoWithin": { "$centerSphere": [[0, 0]] } } },

@@ -15,7 +15,7 @@ pub(super) fn fork_into(namespaces: CloneFlags, child: impl FnMut() -> isize) ->
     // Locks that another thread holds would stay locked in the child for ever.
     if std::fs::read_dir("/proc/self/task")?.count() != 1 {
         return Err(io::Error::other(
-            "the launcher has several threads: call `inside` first in `main`",
+            "the launcher has multiple threads; call `inside` first in `main`",
         ));
     }
     let mut stack = vec![0; STACK];

@@ -60,7 +60,7 @@ pub(super) fn limit(setup: &Setup) -> Result<(), Refusal> {
 
 /// Takes all rights of root from this thread, for good. `user`: whom it becomes, if another.
 pub(super) fn give_up_rights(user: Option<u32>) -> Result<(), Refusal> {
-    let refuse = |error: rustix::io::Errno| Refusal::new("give up capabilities", error.into());
+    let refuse = |error: rustix::io::Errno| Refusal::new("drop capabilities", error.into());
     for capability in 0..u64::BITS {
         let capability = CapabilitySet::from_bits_retain(1 << capability);
         // The first number that this kernel does not know is the end. Without the right to do this there is nothing to take.
@@ -88,10 +88,11 @@ pub(super) fn give_up_rights(user: Option<u32>) -> Result<(), Refusal> {
 pub(super) fn restrict(setup: &Setup) -> Found {
     let landlock = match restrict_files(setup) {
         Ok(RulesetStatus::FullyEnforced) => None,
-        Ok(RulesetStatus::PartiallyEnforced) => {
-            Some("this kernel has a part of Landlock only; Linux 6.12 has all of it".to_owned())
-        }
-        Ok(RulesetStatus::NotEnforced) => Some("this kernel has no Landlock".to_owned()),
+        Ok(RulesetStatus::PartiallyEnforced) => Some(
+            "this kernel supports Landlock only partially; full support requires Linux 6.12"
+                .to_owned(),
+        ),
+        Ok(RulesetStatus::NotEnforced) => Some("this kernel does not support Landlock".to_owned()),
         Err(error) => Some(error.to_string()),
     };
     Found {

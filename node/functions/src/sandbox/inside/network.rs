@@ -54,6 +54,6 @@ fn switch_on() -> io::Result<()> {
     match code {
         Some(0) => Ok(()),
         Some(code) => Err(io::Error::from_raw_os_error(-code)),
-        None => Err(io::Error::other("the answer is too short")),
+        None => Err(io::Error::other("the netlink response is too short")),
     }
 }

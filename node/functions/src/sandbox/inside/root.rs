@@ -67,7 +67,7 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
     let plain = MountFlags::NOSUID | MountFlags::NODEV;
     mount("tmpfs", "/tmp", "tmpfs", plain, c"size=1m,mode=755")
         .map_err(|error| refuse("mount a tmpfs")(error.into()))?;
-    fs::create_dir("/tmp/old").map_err(refuse("make the root"))?;
+    fs::create_dir("/tmp/old").map_err(refuse("create the root file system"))?;
     rustix::process::pivot_root("/tmp", "/tmp/old")
         .map_err(|error| refuse("change the root")(error.into()))?;
     std::env::set_current_dir("/").map_err(refuse("change the root"))?;
@@ -77,49 +77,51 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
         if let Ok(target) = fs::read_link(&old) {
             symlink(target, new).map_err(refuse("link programs"))?;
         } else if old.is_dir() {
-            show(&old, &new, true).map_err(refuse("show programs"))?;
+            show(&old, &new, true).map_err(refuse("mount programs"))?;
         }
     }
     for name in SETTINGS {
         let old = Path::new(OLD).join(name);
         if old.exists() {
-            show(&old, &Path::new("/").join(name), true).map_err(refuse("show certificates"))?;
+            show(&old, &Path::new("/").join(name), true).map_err(refuse("mount certificates"))?;
         }
     }
     for name in DEVICES {
         let new = Path::new("/").join(name);
-        show(&Path::new(OLD).join(name), &new, false).map_err(refuse("show devices"))?;
+        show(&Path::new(OLD).join(name), &new, false).map_err(refuse("mount devices"))?;
     }
     write_settings(user).map_err(refuse("write /etc"))?;
     let node = if setup.node.starts_with("/usr") {
         setup.node.clone()
     } else {
         let node = PathBuf::from("/runtime/node");
-        show(&in_old(&setup.node), &node, true).map_err(refuse("show Node.js"))?;
+        show(&in_old(&setup.node), &node, true).map_err(refuse("mount Node.js"))?;
         node
     };
-    show(&in_old(&setup.scripts), Path::new(SCRIPTS), true).map_err(refuse("show the scripts"))?;
+    show(&in_old(&setup.scripts), Path::new(SCRIPTS), true).map_err(refuse("mount the scripts"))?;
     if let Some(shared) = &setup.shared {
-        show(&in_old(shared), Path::new(SHARED), true).map_err(refuse("show what is shared"))?;
+        show(&in_old(shared), Path::new(SHARED), true)
+            .map_err(refuse("mount the shared directory"))?;
     }
     show(&in_old(&setup.packages), Path::new(PACKAGES), true)
-        .map_err(refuse("show the packages"))?;
-    fs::create_dir_all(PACKAGE).map_err(refuse("make the package's folder"))?;
+        .map_err(refuse("mount the packages"))?;
+    fs::create_dir_all(PACKAGE).map_err(refuse("create the package directory"))?;
 
-    fs::create_dir("/proc").map_err(refuse("make /proc"))?;
+    fs::create_dir("/proc").map_err(refuse("create /proc"))?;
     let locked = plain | MountFlags::NOEXEC | MountFlags::RDONLY;
     // Refused where some of the machine's own /proc is hidden from us, as in many containers.
     let proc = mount("proc", "/proc", "proc", locked, c"").err();
-    fs::create_dir("/tmp").map_err(refuse("make /tmp"))?;
+    fs::create_dir("/tmp").map_err(refuse("create /tmp"))?;
     let size =
-        std::ffi::CString::new(bounds::TMP).map_err(|error| refuse("make /tmp")(error.into()))?;
+        std::ffi::CString::new(bounds::TMP).map_err(|error| refuse("create /tmp")(error.into()))?;
     mount("tmpfs", "/tmp", "tmpfs", plain, size.as_c_str())
         .map_err(|error| refuse("mount /tmp")(error.into()))?;
 
-    unmount(OLD, UnmountFlags::DETACH).map_err(|error| refuse("leave the root")(error.into()))?;
-    fs::remove_dir(OLD).map_err(refuse("leave the root"))?;
+    unmount(OLD, UnmountFlags::DETACH)
+        .map_err(|error| refuse("detach the old root")(error.into()))?;
+    fs::remove_dir(OLD).map_err(refuse("detach the old root"))?;
     mount_remount("/", MountFlags::BIND | MountFlags::RDONLY | plain, c"")
-        .map_err(|error| refuse("close the root")(error.into()))?;
+        .map_err(|error| refuse("remount the root read-only")(error.into()))?;
     Ok(Root {
         node,
         proc: proc.map(|error| error.to_string()),
@@ -128,10 +130,12 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
 
 /// Shows the worker its package, and takes the folder of all packages away.
 pub(super) fn assign(package: &Path) -> Result<(), Refusal> {
-    let refuse = |error| Refusal::new(format!("show the package {}", package.display()), error);
+    let refuse = |error| Refusal::new(format!("mount the package {}", package.display()), error);
     let is_plain = |part| matches!(part, Component::Normal(_));
     if !package.components().all(is_plain) || package.as_os_str().is_empty() {
-        return Err(refuse(io::Error::other("this is not a name in the folder")));
+        return Err(refuse(io::Error::other(
+            "the path is not inside the packages directory",
+        )));
     }
     bind(&Path::new(PACKAGES).join(package), Path::new(PACKAGE), true).map_err(refuse)?;
     unmount(PACKAGES, UnmountFlags::DETACH).map_err(|error| refuse(error.into()))

@@ -24,10 +24,10 @@ function locate(folder, name) {
     }
     const inside = path.relative(fs.realpathSync(folder), fs.realpathSync(file));
     if (!inside.startsWith('..')) return file;
-    throw new Error(`its module ${candidate} lies outside of its package`);
+    throw new Error(`its module ${candidate} is outside its package`);
   }
   const files = fs.readdirSync(folder).slice(0, 10).join(', ') || 'nothing';
-  throw new Error(`there is no ${name}.js in its package, which has: ${files}`);
+  throw new Error(`${name}.js was not found in its package, which contains: ${files}`);
 }
 
 /** What went wrong while loading, with what to do. */
@@ -68,7 +68,7 @@ async function load({ folder, module: name, member }) {
   }
   const exported = Object.keys(loaded ?? {}).slice(0, 10).join(', ') || 'nothing';
   throw new Error(
-    `${path.relative(folder, file)} has no function "${member}", it exports ${exported}: write exports.${member} = async (event, context) => { … }`,
+    `${path.relative(folder, file)} has no function "${member}" (it exports ${exported}); write exports.${member} = async (event, context) => { … }`,
   );
 }
 

@@ -88,7 +88,7 @@ function describe(thrown) {
     const lines = inspect(thrown).split('\n').filter((line) => !line.includes(__dirname) && !line.includes('(node:'));
     return { message: thrown.message.slice(0, STACK_LENGTH_MAX), stack: lines.join('\n').slice(0, STACK_LENGTH_MAX) };
   } catch {
-    return { message: 'something that cannot be described', stack: '' };
+    return { message: 'the thrown value cannot be converted to a string', stack: '' };
   }
 }
 
