@@ -139,22 +139,27 @@ impl Node {
         // Bound first: a port in use must be known before anything is written.
         let http_listener = TcpListener::bind(&config.http_address)
             .await
-            .with_context(|| format!("listen on http_address {}", config.http_address))?;
+            .with_context(|| format!("failed to listen on http_address {}", config.http_address))?;
         let peer_listener = TcpListener::bind(&config.peer_address)
             .await
-            .with_context(|| format!("listen on peer_address {}", config.peer_address))?;
+            .with_context(|| format!("failed to listen on peer_address {}", config.peer_address))?;
         let s3_listener = match &config.s3_address {
             Some(address) => Some(
                 TcpListener::bind(address)
                     .await
-                    .with_context(|| format!("listen on s3_address {address}"))?,
+                    .with_context(|| format!("failed to listen on s3_address {address}"))?,
             ),
             None => None,
         };
         let reserve = Reserve(config.disk_reserve_bytes);
         let disk_free = disk_space::wait_for_room(&config.data_dir, reserve)
             .await
-            .with_context(|| format!("look at the free space of {}", config.data_dir.display()))?;
+            .with_context(|| {
+                format!(
+                    "failed to check the free space of {}",
+                    config.data_dir.display()
+                )
+            })?;
         let identity = match data.identity()? {
             Some(identity) => {
                 data.claim_log(Some(&identity.disk_id))?;
@@ -163,12 +168,12 @@ impl Node {
             None if config.bootstrap => found(&config, &data)?,
             None if !config.join.is_empty() => join::join(&config, &data).await?,
             None => anyhow::bail!(
-                "{} belongs to no cluster yet: set `bootstrap = true` to found one, or `join` and `join_token` to join one",
+                "{} belongs to no cluster yet; set `bootstrap = true` to create one, or `join` and `join_token` to join one",
                 config.data_dir.display()
             ),
         };
         let certificates = NodeCertificates::load(&data.tls())?
-            .with_context(|| format!("{} holds no certificates", data.tls().display()))?;
+            .with_context(|| format!("{} contains no certificates", data.tls().display()))?;
 
         let map = SharedMap::default();
         let addresses = PeerAddresses::new(
@@ -181,7 +186,8 @@ impl Node {
             ..LogOptions::default()
         };
         let chunk_store = chunks::open_store(&config, &data).await?;
-        let log = LogEngine::open(&data.consensus(), log_options).context("open the Raft log")?;
+        let log = LogEngine::open(&data.consensus(), log_options)
+            .context("failed to open the Raft log")?;
         let host = start_host(&config, &data, &identity, &addresses, log.clone())?;
         let router = {
             let addresses = addresses.clone();
@@ -329,12 +335,12 @@ impl Node {
         tasks.push(host.runtime().spawn(lanes.accept));
         tasks.push(tokio::spawn(async move {
             if let Err(error) = bulk_server.await {
-                tracing::error!(%error, "the lane for files of the peer port has failed");
+                tracing::error!(%error, "the file transfer server on the peer port failed");
             }
         }));
         tasks.push(host.runtime().spawn(async move {
             if let Err(error) = prompt_server.await {
-                tracing::error!(%error, "the peer port has failed");
+                tracing::error!(%error, "the peer server failed");
             }
         }));
 
@@ -629,20 +635,20 @@ impl Node {
             .is_err()
         {
             http.abort();
-            tracing::info!("requests were cut off at the end of the drain time");
+            tracing::info!("drain timeout expired; remaining requests were aborted");
         }
         if let Some(functions) = &opened.functions {
             functions.stop(Instant::now() + self.drain_timeout).await;
         }
         opened.scan_threads.stop();
         if let Err(error) = opened.host.shutdown().await {
-            tracing::warn!(%error, "stop consensus");
+            tracing::warn!(%error, "failed to stop consensus");
         }
         for group in opened.router.groups() {
             let database = group.database().clone();
             let flushed = tokio::task::spawn_blocking(move || database.flush()).await;
             if let Ok(Err(error)) = flushed {
-                tracing::warn!(group = %group.id(), %error, "flush the state");
+                tracing::warn!(group = %group.id(), %error, "failed to flush the state");
             }
         }
         opened.release().await;

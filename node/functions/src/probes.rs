@@ -62,13 +62,19 @@ pub async fn run(launcher: &Launcher) -> Result<Vec<ProbeOutcome>, SandboxError>
     let mut worker = launcher.launch().await?;
     worker.assign("own", MEMORY_MIB).await?;
     let channel = worker.channel.take();
-    let channel = channel.ok_or_else(|| io_error("run the sandbox self-check")(io::ErrorKind::NotConnected.into()))?;
+    let channel = channel.ok_or_else(|| {
+        io_error("run the sandbox self-check")(io::ErrorKind::NotConnected.into())
+    })?;
     let order = targets.order(worker.package_path());
     let mut outcomes = Vec::new();
     let attack = attack(channel, &order, &mut outcomes);
     let trying = match tokio::time::timeout(TIMEOUT, attack).await {
         Ok(trying) => trying.map_err(io_error("read the results of the sandbox self-check"))?,
-        Err(_) => return Err(io_error("run the sandbox self-check")(io::ErrorKind::TimedOut.into())),
+        Err(_) => {
+            return Err(io_error("run the sandbox self-check")(
+                io::ErrorKind::TimedOut.into(),
+            ));
+        }
     };
     if let Some(name) = trying {
         outcomes.push(ProbeOutcome {

@@ -173,7 +173,12 @@ async fn a_package_outside_of_the_folder_is_refused() {
     let machine = machine(Isolation::Full).await;
     let mut worker = machine.launcher.launch().await.unwrap();
     let refused = worker.assign("../scripts", 256).await.unwrap_err();
-    assert!(refused.to_string().contains("not a name"), "{refused}");
+    assert!(
+        refused
+            .to_string()
+            .contains("not inside the packages directory"),
+        "{refused}"
+    );
 }
 
 /// Whether a program with this argument runs anywhere on the machine.

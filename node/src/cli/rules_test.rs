@@ -59,7 +59,7 @@ fn modes_and_rules_become_access_documents() {
     );
     for (words, part) in [
         (vec!["set", "c", "custom"], "rule"),
-        (vec!["set", "c", "private", "--rule", rule], "leave it out"),
+        (vec!["set", "c", "private", "--rule", rule], "omit it"),
         (
             vec!["set", "c", "custom", "--rule", r#"{"read": "doc.a = 1"}"#],
             "at character 7",

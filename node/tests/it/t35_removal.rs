@@ -53,7 +53,7 @@ fn t35_nodes_are_removed_and_replaced() {
     fs::remove_dir_all(hosts.data(2).join("consensus")).unwrap();
     let refused = hosts.start_refused(2);
     assert_eq!(refused.code(), UNSAFE, "{}", hosts.log(2));
-    assert!(hosts.log(2).contains("has forgotten its votes"));
+    assert!(hosts.log(2).contains("has lost its votes"));
     assert_eq!(code(&hosts, 3, &["cluster", "remove", "2"]), OK);
     fs::remove_dir_all(hosts.data(2)).unwrap();
     join(&mut hosts, 2, &token);

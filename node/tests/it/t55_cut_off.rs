@@ -57,7 +57,7 @@ async fn t55_a_node_that_is_cut_off_sends_on_who_has_somewhere_to_go() {
     // By its deadline it has been sent on at least once, whichever group the node was first to miss.
     let hasty = things(&mobile.with_deadline(Duration::from_secs(4)));
     let sent_on = hasty.get(1).await.unwrap_err();
-    assert!(sent_on.message().contains("ask another"), "{sent_on}");
+    assert!(sent_on.message().contains("use another node"), "{sent_on}");
     hasty.insert_one(&doc! {"_id": 3}).await.unwrap_err();
     let stale = things(&mobile.with_read_level(ReadLevel::Stale));
     assert!(stale.get(1).await.unwrap().is_some());

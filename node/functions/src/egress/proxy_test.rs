@@ -198,7 +198,10 @@ async fn a_refusal_names_the_host_the_rule_and_the_way_out() {
         (
             "CONNECT good.test:443",
             403,
-            ["8.8.8.8, which is of the cluster", "adding 8.8.8.8/32 to"],
+            [
+                "8.8.8.8, which is an address of the cluster",
+                "adding 8.8.8.8/32 to",
+            ],
         ),
         (
             "CONNECT mail.test:25",
@@ -274,7 +277,7 @@ async fn a_connection_too_many_waits_and_is_then_told_why() {
     ask(&mut first, &connect).await;
     let (answer, why) = ask_once(&proxy, &connect).await;
     assert!(
-        answer.starts_with("http/1.1 503") && why.contains("1 connections open"),
+        answer.starts_with("http/1.1 503") && why.contains("limit of 1 open connections"),
         "{answer}{why}"
     );
     drop(first);

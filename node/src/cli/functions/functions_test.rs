@@ -190,11 +190,11 @@ async fn hostile_zip_files_are_refused_before_anything_is_sent() {
         (zip(&[("index.js", "1", 0), ("/etc/a", "", 0)]), "absolute"),
         (
             zip(&[("index.js", "1", 0), ("a", "../../b", 0o120_777)]),
-            "out of the package",
+            "outside the package",
         ),
         (zip(&[("a", "", 0), ("a", "", 0)]), "twice"),
         (zip(&[("app.js", "1", 0)]), "no module \"index\""),
-        (b"no zip file".to_vec(), "no zip file"),
+        (b"no zip file".to_vec(), "not a zip file"),
     ] {
         std::fs::write(&path, bytes).unwrap();
         let error = bed.run(&["deploy", &path]).await.unwrap_err();
