@@ -37,7 +37,7 @@ function verdict(id, entry, section) {
   for (const name of failed) wrong.push(`${id}: failed: ${name}`);
   const no = entry.no || (entry.partly ? undefined : section.no);
   if (no) return ['no', no];
-  if (passed === 0) wrong.push(`${id}: no test names it; write one, or say in surface.json why not`);
+  if (passed === 0) wrong.push(`${id}: no passing test covers this feature; add a test, or give a reason in surface.json`);
   return passed === 0 || failed.length ? ['no', 'no test passes'] : entry.partly ? ['partly', entry.partly] : ['yes'];
 }
 
@@ -54,24 +54,24 @@ function details(section) {
     return `| ${id} | ${entry.name.replaceAll('|', '\\|')} | ${word}${reason ? `: ${reason}` : ''} |`;
   });
   const summary = `<details><summary>${section.title}: ${counted(counts)}</summary>`;
-  return [summary, '', '| id | what | works |', '|---|---|---|', ...rows, '', '</details>', ''];
+  return [summary, '', '| ID | Feature | Supported |', '|---|---|---|', ...rows, '', '</details>', ''];
 }
 
 const { sections } = JSON.parse(readFileSync(path.join(__dirname, 'surface.json'), 'utf8'));
 const folded = sections.flatMap(details);
-for (const id of tests.keys()) wrong.push(`${id}: tests name it, surface.json does not`);
-const table = [BEGIN, `Of ${total.yes + total.partly + total.no} parts: ${counted(total)}.`, '', ...folded, END].join('\n');
+for (const id of tests.keys()) wrong.push(`${id}: named by a test but missing from surface.json`);
+const table = [BEGIN, `Support for ${total.yes + total.partly + total.no} features: ${counted(total)}.`, '', ...folded, END].join('\n');
 
 const text = readFileSync(readme, 'utf8');
 const [from, to] = [text.indexOf(BEGIN), text.indexOf(END)];
-if (from < 0 || to < from) throw new Error(`${readme} has no place for the table: ${BEGIN} … ${END}`);
+if (from < 0 || to < from) throw new Error(`${readme} is missing the table markers: ${BEGIN} … ${END}`);
 const old = text.slice(from, to + END.length);
 if (write) {
   writeFileSync(readme, text.slice(0, from) + table + text.slice(to + END.length));
 } else if (old !== table) {
   const said = new Set(old.split('\n'));
   const news = table.split('\n').filter((line) => line.startsWith('| ') && !said.has(line));
-  wrong.push('the table of README is not what the tests show (deploy/test --clients --table writes it):', ...news);
+  wrong.push(`the table in ${readme} does not match the test results; regenerate it with deploy/test --clients --table:`, ...news);
 }
 if (wrong.length) {
   console.error(wrong.join('\n'));
