@@ -102,6 +102,6 @@ const text = [
 if (!process.argv.includes('--check')) {
   writeFileSync(target, text);
 } else if (readFileSync(target, 'utf8') !== text) {
-  console.error('src/api/types.ts is not what openapi.json says: run `npm run api-types`');
+  console.error('src/api/types.ts does not match openapi.json: run `npm run api-types`');
   process.exit(1);
 }

@@ -34,9 +34,9 @@ function sizeOf(name: string): number {
 }
 
 for (const [name, size] of sizes.sort((a, b) => b[1] - a[1])) console.log(`${size.toFixed(1).padStart(7)} KiB  ${name}`);
-console.log(`${largestWords.toFixed(1).padStart(7)} KiB  words of one language`);
+console.log(`${largestWords.toFixed(1).padStart(7)} KiB  translations for one language`);
 console.log(`${total.toFixed(1).padStart(7)} KiB  first load, of ${FIRST_LOAD_KIB_MAX}`);
 if (total > FIRST_LOAD_KIB_MAX) {
-  console.error('The first load is too large: load more of it on demand.');
+  console.error('The initial bundle exceeds the size budget: load more code on demand.');
   process.exit(1);
 }

@@ -28,7 +28,7 @@ const ALL = (['wide', 'narrow'] as const).flatMap((size) =>
 const { values: options, positionals } = parseArgs({ options: { few: { type: 'boolean' } }, allowPositionals: true });
 const [folder, ...parts] = positionals;
 if (!folder) {
-  console.error('name the folder for the pictures');
+  console.error('specify an output directory for the screenshots');
   process.exit(2);
 }
 mkdirSync(folder, { recursive: true });

@@ -32,7 +32,8 @@ export class EnvelopeReader {
     while (this.bytes >= HEAD_BYTES) {
       const head = this.peek(HEAD_BYTES);
       const length = new DataView(head.buffer, head.byteOffset).getUint32(1);
-      if (length > MESSAGE_BYTES_MAX) throw new RangeError(`a message of ${length} bytes`);
+      if (length > MESSAGE_BYTES_MAX)
+        throw new RangeError(`message of ${length} bytes exceeds the limit of ${MESSAGE_BYTES_MAX}`);
       if (this.bytes < HEAD_BYTES + length) break;
       const whole = this.peek(HEAD_BYTES + length);
       found.push({ flags: head[0] ?? 0, message: whole.subarray(HEAD_BYTES, HEAD_BYTES + length) });

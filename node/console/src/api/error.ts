@@ -40,7 +40,7 @@ export function isError(error: unknown, ...codes: string[]): error is ApiError {
 
 /** No node could be reached. */
 export function unreachable(): ApiError {
-  return new ApiError({ code: 'unavailable', reason: 'UNREACHABLE', message: 'No node of the cluster answers.' });
+  return new ApiError({ code: 'unavailable', reason: 'UNREACHABLE', message: 'Cannot reach any node in the cluster.' });
 }
 
 /** The error of an answer that is none, whatever a proxy in between has made of it. */

@@ -94,7 +94,7 @@ export async function accessToken(refused?: string): Promise<string> {
       changed(latest);
       return latest.accessToken;
     }
-    if (!latest) throw new ApiError({ code: 'unauthenticated', message: 'Nobody is signed in.' });
+    if (!latest) throw new ApiError({ code: 'unauthenticated', message: 'You are not signed in.' });
     try {
       adopt(await post('Operators/Refresh', { refreshToken: latest.refreshToken }));
     } catch (error) {

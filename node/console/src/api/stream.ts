@@ -95,7 +95,7 @@ async function open(
 }
 
 function broken(cause?: unknown): ApiError {
-  const error = new ApiError({ code: 'unavailable', reason: 'STREAM_BROKEN', message: 'The connection to the node has ended.' });
+  const error = new ApiError({ code: 'unavailable', reason: 'STREAM_BROKEN', message: 'The connection to the node was lost.' });
   error.cause = cause;
   return error;
 }

@@ -56,7 +56,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 function deadline(signal: AbortSignal | undefined, ms: number): { signal: AbortSignal; clear: () => void } {
   const controller = new AbortController();
   const abort = () => controller.abort(signal?.reason);
-  const timer = setTimeout(() => controller.abort(new DOMException('no answer in time', 'TimeoutError')), ms);
+  const timer = setTimeout(() => controller.abort(new DOMException('request timed out', 'TimeoutError')), ms);
   if (signal?.aborted) abort();
   signal?.addEventListener('abort', abort, { once: true });
   return {
@@ -122,7 +122,7 @@ function outcomeUnknown(cause: unknown): ApiError {
     {
       code: 'unavailable',
       reason: 'OUTCOME_UNKNOWN',
-      message: 'The node did not answer: the change may have taken effect or not.',
+      message: 'The node did not respond. The change may or may not have been applied.',
     },
     true,
   );

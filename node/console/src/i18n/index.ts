@@ -22,7 +22,7 @@ export async function loadLanguage(language: Language): Promise<void> {
       react: { useSuspense: false },
       // People would see the key. Tests fail on errors of the page.
       saveMissing: true,
-      missingKeyHandler: (_, page, key) => console.error(`no words for ${page}:${key}`),
+      missingKeyHandler: (_, page, key) => console.error(`missing translation for ${page}:${key}`),
     });
   }
   await Promise.all([add(language, first), needsPages && add(language, ofPages)]);

@@ -161,7 +161,7 @@ export function encode(value: Value): unknown {
 
 /** Encodes a document, for requests. */
 export function encodeDocument(value: Value): Record<string, unknown> {
-  if (value.type !== 'object') throw new TypeError('a document is an object');
+  if (value.type !== 'object') throw new TypeError('a document must be an object');
   return encode(value) as Record<string, unknown>;
 }
 

@@ -27,7 +27,7 @@ test('an operator is added, changed and removed', async ({ page }) => {
   expect((await own('Operators/WhoAmI', {})).roles).toEqual([{ role: 'developer', env }]);
   await page.getByRole('link', { name }).click();
   const panel = page.getByRole('complementary', { name });
-  await expect(panel.getByRole('button', { name: 'End this session' })).toHaveCount(1);
+  await expect(panel.getByRole('button', { name: 'End session' })).toHaveCount(1);
   await expectAccessible(page);
 
   await panel.getByRole('button', { name: 'Change roles' }).click();
@@ -37,7 +37,7 @@ test('an operator is added, changed and removed', async ({ page }) => {
   await expect(roles).toHaveCount(0);
   expect((await own('Operators/WhoAmI', {})).roles).toEqual([{ role: 'viewer', env }]);
 
-  await panel.getByRole('button', { name: 'End this session' }).click();
+  await panel.getByRole('button', { name: 'End session' }).click();
   await expect(panel.getByText('No active sessions.')).toBeVisible();
   await expect(own('Operators/WhoAmI', {})).rejects.toThrow('unauthenticated');
 
@@ -75,8 +75,8 @@ test('one changes the own password and stays signed in here only', async ({ page
   await signIn(page, operator);
   const elsewhere = await apiOf(operator);
   await page.goto(`${env}/access/you`);
-  await expect(page.getByRole('button', { name: 'End this session' })).toHaveCount(1);
-  await expect(page.getByRole('button', { name: 'Sign out here' })).toHaveCount(1);
+  await expect(page.getByRole('button', { name: 'End session' })).toHaveCount(1);
+  await expect(page.getByRole('button', { name: 'Sign out of this session' })).toHaveCount(1);
   await page.getByLabel('Current password').fill('wrong-horse-1');
   await page.getByLabel('New password').fill('another-horse-battery-2');
   await page.getByRole('button', { name: 'Change password' }).click();
@@ -87,14 +87,14 @@ test('one changes the own password and stays signed in here only', async ({ page
   await expect(page.getByText('Password changed')).toBeVisible();
   await expect(elsewhere('Operators/WhoAmI', {})).rejects.toThrow('unauthenticated');
   await page.reload();
-  await expect(page.getByRole('button', { name: 'Sign out here' })).toBeVisible();
+  await expect(page.getByRole('button', { name: 'Sign out of this session' })).toBeVisible();
 });
 
 test('a key is made, shown once and revoked', async ({ page }) => {
   await signIn(page);
   await page.goto(`${env}/access/keys`);
   await page.getByRole('button', { name: 'New key' }).click();
-  await page.getByLabel('Access to').selectOption(env);
+  await page.getByLabel('Scope').selectOption(env);
   await page.getByLabel('Lifetime').selectOption('1 hour');
   await expectAccessible(page);
   await page.getByRole('button', { name: 'Create', exact: true }).click();
@@ -102,7 +102,7 @@ test('a key is made, shown once and revoked', async ({ page }) => {
   await expect(dialog).toContainText('YUNBASE_SESSION_TOKEN=');
   const id = /YUNBASE_SECRET_ID=(\w+)/.exec((await dialog.textContent()) ?? '')?.[1] ?? '';
   await expectAccessible(page);
-  await dialog.getByRole('button', { name: 'I have stored it' }).click();
+  await dialog.getByRole('button', { name: 'I have saved the key' }).click();
   const row = page.getByRole('row', { name: id });
   await expect(row).toContainText(env);
   await expect(row).toContainText(cluster?.operator.username ?? '');
@@ -128,7 +128,7 @@ test('the audit log is filtered, read back to its beginning and exported', async
   await signIn(page);
   await page.goto(`${env}/access/audit`);
   const grid = page.getByRole('grid', { name: 'Audit log' });
-  await page.getByLabel('What', { exact: true }).selectOption('user.create');
+  await page.getByLabel('Action', { exact: true }).selectOption('user.create');
   await expect(page).toHaveURL(/action=user\.create/);
   await expect(grid.getByText('<img src=x onerror=alert(1)>').first()).toBeVisible();
   await expect(grid.locator('[data-point="U+202E"]').first()).toBeVisible();
@@ -171,13 +171,13 @@ test('a viewer sees what concerns everybody, and is told why the rest is closed'
   await page.goto(`${env}/access`);
   await expect(page.getByRole('heading', { name: 'Change your password' })).toBeVisible();
   await page.getByRole('tab', { name: 'Operators' }).click();
-  await expect(page.getByText('Your role may not see operators. Required role: owner.')).toBeVisible();
+  await expect(page.getByText('You do not have permission to view operators. Required role: owner.')).toBeVisible();
   await page.getByRole('tab', { name: 'API keys' }).click();
-  await expect(page.getByText('Your role may not see keys. Required role: owner or developer.')).toBeVisible();
+  await expect(page.getByText('You do not have permission to view API keys. Required role: owner or developer.')).toBeVisible();
   await page.getByRole('tab', { name: 'Audit log' }).click();
   await expect(page.getByRole('grid', { name: 'Audit log' })).toBeVisible();
   await page.getByRole('radio', { name: 'Cluster' }).check();
-  await expect(page.getByText('Your role may not read the audit log of the cluster. Required role: owner.')).toBeVisible();
+  await expect(page.getByText('You do not have permission to read the cluster audit log. Required role: owner.')).toBeVisible();
   await expectAccessible(page);
 });
 

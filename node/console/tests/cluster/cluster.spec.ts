@@ -62,11 +62,11 @@ test('nodes, groups and events are there, and the leadership moves', async ({ pa
 
   const cells = page.getByRole('row', { name: new RegExp(`^${group.id} `) }).getByRole('cell');
   await page.getByRole('button', { name: `Transfer leadership of group ${group.id}`, exact: true }).click();
-  await expect(page.getByRole('dialog')).toContainText('Safe: it has all data of the group.');
+  await expect(page.getByRole('dialog')).toContainText('Safe: this replica is up to date.');
   await page.getByRole('button', { name: `Transfer to node ${heir}` }).click();
   await expect(page.getByRole('dialog')).toHaveCount(0);
   await expect(cells.nth(nodes.findIndex(({ id }) => id === heir))).toContainText('Leader');
-  await expect(page.getByText(`Node ${heir} leads group ${group.id} (term`).first()).toBeVisible();
+  await expect(page.getByText(`Node ${heir} became leader of group ${group.id} (term`).first()).toBeVisible();
 });
 
 test('a machine joins by the command of the page, and is removed by its name', async ({ page }) => {
@@ -76,10 +76,10 @@ test('a machine joins by the command of the page, and is removed by its name', a
   let started: ChildProcess | undefined;
   try {
     await open(page);
-    await page.getByRole('button', { name: 'Add a node' }).click();
-    await page.getByLabel('Address of the new machine').fill('127.0.0.1');
+    await page.getByRole('button', { name: 'Add node' }).click();
+    await page.getByLabel('New node address').fill('127.0.0.1');
     await page.getByLabel('Zone').fill(HOSTILE);
-    await page.getByRole('button', { name: 'Show the command' }).click();
+    await page.getByRole('button', { name: 'Generate command' }).click();
     const command = page.getByRole('dialog').getByRole('code');
     await expect(command).toContainText('YUNBASE_JOIN_TOKEN=yb1.');
     await expectAccessible(page);
@@ -96,12 +96,12 @@ test('a machine joins by the command of the page, and is removed by its name', a
     await expect(page.locator('img[src]')).toHaveCount(0);
     await card.click();
     const panel = page.getByRole('complementary', { name: `Node ${id}` });
-    await expect(panel).toContainText('Safe to stop for a while');
+    await expect(panel).toContainText('Safe to stop temporarily');
     await expectAccessible(page);
 
-    await panel.getByRole('button', { name: 'Remove this node' }).click();
+    await panel.getByRole('button', { name: 'Remove node' }).click();
     const question = page.getByRole('alertdialog');
-    await expect(question).toContainText('Its identity in the cluster');
+    await expect(question).toContainText('Its cluster identity');
     const remove = question.getByRole('button', { name: 'Remove', exact: true });
     await expect(remove).toHaveAttribute('aria-disabled', 'true');
     const address = (await call('Cluster/Status', {})).nodes.find((node) => node.id === Number(id))?.httpAddress ?? '';
@@ -123,14 +123,14 @@ test('a viewer sees everything and may change nothing', async ({ page }) => {
   const panel = page.getByRole('complementary', { name: 'Node 1' });
   await expect(panel).toContainText('File storage');
   for (const button of [
-    page.getByRole('button', { name: 'Add a node' }),
+    page.getByRole('button', { name: 'Add node' }),
     page.getByRole('button', { name: /^Transfer leadership of group/ }).first(),
-    panel.getByRole('button', { name: 'Remove this node' }),
+    panel.getByRole('button', { name: 'Remove node' }),
   ]) {
     await expect(button).toHaveAttribute('aria-disabled', 'true');
   }
-  await page.getByRole('button', { name: 'Add a node' }).focus();
-  await expect(page.getByRole('tooltip')).toContainText('Your role may not change the cluster');
+  await page.getByRole('button', { name: 'Add node' }).focus();
+  await expect(page.getByRole('tooltip')).toContainText('You do not have permission to manage the cluster');
 });
 
 test('集群页面使用中文', async ({ page }) => {

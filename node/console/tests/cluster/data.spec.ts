@@ -74,7 +74,7 @@ test('a collection is created, renamed and dropped', async ({ page }) => {
   await expect(question).toContainText('0 documents');
   await question.getByRole('textbox').fill(other);
   await question.getByRole('button', { name: 'Drop' }).click();
-  await expect(page.getByText('No collection matches')).toBeVisible();
+  await expect(page.getByText('No matching collections')).toBeVisible();
 });
 
 test('a document is added, changed in each way, duplicated, removed and brought back', async ({ page }) => {
@@ -135,10 +135,10 @@ test('two people who change the same document see both versions', async ({ page 
   await write(page, '{ "_id": "a", "title": "mine", "n": 1 }');
   await other({ n: int(2) });
   await page.keyboard.press('Control+s');
-  const dialog = page.getByRole('dialog', { name: 'Somebody else has saved in the meantime' });
+  const dialog = page.getByRole('dialog', { name: 'Edit conflict' });
   await expect(dialog.locator('.cm-content')).toHaveCount(2);
   await expectAccessible(page);
-  await dialog.getByRole('button', { name: 'Go on editing' }).click();
+  await dialog.getByRole('button', { name: 'Keep editing' }).click();
   await write(page, '{ "_id": "a", "title": "mine", "n": 2 }');
   await page.keyboard.press('Control+s');
   await expect.poll(() => find(call, collection)).toEqual([{ _id: 'a', title: 'mine', n: int(2) }]);
@@ -165,7 +165,7 @@ test('documents are filtered, sorted, and columns arranged', async ({ page }) =>
   await page.getByRole('combobox', { name: 'Field' }).fill('n');
   await page.getByRole('option', { name: /^n\b/ }).click();
   await page.getByRole('combobox', { name: 'Operator' }).selectOption('less than');
-  await expect(page.getByRole('combobox', { name: 'Type of the value' })).toHaveValue('number');
+  await expect(page.getByRole('combobox', { name: 'Value type' })).toHaveValue('number');
   await page.getByRole('textbox', { name: 'Value' }).fill('5');
   await page.getByRole('button', { name: 'Apply' }).click();
   await expect(page.getByText('5 documents')).toBeVisible();
@@ -181,7 +181,7 @@ test('documents are filtered, sorted, and columns arranged', async ({ page }) =>
 
   await page.getByRole('button', { name: 'Columns' }).click();
   await page.getByRole('checkbox', { name: 'done' }).uncheck();
-  await page.getByRole('button', { name: 'Move n to the front' }).click();
+  await page.getByRole('button', { name: 'Move n up' }).click();
   await page.keyboard.press('Escape');
   await expect(grid(page).getByRole('columnheader', { name: /^done/ })).toHaveCount(0);
   await expect(grid(page).getByRole('columnheader').nth(2)).toHaveText(/^n/);
@@ -248,14 +248,14 @@ test('a file is imported, and rows with errors are told', async ({ page }) => {
     .setInputFiles({ name: 'rows.jsonl', mimeType: 'application/json', buffer: Buffer.from(rows.join('\n')) });
   const dialog = page.getByRole('dialog', { name: `Import into ${collection}` });
   await expect(dialog).toContainText('Row 0');
-  await dialog.getByLabel('If the _id already exists').selectOption('Update the fields in the file, keep the others');
+  await dialog.getByLabel('If the _id already exists').selectOption('Merge into the existing document');
   await expectAccessible(page);
   await dialog.getByRole('button', { name: 'Import' }).click();
   await expect(page.getByText('Imported 1,499, skipped 0, 1 with errors.')).toBeVisible();
   await expect(page.getByText('1,499 documents')).toBeVisible();
   expect(await find(call, collection, { _id: 'r1' })).toEqual([{ _id: 'r1', title: 'Row 1', kept: true, n: int(1) }]);
   const saving = page.waitForEvent('download');
-  await page.getByRole('button', { name: 'Save rows with errors' }).click();
+  await page.getByRole('button', { name: 'Download failed rows' }).click();
   expect(JSON.parse(await contentOf(await saving))).toMatchObject({ row: 701, text: rows[700]?.trim() });
 });
 
@@ -293,6 +293,6 @@ test('a viewer sees what there is and changes nothing', async ({ page }) => {
   await page.getByRole('link', { name: collection }).click();
   await expect(page.getByRole('tab', { name: /^Indexes/ })).toHaveAttribute('aria-selected', 'true');
   await page.getByRole('tab', { name: /^Documents/ }).click();
-  await expect(page.getByText('Your role may not read documents, files and logs.')).toBeVisible();
+  await expect(page.getByText('You do not have permission to read documents, files and logs.')).toBeVisible();
   await expectAccessible(page);
 });

@@ -95,9 +95,9 @@ test('documents go when their time is over', async ({ page }) => {
   await fill(form.getByRole('combobox', { name: 'Field 1', exact: true }), 'at');
   await form.getByRole('checkbox', { name: /^Time to live/ }).check();
   await form.getByRole('spinbutton', { name: 'Time to live' }).fill('2');
-  await form.getByRole('combobox', { name: 'Unit of the time to live' }).selectOption('hours');
+  await form.getByRole('combobox', { name: 'TTL unit' }).selectOption('hours');
   await form.getByRole('button', { name: 'Create', exact: true }).click();
-  await expect(page.getByRole('row', { name: /at_1/ })).toContainText('deletes after 2 hours');
+  await expect(page.getByRole('row', { name: /at_1/ })).toContainText('expires after 2 hours');
 });
 
 test('a query is explained and gets the index that it needs', async ({ page }) => {
@@ -108,11 +108,11 @@ test('a query is explained and gets the index that it needs', async ({ page }) =
   await page.getByRole('button', { name: 'Explain', exact: true }).click();
   const panel = page.getByRole('complementary', { name: 'Explain' });
   await expect(panel).toContainText('Examined 400 documents to return 1 in');
-  await expect(panel.getByRole('list', { name: 'Plan' })).toContainText('Read the whole collection');
+  await expect(panel.getByRole('list', { name: 'Plan' })).toContainText('Full collection scan');
   await expectAccessible(page);
 
-  await panel.getByRole('button', { name: 'Create the index this needs' }).click();
-  const form = page.getByRole('dialog', { name: 'The index this query needs' });
+  await panel.getByRole('button', { name: 'Create suggested index' }).click();
+  const form = page.getByRole('dialog', { name: 'Suggested index' });
   await expect(form.getByRole('combobox', { name: 'Field 1', exact: true })).toHaveValue('age');
   await form.getByRole('button', { name: 'Create', exact: true }).click();
   await expect.poll(async () => (await indexesOf(call, collection))[0]?.state).toBe('ready');
@@ -140,7 +140,7 @@ test('a pipeline is put together, run, weighed and exported', async ({ page }) =
   await add('$group', '{ "_id": "$city", "people": { "$sum": 1 } }');
   await expect(stage(2)).toContainText('10 documents');
   await add('$sort', '{ "_id": -1 }');
-  await expect(stage(3).getByRole('region', { name: 'First documents after this stage' })).toContainText('c9');
+  await expect(stage(3).getByRole('region', { name: 'Stage output preview' })).toContainText('c9');
   await expectAccessible(page);
 
   await stage(1).getByRole('button', { name: 'Enabled' }).click();
@@ -175,20 +175,20 @@ test('rules are written, tried and saved', async ({ page }) => {
   await page.getByRole('combobox', { name: 'Update' }).selectOption('condition');
   await write(page, 'Condition for update', 'doc._openid ==');
   await page.keyboard.press('Control+s');
-  const review = page.getByRole('dialog', { name: 'Review and save the rules' });
+  const review = page.getByRole('dialog', { name: 'Review and save rules' });
   await expect(review.locator('.cm-content')).toHaveCount(2);
   await expectAccessible(page);
   await review.getByRole('button', { name: 'Save' }).click();
   await expect(review.getByRole('alert')).toContainText('rule `update`');
-  await review.getByRole('button', { name: 'Go on editing' }).click();
+  await review.getByRole('button', { name: 'Keep editing' }).click();
   await expect(page.getByRole('alert')).toContainText('expected a value');
 
   await write(page, 'Condition for update', `doc._openid == auth.openid && doc.title != '${HOSTILE}'`);
   await page.getByRole('combobox', { name: 'Operation' }).selectOption('update');
-  await fill(page.getByRole('combobox', { name: 'User id' }), 'ann');
-  await page.getByRole('button', { name: 'Try' }).click();
+  await fill(page.getByRole('combobox', { name: 'User ID' }), 'ann');
+  await page.getByRole('button', { name: 'Run test' }).click();
   await expect(page.getByText('Denied', { exact: true })).toBeVisible();
-  const parts = page.getByRole('region', { name: /^Parts/ }).first();
+  const parts = page.getByRole('region', { name: /^Expression breakdown/ }).first();
   await expect(
     parts
       .getByRole('listitem')
@@ -209,15 +209,15 @@ test('rules that somebody else has changed are not overwritten unseen', async ({
   const collection = await newCollection(call, [{ _id: 'a' }]);
   await signIn(page);
   await open(page, collection, 'rules');
-  await page.getByRole('radio', { name: /^All read, creators write/ }).check();
+  await page.getByRole('radio', { name: /^Read all, write own/ }).check();
   await database(call, { setAccess: { collection, access: { mode: 'ADMINONLY' } } });
   await page.getByRole('button', { name: 'Save' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
-  const conflict = page.getByRole('dialog', { name: 'Somebody else has saved in the meantime' });
+  const conflict = page.getByRole('dialog', { name: 'Edit conflict' });
   await expect(conflict).toContainText('ADMINONLY');
   await expectAccessible(page);
-  await conflict.getByRole('button', { name: 'Save mine over it' }).click();
-  await expect(page.getByText('The rules are in force')).toBeVisible();
+  await conflict.getByRole('button', { name: 'Overwrite' }).click();
+  await expect(page.getByText('Rules saved')).toBeVisible();
   const { described } = await database(call, { getAccess: { collection } });
   expect(described?.documents[0]?.access).toEqual({ mode: 'READONLY' });
 });
@@ -248,9 +248,9 @@ test('what an app was refused is replayed', async ({ page }) => {
     .click();
   await expect(page.getByText('This request was denied:')).toBeVisible();
   await expect(page.getByText('Denied', { exact: true })).toBeVisible();
-  await page.getByRole('radio', { name: /^All read, nobody writes/ }).check();
+  await page.getByRole('radio', { name: /^Read-only/ }).check();
   await expect(page.getByText('The request or the rules have changed.')).toBeVisible();
-  await page.getByRole('button', { name: 'Try' }).click();
+  await page.getByRole('button', { name: 'Run test' }).click();
   await expect(page.getByText('Allowed', { exact: true })).toBeVisible();
 });
 
@@ -283,9 +283,9 @@ test('a watch shows what happens, pauses and forgets', async ({ page }) => {
   await expect(documents).toContainText('n: 7');
   await page.getByRole('button', { name: 'Resume' }).click();
   await expect(documents).toContainText('n: 8');
-  await expect(events.getByText('gone', { exact: true })).toBeVisible();
+  await expect(events.getByText('removed', { exact: true })).toBeVisible();
   await page.getByRole('button', { name: 'Clear events' }).click();
-  await expect(events.getByText('gone', { exact: true })).toHaveCount(0);
+  await expect(events.getByText('removed', { exact: true })).toHaveCount(0);
   await expect(documents).toContainText('n: 8');
 
   await page.getByRole('button', { name: 'Order and limit' }).click();
@@ -331,16 +331,16 @@ test('a viewer sees indexes and rules, and is told why the rest is closed', asyn
   const row = page.getByRole('row', { name: /city_1/ });
   await expect(row.getByRole('button')).toHaveAttribute('aria-disabled', 'true');
   await page.getByRole('button', { name: 'New index' }).focus();
-  await expect(page.getByRole('tooltip')).toContainText('Your role may not change collections and indexes.');
+  await expect(page.getByRole('tooltip')).toContainText('You do not have permission to manage collections and indexes.');
   await page.keyboard.press('n');
   await expect(page.getByRole('dialog')).toHaveCount(0);
   await open(page, collection, 'rules');
   await expect(page.getByRole('radio', { name: /^Creators only/ })).toBeChecked();
   await expect(page.getByRole('radio', { name: /^No access/ })).toBeDisabled();
-  await expect(page.getByRole('button', { name: 'Try' })).toHaveAttribute('aria-disabled', 'true');
+  await expect(page.getByRole('button', { name: 'Run test' })).toHaveAttribute('aria-disabled', 'true');
   await expectAccessible(page);
   for (const tab of ['aggregation', 'watch']) {
     await open(page, collection, tab);
-    await expect(page.getByText('Your role may not read documents, files and logs.')).toBeVisible();
+    await expect(page.getByText('You do not have permission to read documents, files and logs.')).toBeVisible();
   }
 });

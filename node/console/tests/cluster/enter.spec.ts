@@ -9,7 +9,7 @@ const home = { level: 1, name: 'Home' } as const;
 async function showCode(page: Page, button: string): Promise<string> {
   const begun = page.waitForResponse('**/yunbase.v1.Operators/BeginScan');
   await page.getByRole('button', { name: button }).click();
-  await expect(page.getByRole('img', { name: 'QR code for signing in' })).toBeVisible();
+  await expect(page.getByRole('img', { name: 'Sign-in QR code' })).toBeVisible();
   return `scan#${((await (await begun).json()) as { code: string }).code}`;
 }
 
@@ -48,16 +48,16 @@ test('a phone refuses', async ({ page, browser, baseURL }) => {
   const link = await showCode(page, 'Sign in with a phone');
   const scanner = await phone(browser, baseURL);
   await scanner.goto(link);
-  await scanner.getByRole('button', { name: 'Refuse' }).click();
-  await expect(scanner.getByRole('heading', { name: 'Refused' })).toBeVisible();
-  await expect(page.getByText('The sign-in was refused on the phone.')).toBeVisible();
+  await scanner.getByRole('button', { name: 'Deny' }).click();
+  await expect(scanner.getByRole('heading', { name: 'Denied' })).toBeVisible();
+  await expect(page.getByText('The sign-in request was denied on the phone.')).toBeVisible();
   expect(await showCode(page, 'New code')).not.toBe(link);
   await scanner.context().close();
 });
 
 test('a cluster that is set up gets no other first operator', async ({ page }) => {
   await page.goto('setup#made-up');
-  await expect(page.getByText('This cluster has been set up already.')).toBeVisible();
+  await expect(page.getByText('This cluster is already set up.')).toBeVisible();
   await expectAccessible(page);
   await page.getByRole('button', { name: 'Sign in' }).click();
   await expect(page.getByLabel('Password')).toBeVisible();

@@ -61,20 +61,20 @@ test('files are uploaded, looked at and shared', async ({ page }) => {
   const odd = { name: HOSTILE, mimeType: 'text/html', buffer: Buffer.from('<script>document.title = "run"</script>') };
   await upload(page, [picture('a.png'), json, odd]);
   await expect(uploads(page).getByText('Uploaded')).toBeVisible();
-  await uploads(page).getByRole('button', { name: 'Close the list' }).click();
+  await uploads(page).getByRole('button', { name: 'Close list' }).click();
 
   await page.getByRole('link', { name: 'a.png' }).click();
   const panel = panelOf(page, 'a.png');
   const image = panel.getByRole('img', { name: 'a.png' });
   await expect.poll(() => image.evaluate((element: HTMLImageElement) => element.naturalWidth)).toBe(1);
   await expect(panel.getByText(`cloud://${env}.${env}/${folder}/a.png`)).toBeVisible();
-  await expect(panel.getByText(/^Every part has|^Some parts have only/)).toBeVisible();
+  await expect(panel.getByText(/^Every chunk has|^Some chunks have only/)).toBeVisible();
   await expectAccessible(page);
 
   await panel.getByRole('button', { name: 'Temporary link' }).click();
   const share = page.getByRole('dialog', { name: 'Temporary link' });
   await share.getByLabel('Valid for').selectOption({ label: '1 hour' });
-  await expect(share.getByRole('img', { name: 'QR code of the link' })).toBeVisible();
+  await expect(share.getByRole('img', { name: 'Link QR code' })).toBeVisible();
   const shared = await fetch((await share.locator('pre').textContent()) ?? '');
   expect(Buffer.from(await shared.arrayBuffer()).equals(PIXEL)).toBe(true);
   await expectAccessible(page);
@@ -97,7 +97,7 @@ test('a name that is taken is a question', async ({ page }) => {
   await page.goto(`${env}/files/${folder}`);
   await upload(page, ['a.png', 'b.png', 'c.png', 'd.png'].map(picture));
   await uploads(page).getByRole('button', { name: 'Keep both' }).click();
-  await uploads(page).getByLabel('Apply to all others').check();
+  await uploads(page).getByLabel('Apply to all conflicts').check();
   await uploads(page).getByRole('button', { name: 'Replace' }).click();
   await expect(uploads(page).getByText('Uploaded')).toBeVisible();
   await expect(page.getByRole('link', { name: /\(2\)/ })).toBeVisible();
@@ -145,7 +145,7 @@ test('files are found, copied, moved, described, deleted and restored', async ({
 
   const copy = panelOf(page, 'copy of 2.txt');
   await copy.getByRole('button', { name: 'More', exact: true }).click();
-  await page.getByRole('menuitem', { name: 'Edit type, owner, metadata' }).click();
+  await page.getByRole('menuitem', { name: 'Edit properties' }).click();
   await form.getByLabel('Type', { exact: true }).fill('text/markdown');
   await form.getByRole('button', { name: 'Save' }).click();
   await expect(copy.getByText('text/markdown')).toBeVisible();
@@ -193,7 +193,7 @@ test('rules of files are tried and set', async ({ page }) => {
   const tryIt = async () => {
     await page.getByLabel('Path', { exact: true }).fill('a.txt');
     await page.getByLabel('OpenID').fill('bob');
-    await page.getByRole('button', { name: 'Try', exact: true }).click();
+    await page.getByRole('button', { name: 'Run test', exact: true }).click();
   };
   await tryIt();
   await expect(page.getByRole('status').filter({ hasText: 'Allowed' })).toBeVisible();
@@ -215,7 +215,7 @@ test('all files are checked', async ({ page }) => {
   await page.goto(`${env}/files?tab=storage`);
   await page.getByLabel('Also read every copy').check();
   await page.getByRole('button', { name: 'Check now' }).click();
-  await expect(page.getByText(/All is well|Being repaired/)).toBeVisible({ timeout: 60_000 });
+  await expect(page.getByText(/No problems found|Repair in progress/)).toBeVisible({ timeout: 60_000 });
   await expect(page.getByText('Checked', { exact: true })).toBeVisible();
   await expectAccessible(page);
 });
@@ -249,12 +249,12 @@ test('中文界面可以上传和删除文件', async ({ page, allowed }) => {
 test('a viewer sees usage and rules, and no files', async ({ page }) => {
   await signIn(page, await addOperator(await apiOf(), 'viewer'));
   await page.goto(`${env}/files`);
-  await expect(page.getByText(/^Your role may not read documents, files and logs/)).toBeVisible();
+  await expect(page.getByText(/^You do not have permission to read documents, files and logs/)).toBeVisible();
   await page.getByRole('tab', { name: 'Rules' }).click();
   await expect(page.getByRole('radio').first()).toBeDisabled();
   await expectAccessible(page);
   await page.getByRole('tab', { name: 'Storage' }).click();
-  await expect(page.getByText('Unfinished uploads')).toBeVisible();
+  await expect(page.getByText('Incomplete uploads')).toBeVisible();
   const check = page.getByRole('button', { name: 'Check now' });
   await expect(check).toHaveAttribute('aria-disabled', 'true');
   await check.hover();

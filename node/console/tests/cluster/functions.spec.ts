@@ -49,7 +49,7 @@ test('a function is made from a template, listed and opened', async ({ page }) =
   await expect(page.getByRole('row', { name: /nightly/ })).toContainText('Every day at 03:00');
 
   await page.getByRole('link', { name: 'Functions', exact: true }).first().click();
-  await page.getByRole('searchbox', { name: 'Find a function' }).fill(name);
+  await page.getByRole('searchbox', { name: 'Search functions' }).fill(name);
   await expect(page.getByRole('row')).toHaveCount(2);
   await expect(page.getByRole('row', { name })).toContainText('No calls');
   await expectAccessible(page);
@@ -124,11 +124,11 @@ test('two people save, and both see what the other one has done', async ({ page,
     ],
   });
   await page.keyboard.press('Control+s');
-  const dialog = page.getByRole('dialog', { name: 'Version 2 was deployed in the meantime' });
+  const dialog = page.getByRole('dialog', { name: 'Version 2 was deployed while you were editing' });
   await expect(dialog).toContainText('changed by both');
   await expect(dialog.locator('.cm-content')).toHaveText(['// theirs', '// mine']);
   await expectAccessible(page);
-  await dialog.getByRole('button', { name: 'Save mine over theirs' }).click();
+  await dialog.getByRole('button', { name: 'Overwrite their changes' }).click();
   await saved(page, 3);
   const { files } = await call('Functions/Source', { env, name });
   expect(Object.fromEntries(files.map(({ path, text }) => [path, text]))).toMatchObject({
@@ -158,7 +158,7 @@ test('a function is called with events, and its log is followed', async ({ page,
   const name = await addFunction(await apiOf());
   await signIn(page);
   await page.goto(`${env}/functions/${name}/test`);
-  const outcome = page.getByRole('region', { name: 'Outcome' });
+  const outcome = page.getByRole('region', { name: 'Test result' });
   await page.getByRole('button', { name: 'Events', exact: true }).click();
   await page.getByRole('menuitem', { name: 'Timer' }).click();
   await page.getByRole('button', { name: 'Run' }).click();
@@ -212,7 +212,7 @@ test('times, addresses and changes call a function', async ({ page }) => {
   await add.nth(0).click();
   const timer = page.getByRole('dialog', { name: 'New timer' });
   await timer.getByLabel('Name').fill('weekly');
-  await timer.getByLabel('How often').selectOption('Every week');
+  await timer.getByLabel('Frequency').selectOption('Every week');
   await timer.getByRole('checkbox', { name: 'Fri' }).check();
   await timer.getByLabel('Time', { exact: true }).fill('09:30');
   await expect(timer).toContainText('Every Monday and Friday at 09:30');
@@ -238,7 +238,7 @@ test('times, addresses and changes call a function', async ({ page }) => {
   await change.getByRole('combobox', { name: 'Collection' }).fill(collection);
   await page.keyboard.press('Tab');
   await change.getByRole('checkbox', { name: 'Deleted' }).uncheck();
-  await write(page, 'Only documents that match this query', '{"paid": true}');
+  await write(page, 'Document filter', '{"paid": true}');
   await change.getByRole('button', { name: 'Save' }).click();
   await expect(page.getByRole('row', { name: /paid/ })).toContainText('Added, Changed');
   await expectAccessible(page);
@@ -258,7 +258,7 @@ test('versions are compared, and an earlier one becomes live again', async ({ pa
   await signIn(page);
   await page.goto(`${env}/functions/${name}/versions`);
   await expect(page.getByRole('row', { name: /^3/ })).toContainText('Settings only');
-  await page.getByRole('button', { name: 'Compare version 2 with the one before' }).click();
+  await page.getByRole('button', { name: 'Compare version 2 with the previous version' }).click();
   const dialog = page.getByRole('dialog', { name: 'Compare versions' });
   await expect(dialog.locator('.cm-changedText').first()).toBeVisible();
   await expect(page).toHaveURL(/from=1&to=2/);
@@ -272,7 +272,7 @@ test('versions are compared, and an earlier one becomes live again', async ({ pa
   await page.getByRole('button', { name: 'Undo', exact: true }).click();
   await saved(page, 3);
   await page.getByRole('link', { name: '1', exact: true }).click();
-  await expect(page.getByText('You are looking at version 1. Version 3 is live.')).toBeVisible();
+  await expect(page.getByText('You are viewing version 1. Version 3 is live.')).toBeVisible();
   await expect(page.getByRole('button', { name: 'New file' })).toHaveAttribute('aria-disabled', 'true');
 });
 
@@ -311,9 +311,9 @@ test('limits, variables and secrets are set, and a function is deleted', async (
   await call('Functions/Configure', { env, name, variables: { GREETING: 'theirs' } });
   await form.getByLabel('Value').fill('mine');
   await form.getByRole('button', { name: 'Save' }).click();
-  const conflict = page.getByRole('dialog', { name: 'Somebody else has saved in the meantime' });
+  const conflict = page.getByRole('dialog', { name: 'Edit conflict' });
   await expect(conflict.locator('.cm-content').first()).toContainText('theirs');
-  await conflict.getByRole('button', { name: 'Save mine over it' }).click();
+  await conflict.getByRole('button', { name: 'Overwrite' }).click();
   await expect(page.getByRole('row', { name: /GREETING/ })).toContainText('mine');
 
   await page.getByRole('button', { name: 'Remove TOKEN' }).click();
@@ -323,7 +323,7 @@ test('limits, variables and secrets are set, and a function is deleted', async (
   await expect(page.getByRole('row', { name: /TOKEN/ })).toHaveCount(0);
 
   await page.getByRole('button', { name: 'Delete function' }).click();
-  await expect(question).toContainText('2 versions of its code');
+  await expect(question).toContainText('2 code versions');
   await expectAccessible(page);
   await question.getByRole('textbox').fill(name);
   await question.getByRole('button', { name: 'Delete' }).click();
@@ -379,7 +379,7 @@ test('a viewer sees what calls functions, and changes nothing', async ({ page })
   await expect(page.getByRole('button', { name: 'Add', exact: true }).first()).toHaveAttribute('aria-disabled', 'true');
   await expectAccessible(page);
   await page.getByRole('tab', { name: 'Settings' }).click();
-  await expect(page.getByText('Your role cannot see variables.')).toBeVisible();
+  await expect(page.getByText('You do not have permission to view variables.')).toBeVisible();
   await expect(page.getByText('not for viewers')).toHaveCount(0);
   await expect(page.getByRole('button', { name: 'Delete function' })).toHaveAttribute('aria-disabled', 'true');
   await page.getByRole('tab', { name: 'Code' }).click();

@@ -125,7 +125,7 @@ test('a viewer sees how things are, and why there is no more', async ({ page }) 
   await signIn(page, await addOperator(call, 'viewer'));
   await page.goto(`${env}/home`);
   await expect(page.getByRole('link', { name: /^Requests/ })).toBeVisible();
-  await expect(page.getByText(/^Your role may not read documents, files and logs/)).toHaveCount(2);
+  await expect(page.getByText(/^You do not have permission to read documents, files and logs/)).toHaveCount(2);
   await expect(page.getByRole('button', { name: 'Add sample data' })).toHaveAttribute('aria-disabled', 'true');
   await expectAccessible(page);
 });

@@ -62,7 +62,7 @@ test('calls are found, opened and followed through their request', async ({ page
   await expect(page.locator('img[src]')).toHaveCount(0);
   await expectAccessible(page);
 
-  await page.getByRole('link', { name: 'Show the whole request' }).click();
+  await page.getByRole('link', { name: 'View all logs for this request' }).click();
   await expect(page).toHaveURL(new RegExp(`request=${requestId}`));
   await expect(rows(page, 'broken by')).toHaveCount(1);
   await expect(page.getByRole('log').getByRole('button', { expanded: false })).toHaveCount(1);

@@ -72,7 +72,7 @@ test('the figures of a chart are a table, too', async ({ page, context }) => {
   await expect(panel.getByRole('region', { name: 'Memory' }).getByRole('row').nth(1)).toContainText(/[MG]iB/);
   await expect(panel.getByText('sum(yunbase_resident_memory_bytes)')).toBeVisible();
   await expectAccessible(page);
-  await panel.getByRole('button', { name: 'Copy for a spreadsheet' }).click();
+  await panel.getByRole('button', { name: 'Copy as TSV' }).click();
   await expect(panel.getByText('Copied')).toBeAttached();
   expect(await page.evaluate(() => navigator.clipboard.readText())).toMatch(/^Time\tAll nodes\n\d{4}-/);
   await page.keyboard.press('Escape');

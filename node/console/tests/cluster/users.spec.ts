@@ -37,7 +37,7 @@ test('a user is found, signed out, disabled and enabled again', async ({ page })
   await expect(page).toHaveURL(new RegExp(`/users/${user.uid}\\?q=`));
 
   const panel = page.getByRole('complementary', { name: user.username });
-  const endOne = panel.getByRole('button', { name: 'End this session' });
+  const endOne = panel.getByRole('button', { name: 'End session' });
   await expect(endOne).toHaveCount(3);
   await expectAccessible(page);
   await endOne.first().click();
@@ -61,7 +61,7 @@ test('a user is created, gets another password and is deleted', async ({ page })
   // An environment without users offers it twice.
   await page.getByRole('button', { name: 'New user' }).first().click();
   const form = page.getByRole('dialog', { name: 'New user' });
-  await form.getByLabel('User name').fill(username);
+  await form.getByLabel('Username').fill(username);
   await form.getByRole('button', { name: 'Generate' }).click();
   const first = await form.getByLabel('Password', { exact: true }).inputValue();
   await expectAccessible(page);
@@ -80,7 +80,7 @@ test('a user is created, gets another password and is deleted', async ({ page })
 
   await panel.getByRole('button', { name: 'Delete' }).click();
   const question = page.getByRole('alertdialog');
-  await expect(question).toContainText('Documents and files of the user stay.');
+  await expect(question).toContainText('documents and files are kept.');
   await expectAccessible(page);
   await question.getByRole('textbox').fill(username);
   await question.getByRole('button', { name: 'Delete' }).click();
@@ -97,35 +97,35 @@ test('an app learns how its users sign in', async ({ page }) => {
   await expect(page.getByText('signInWithOpenId({ useWxCloud: false })')).toBeVisible();
   await expectAccessible(page);
 
-  await page.getByRole('button', { name: 'Add a Mini Program' }).click();
+  await page.getByRole('button', { name: 'Add Mini Program' }).click();
   const form = page.getByRole('dialog');
   await form.getByLabel('AppID').fill(appid);
   await form.getByLabel('AppSecret').fill('very-secret');
   await form.getByRole('button', { name: 'Save' }).click();
   const app = page.getByRole('row', { name: appid });
   await expect(app).toBeVisible();
-  await app.getByRole('button', { name: 'Remove this Mini Program' }).click();
+  await app.getByRole('button', { name: 'Remove Mini Program' }).click();
   await page.getByRole('alertdialog').getByRole('textbox').fill(appid);
   await page.getByRole('alertdialog').getByRole('button', { name: 'Remove' }).click();
   await expect(app).toHaveCount(0);
 
-  await page.getByRole('button', { name: 'Create a key' }).click();
+  await page.getByRole('button', { name: 'Create key' }).click();
   const download = page.waitForEvent('download');
-  await page.getByRole('button', { name: 'Save tcb_custom_login.json' }).click();
+  await page.getByRole('button', { name: 'Download tcb_custom_login.json' }).click();
   const file = JSON.parse(await readFile(await (await download).path(), 'utf8')) as Record<string, string>;
   expect(file.env_id).toBe(env);
   expect(file.private_key).toContain('BEGIN PRIVATE KEY');
-  await page.getByRole('button', { name: 'I have stored it' }).click();
+  await page.getByRole('button', { name: 'I have saved the key' }).click();
   const id = file.private_key_id ?? '';
-  await page.getByRole('row', { name: id }).getByRole('button', { name: 'Delete this key' }).click();
+  await page.getByRole('row', { name: id }).getByRole('button', { name: 'Delete key' }).click();
   await page.getByRole('alertdialog').getByRole('textbox').fill(id);
   await page.getByRole('alertdialog').getByRole('button', { name: 'Delete' }).click();
   await expect(page.getByRole('row', { name: id })).toHaveCount(0);
 
-  await page.getByRole('button', { name: 'Rotate the signing key' }).click();
-  await expect(page.getByRole('dialog')).toContainText('Nobody has to sign in again.');
+  await page.getByRole('button', { name: 'Rotate signing key' }).click();
+  await expect(page.getByRole('dialog')).toContainText('Users do not need to sign in again.');
   await page.getByRole('button', { name: 'Rotate now' }).click();
-  await expect(page.getByText('The signing key was rotated')).toBeVisible();
+  await expect(page.getByText('Signing key rotated')).toBeVisible();
 });
 
 test('中文界面可以查找和禁用用户', async ({ page }) => {
@@ -145,6 +145,6 @@ test('中文界面可以查找和禁用用户', async ({ page }) => {
 test('a viewer sees no users, and is told why', async ({ page }) => {
   await signIn(page, await addOperator(await apiOf(), 'viewer'));
   await page.goto(`${env}/users`);
-  await expect(page.getByText('Your role may not see end users. Required role: owner or developer.')).toBeVisible();
+  await expect(page.getByText('You do not have permission to view end users. Required role: owner or developer.')).toBeVisible();
   await expectAccessible(page);
 });

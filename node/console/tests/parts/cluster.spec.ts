@@ -20,7 +20,7 @@ test('the leadership moves where somebody wants it', async ({ page }) => {
   await expectAccessible(page);
 
   await page.getByRole('button', { name: 'Transfer leadership of group 3' }).click();
-  await expect(page.getByRole('dialog')).toContainText('Safe: it has all data of the group.');
+  await expect(page.getByRole('dialog')).toContainText('Safe: this replica is up to date.');
   await expectAccessible(page);
   await page.getByRole('button', { name: 'Transfer to node 2' }).click();
   await expect(page.getByRole('dialog')).toHaveCount(0);
@@ -29,7 +29,7 @@ test('the leadership moves where somebody wants it', async ({ page }) => {
 
   await page.getByRole('button', { name: 'Transfer leadership of group 4' }).click();
   await expect(page.getByRole('button', { name: 'Transfer to node 3' })).toHaveAttribute('aria-disabled', 'true');
-  await expect(page.getByRole('dialog')).toContainText('it is 3200 log entries behind');
+  await expect(page.getByRole('dialog')).toContainText('this replica is 3200 log entries behind');
 });
 
 test('the cluster has the last word on who may go', async ({ page, allowed }) => {
@@ -49,19 +49,19 @@ test('the cluster has the last word on who may go', async ({ page, allowed }) =>
   await asOperator(page);
   await page.goto('demo/cluster/3');
   const panel = page.getByRole('complementary', { name: 'Node 3' });
-  await expect(panel).toContainText('Any one of them may still fail');
-  await panel.getByRole('button', { name: 'Remove this node' }).click();
+  await expect(panel).toContainText('can still tolerate one node failure');
+  await panel.getByRole('button', { name: 'Remove node' }).click();
   await expect(panel.getByRole('alert')).toContainText('group 1 would lose its quorum');
 
   refuses = false;
-  await panel.getByRole('button', { name: 'Remove this node' }).click();
+  await panel.getByRole('button', { name: 'Remove node' }).click();
   const question = page.getByRole('alertdialog');
   await expect(question).toContainText('Its replicas of 5 groups');
   await expectAccessible(page);
   await question.getByRole('textbox').fill('10.0.0.3:7600');
   await question.getByRole('button', { name: 'Remove', exact: true }).click();
-  await expect(panel).toContainText('Groups 1, 4 still have a replica there');
-  await expect(panel).toContainText('7 chunks are still to be copied');
+  await expect(panel).toContainText('Groups 1, 4 still have a replica on this node');
+  await expect(panel).toContainText('7 chunks left to copy');
 });
 
 test('a new node gets its command, and is welcomed', async ({ page }) => {
@@ -76,9 +76,9 @@ test('a new node gets its command, and is welcomed', async ({ page }) => {
   await page.goto('demo/cluster');
   await expect(page.getByRole('link', { name: /^Up Node 1/ })).toBeVisible();
   await expectFits(page);
-  await page.getByRole('button', { name: 'Add a node' }).click();
-  await page.getByLabel('Address of the new machine').fill('10.0.0.4');
-  await page.getByRole('button', { name: 'Show the command' }).click();
+  await page.getByRole('button', { name: 'Add node' }).click();
+  await page.getByLabel('New node address').fill('10.0.0.4');
+  await page.getByRole('button', { name: 'Generate command' }).click();
   await expect(page.getByText('YUNBASE_JOIN_TOKEN=yb1.c.s.00 \\ yunbase serve')).toBeVisible();
   await expectFits(page);
   await expectAccessible(page);

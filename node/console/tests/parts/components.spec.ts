@@ -93,7 +93,7 @@ test('what is lost has to be named', async ({ page }) => {
 test('two versions stand beside each other', async ({ page }) => {
   await gallery(page);
   await page.getByRole('button', { name: 'Conflict' }).click();
-  const dialog = page.getByRole('dialog', { name: 'Somebody else has saved in the meantime' });
+  const dialog = page.getByRole('dialog', { name: 'Edit conflict' });
   await expect(dialog.locator('.cm-content')).toHaveCount(2);
   await expect(dialog.locator('.cm-changedText').first()).toBeVisible();
 });
@@ -106,5 +106,5 @@ test('the editor marks what is no document', async ({ page }) => {
   await page.keyboard.insertText('{"a": 1 "b": 2}');
   await expect(page.locator('.cm-lintRange-error')).toBeVisible();
   await page.locator('.cm-lintRange-error').hover();
-  await expect(page.getByText('A comma or } is missing here')).toBeVisible();
+  await expect(page.getByText('Expected a comma or }')).toBeVisible();
 });

@@ -98,10 +98,10 @@ test('a cell that somebody else has changed is compared', async ({ page }) => {
   await cell(page, 'Call the bank').dblclick();
   await page.getByRole('textbox', { name: 'title' }).fill('Call the bank again');
   await page.keyboard.press('Enter');
-  const dialog = page.getByRole('dialog', { name: 'Somebody else has saved in the meantime' });
+  const dialog = page.getByRole('dialog', { name: 'Edit conflict' });
   await expect(dialog).toContainText('Call them now');
   await expect(dialog).toContainText('Call the bank again');
-  await dialog.getByRole('button', { name: 'Save mine over it' }).click();
+  await dialog.getByRole('button', { name: 'Overwrite' }).click();
   await expect(dialog).toHaveCount(0);
   await expect(cell(page, 'Call the bank again')).toBeVisible();
   const updates = asked.flatMap(({ update }) => update?.filter ?? []);
@@ -134,7 +134,7 @@ test('rows with errors can be saved', async ({ page }) => {
   await expect(page.getByText('Imported 1, skipped 0, 1 with errors.')).toBeVisible();
   expect(asked.find(({ insert }) => insert)?.insert?.documents).toEqual([{ name: 'ann', points: { $numberInt: '12' } }]);
   const saving = page.waitForEvent('download');
-  await page.getByRole('button', { name: 'Save rows with errors' }).click();
+  await page.getByRole('button', { name: 'Download failed rows' }).click();
   const file = await saving;
   expect(file.suggestedFilename()).toBe('people-errors.csv');
   expect(await readFile(await file.path(), 'utf8')).toBe('name,points,error\nbob,many,“many” in points is not a valid number\n');
@@ -146,5 +146,5 @@ test('a viewer sees collections and no documents', async ({ page }) => {
   await page.goto('demo/data');
   await expect(page.getByRole('button', { name: 'New collection' })).toHaveAttribute('aria-disabled', 'true');
   await page.goto('demo/data/todos/documents');
-  await expect(page.getByText('Your role may not read documents, files and logs.')).toBeVisible();
+  await expect(page.getByText('You do not have permission to read documents, files and logs.')).toBeVisible();
 });

@@ -44,7 +44,7 @@ test('the tools fit on a phone', async ({ page }) => {
 
 test('an index is shown before it is made', async ({ page }) => {
   const asked = await open(page, `indexes?${new URLSearchParams({ fields: '{"done":1,"due":-1}' })}`);
-  const dialog = page.getByRole('dialog', { name: 'The index this query needs' });
+  const dialog = page.getByRole('dialog', { name: 'Suggested index' });
   await expect(dialog.getByRole('combobox', { name: 'Field 2', exact: true })).toHaveValue('due');
   await dialog.getByRole('button', { name: 'Move field 2 up' }).click();
   await dialog.getByRole('checkbox', { name: /^Unique/ }).check();
@@ -78,12 +78,12 @@ test('stages are moved, turned off and kept in the address', async ({ page }) =>
 
 test('rules are reviewed before they are in force', async ({ page }) => {
   const asked = await open(page, 'rules');
-  await page.getByRole('radio', { name: /^All read, creators write/ }).check();
+  await page.getByRole('radio', { name: /^Read all, write own/ }).check();
   await page.getByRole('button', { name: 'Save' }).click();
-  const dialog = page.getByRole('dialog', { name: 'Review and save the rules' });
+  const dialog = page.getByRole('dialog', { name: 'Review and save rules' });
   await expect(dialog.locator('.cm-content')).toHaveCount(2);
   await dialog.getByRole('button', { name: 'Save' }).click();
-  await expect(page.getByText('The rules are in force')).toBeVisible();
+  await expect(page.getByText('Rules saved')).toBeVisible();
   expect(asked.find(({ setAccess }) => setAccess)?.setAccess).toEqual({ collection: 'todos', access: { mode: 'READONLY' } });
 });
 
@@ -99,7 +99,7 @@ test('a watch shows the result and what has become of it', async ({ page }) => {
   await open(page, 'watch');
   const events = page.getByRole('log', { name: 'Events' });
   await expect(events).toContainText('5 documents match');
-  await expect(events.getByText('gone', { exact: true })).toBeVisible();
+  await expect(events.getByText('removed', { exact: true })).toBeVisible();
   const documents = page.getByRole('log', { name: 'Current documents' });
   await expect(documents).toContainText('预约牙医');
   await expect(documents).not.toContainText('Water the plants');
@@ -108,6 +108,6 @@ test('a watch shows the result and what has become of it', async ({ page }) => {
 test('a viewer sees the rules and may not change them', async ({ page }) => {
   const asked = await open(page, 'rules', 'viewer');
   await expect(page.getByRole('radio', { name: /^Custom rules/ })).toBeDisabled();
-  await expect(page.getByRole('button', { name: 'Try' })).toHaveAttribute('aria-disabled', 'true');
+  await expect(page.getByRole('button', { name: 'Run test' })).toHaveAttribute('aria-disabled', 'true');
   expect(asked.filter(({ find }) => find)).toEqual([]);
 });

@@ -14,7 +14,7 @@ test('signs in by name and password, and is where one wanted to be', async ({ pa
   await page.getByLabel('Name').fill('ann');
   await page.getByLabel('Password').fill('wrong');
   await page.getByRole('button', { name: 'Sign in', exact: true }).click();
-  await expect(page.getByRole('alert')).toContainText('The name or the password is wrong.');
+  await expect(page.getByRole('alert')).toContainText('Incorrect name or password.');
   await expect(page.getByRole('alert')).toContainText('r-17');
   await page.getByLabel('Password').fill('right-horse-1');
   await page.keyboard.press('Enter');
@@ -84,12 +84,12 @@ test('a new cluster gets an operator, an environment and sample data', async ({ 
     },
   });
   await page.goto('');
-  await page.getByRole('button', { name: 'Set it up' }).click();
-  await page.getByLabel('Set-up code').fill('abc-def');
+  await page.getByRole('button', { name: 'Set up cluster' }).click();
+  await page.getByLabel('Setup code').fill('abc-def');
   await page.getByLabel('Name').fill('ann');
   await page.getByLabel('Password').fill('right-horse-1');
   await page.getByRole('button', { name: 'Continue' }).click();
-  await page.getByLabel('Name of the environment').fill('shop');
+  await page.getByLabel('Environment name').fill('shop');
   await page.getByRole('button', { name: 'Continue' }).click();
   await expect(page.getByText("cloudbase.init({ env: 'shop' })")).toBeVisible();
   await expectAccessible(page);

@@ -61,7 +61,7 @@ test('an upload survives its node, and asks before it replaces anything', async 
   const files = ['new 1.json', 'settings.json'].map((name) => ({ name, mimeType: 'application/json', buffer }));
   await page.locator('input[type=file]').first().setInputFiles(files);
   const panel = page.getByRole('region', { name: 'Uploads' });
-  await expect(panel.getByText('A file of this name exists already:')).toBeVisible();
+  await expect(panel.getByText('A file with this name already exists:')).toBeVisible();
   await expectAccessible(page);
   await panel.getByRole('button', { name: 'Replace' }).click();
   await expect(panel.getByText('Uploaded')).toBeVisible();

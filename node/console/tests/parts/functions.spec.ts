@@ -40,19 +40,19 @@ test('nothing is overwritten unseen when somebody else has deployed', async ({ p
   await expect(page.getByRole('tab', { name: /^Code\s*2$/ })).toBeVisible();
   await page.keyboard.press('Control+s');
 
-  const dialog = page.getByRole('dialog', { name: 'Version 8 was deployed in the meantime' });
+  const dialog = page.getByRole('dialog', { name: 'Version 8 was deployed while you were editing' });
   const files = dialog.getByRole('list', { name: 'Changed files' });
   await expect(files.getByRole('button')).toHaveText([/index\.js.*changed by both/, /own\.js/]);
   await expect(dialog.locator('.cm-content').first()).toHaveText('theirs');
   await expectAccessible(page);
-  await dialog.getByRole('button', { name: 'Save mine over theirs' }).click();
+  await dialog.getByRole('button', { name: 'Overwrite their changes' }).click();
   await expect.poll(() => sent.length).toBe(2);
   const texts = ['index.js', 'own.js'].map((path) => ({ path, text: 'mine' }));
   expect(sent[0]).toMatchObject({ base: 7, files: texts, removed: [] });
   expect(sent[1]).toMatchObject({ base: 8, files: texts, removed: [] });
-  await dialog.getByRole('button', { name: 'Keep their file' }).click();
+  await dialog.getByRole('button', { name: 'Use their version' }).click();
   await expect(files.getByRole('button')).toHaveText([/own\.js/]);
-  await dialog.getByRole('button', { name: 'Save my changes on top' }).click();
+  await dialog.getByRole('button', { name: 'Merge and save' }).click();
   await expect.poll(() => sent[2]?.files).toEqual([{ path: 'own.js', text: 'mine' }]);
 });
 
@@ -74,10 +74,10 @@ test('a call that fails tells what it has printed before', async ({ page, allowe
   await page.goto('demo/functions/pay-order/test');
   await page.getByRole('textbox', { name: 'Event' }).click();
   await page.keyboard.press('Control+Enter');
-  const outcome = page.getByRole('region', { name: 'Outcome' });
+  const outcome = page.getByRole('region', { name: 'Test result' });
   await expect(outcome.getByRole('alert')).toContainText('no such order');
   await expect(outcome).toContainText('pay order-1');
-  await expect(outcome.getByRole('link', { name: 'Show in the log' })).toHaveAttribute('href', /logs\?request=r-17$/);
+  await expect(outcome.getByRole('link', { name: 'View logs' })).toHaveAttribute('href', /logs\?request=r-17$/);
   await expectAccessible(page);
 });
 

@@ -73,7 +73,7 @@ test('a page that stands still counts what comes, and a request is shown by itse
   await expect(rows).toHaveCount(4);
 
   await rows.last().click();
-  await page.getByRole('link', { name: 'Show the whole request' }).click();
+  await page.getByRole('link', { name: 'View all logs for this request' }).click();
   await expect(page).toHaveURL(/request=new/);
   await expect(rows).toHaveCount(1);
   await expectAccessible(page);

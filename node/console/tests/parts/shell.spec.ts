@@ -65,7 +65,7 @@ for (const theme of ['light', 'dark'] as const) {
     await asOperator(page);
     await page.goto('demo/home');
     await expectFits(page);
-    await page.getByRole('button', { name: 'Open the menu' }).click();
+    await page.getByRole('button', { name: 'Open menu' }).click();
     await expectAccessible(page);
     const link = page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: 'Cluster' });
     await link.click();
@@ -78,7 +78,7 @@ test('a viewer is told why a page is closed', async ({ page }) => {
   await fake(page);
   await asOperator(page, 'viewer');
   await page.goto('demo/users');
-  await expect(page.getByText('Your role may not see end users. Required role: owner or developer.')).toBeVisible();
+  await expect(page.getByText('You do not have permission to view end users. Required role: owner or developer.')).toBeVisible();
 });
 
 test('the page goes on with another node', async ({ page, allowed }) => {
@@ -92,6 +92,6 @@ test('the page goes on with another node', async ({ page, allowed }) => {
   await page.goto('demo/home');
   await expect(page.getByRole('link', { name: 'All 3 nodes are up', exact: true })).toBeVisible();
   await page.route('http://127.0.0.1:5199/yunbase.v1.*/*', (route) => route.abort());
-  await expect(page.getByText('The console now uses http://localhost:5199')).toBeVisible({ timeout: 15_000 });
+  await expect(page.getByText('Switched to http://localhost:5199')).toBeVisible({ timeout: 15_000 });
   await expect(page.getByRole('link', { name: 'All 3 nodes are up', exact: true })).toBeVisible();
 });

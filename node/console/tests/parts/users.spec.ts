@@ -32,11 +32,11 @@ test('a wrong value stays in the form, with what the cluster says of it', async 
   await expect(page.getByText('66 users')).toBeVisible();
   await page.keyboard.press('n');
   const form = page.getByRole('dialog', { name: 'New user' });
-  await form.getByLabel('User name').fill('lin.xiaoyu');
+  await form.getByLabel('Username').fill('lin.xiaoyu');
   await form.getByRole('button', { name: 'Generate' }).click();
   await form.getByRole('button', { name: 'Create' }).click();
   await expect(form.getByRole('alert')).toContainText('somebody has this name');
-  await expect(form.getByLabel('User name')).toHaveValue('lin.xiaoyu');
+  await expect(form.getByLabel('Username')).toHaveValue('lin.xiaoyu');
   await expectAccessible(page);
 });
 

@@ -27,9 +27,9 @@ export const views: View[] = [
     path: '{env}/cluster',
     answers,
     prepare: async (page) => {
-      await page.getByRole('button', { name: /Add a node|添加节点/ }).click();
+      await page.getByRole('button', { name: /Add node|添加节点/ }).click();
       await page.getByRole('dialog').getByRole('textbox').first().fill('10.0.0.4');
-      await page.getByRole('button', { name: /Show the command|生成命令/ }).click();
+      await page.getByRole('button', { name: /Generate command|生成命令/ }).click();
       await page.getByText('YUNBASE_JOIN_TOKEN').waitFor();
     },
   },

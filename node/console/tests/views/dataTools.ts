@@ -36,7 +36,7 @@ export const views: View[] = [
   view('aggregation-code', `aggregation?${pipeline}`, press(/^(Export code|导出代码)$/)),
   view('rules', 'rules'),
   view('playground', 'rules?as=ann&action=update', async (page) => {
-    await press(/^(Try|测试)$/)(page);
+    await press(/^(Run test|测试)$/)(page);
     await page
       .getByRole('status')
       .getByText(/^(Denied|拒绝)$/)

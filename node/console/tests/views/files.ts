@@ -162,7 +162,7 @@ export const views: View[] = [
     answers,
     prepare: async (page) => {
       await page.getByRole('button', { name: /Check now|立即检查/ }).click();
-      await page.getByText(/Being repaired|修复中/).waitFor();
+      await page.getByText(/Repair in progress|修复中/).waitFor();
     },
   },
 ];

@@ -7,7 +7,7 @@ const KEY = /Keyboard shortcuts|键盘快捷键/;
 /** The rail; on a small screen it comes when it is asked for. */
 async function openRail(page: Page): Promise<void> {
   await page.locator('h1').waitFor();
-  const button = page.getByRole('button', { name: /Open the menu|打开菜单/ });
+  const button = page.getByRole('button', { name: /Open menu|打开菜单/ });
   if (await button.isVisible()) await button.click();
 }
 
@@ -65,7 +65,7 @@ export const views: View[] = [
     // The rail says it, too, and comes first.
     prepare: (page) =>
       page
-        .getByText(/No node is responding|所有节点均无响应/)
+        .getByText(/No nodes are responding|所有节点均无响应/)
         .last()
         .waitFor(),
   },

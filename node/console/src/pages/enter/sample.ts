@@ -10,7 +10,7 @@ export function sampleDocuments(now = Date.now()): Record<string, unknown>[] {
   const todos: [title: string, priority: number, isDone: boolean, tags: string[]][] = [
     ['Learn yunbase', 3, true, ['cloud']],
     ['写一个小程序', 2, false, ['wechat', 'app']],
-    ['Kill a node and watch the app go on', 1, false, ['cloud', 'fun']],
+    ['Kill a node and watch the app keep running', 1, false, ['cloud', 'fun']],
     ['Invite a colleague', 2, false, []],
   ];
   return todos.map(([title, priority, done, tags], at) => ({

@@ -102,14 +102,14 @@ function Controls() {
         <Button kind="danger">Danger</Button>
         <Button kind="quiet">Quiet</Button>
         <Button isPending>Saving</Button>
-        <Button whyNot="Your role may not do this.">Not allowed</Button>
+        <Button whyNot="You do not have permission to do this.">Not allowed</Button>
         <IconButton icon={Pencil} label="Edit" />
         <Menu
           label="Actions"
           groups={[
             [
               { id: 'edit', label: 'Edit', icon: Pencil, detail: 'E', onAction: () => notify('Edited') },
-              { id: 'no', label: 'Rename', whyNot: 'Only an owner may do this.', onAction: close },
+              { id: 'no', label: 'Rename', whyNot: 'Only an owner can do this.', onAction: close },
             ],
             [{ id: 'drop', label: 'Drop', icon: Trash2, isDanger: true, onAction: () => setOpen('confirm') }],
           ]}
@@ -125,7 +125,7 @@ function Controls() {
       </Toolbar>
       <div className={styles.columns}>
         <TextField label="Name" hint="Letters and digits" value={text} onChange={setText} />
-        <TextField label="With a mistake" error="This is taken" value="todos" onChange={setText} />
+        <TextField label="With an error" error="Already in use" value="todos" onChange={setText} />
         <Select
           label="Select"
           value={choice}
@@ -175,8 +175,8 @@ function Controls() {
       >
         Panel {tab}
       </Tabs>
-      <DropArea label="Let go here" onDrop={({ files }) => notify(`${files.length} files`)}>
-        <Note>Drop files on this.</Note>
+      <DropArea label="Drop to upload" onDrop={({ files }) => notify(`${files.length} files`)}>
+        <Note>Drop files here.</Note>
       </DropArea>
       <Dialog
         isOpen={open === 'dialog'}
@@ -240,14 +240,14 @@ function Messages() {
   return (
     <Section title="Messages">
       <div className={styles.columns}>
-        <Note>Something to know.</Note>
-        <Note tone="warn">Something to mind.</Note>
+        <Note>An informational note.</Note>
+        <Note tone="warn">A warning.</Note>
         <ErrorNote
           error={
             new ApiError({
               code: 'not_found',
               reason: 'DATABASE_COLLECTION_NOT_EXIST',
-              message: 'There is no todos',
+              message: 'Collection todos does not exist',
               requestId: '8f2c',
             })
           }

@@ -35,7 +35,7 @@ function request(origin: string, token: string, { env, path, file, replaces, sig
     const abort = () => own.abort();
     const broken = () => {
       if (!signal.aborted) nodes.failed(origin);
-      reject(new ApiError({ code: 'unavailable', reason: 'STREAM_BROKEN', message: 'The node did not answer.' }, true));
+      reject(new ApiError({ code: 'unavailable', reason: 'STREAM_BROKEN', message: 'The node did not respond.' }, true));
     };
     own.upload.onprogress = ({ loaded }) => {
       onProgress(loaded);

@@ -85,7 +85,7 @@ export async function base64(bytes: Uint8Array<ArrayBuffer>): Promise<string> {
   const reader = new FileReader();
   const done = new Promise((resolve, reject) => {
     reader.onload = resolve;
-    reader.onerror = () => reject(reader.error ?? new Error('cannot read'));
+    reader.onerror = () => reject(reader.error ?? new Error('cannot read the file'));
   });
   reader.readAsDataURL(new Blob([bytes]));
   await done;

@@ -25,7 +25,7 @@ const app = tcb.init({
   env: '${env}',
   credentials: require('./${KEY_FILE}'),
 });
-// Once your server knows who it is: 4 to 32 characters, always the same for one person.
+// After authenticating the user, pass a stable user ID of 4 to 32 characters.
 const ticket = app.auth().createTicket('customer-77');`;
 
 export const ticketAppCode = (env: string, url: URL) => `${app(env, url)}
