@@ -181,7 +181,7 @@ export const dataTools: Answers = {
         part(2, 'doc._openid', 'bob'),
         part(2, 'auth.openid', asker?.uid ?? ''),
         part(1, '!(doc.done == true)', true),
-        { ...part(2, 'doc.done', null), value: undefined, problem: 'there is nothing at this path' },
+        { ...part(2, 'doc.done', null), value: undefined, problem: 'nothing exists at this path' },
       ],
     };
   },

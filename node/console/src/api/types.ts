@@ -430,13 +430,13 @@ export interface Environment {
 
 export interface ErrorAnswer {
   code: 'canceled' | 'unknown' | 'invalid_argument' | 'deadline_exceeded' | 'not_found' | 'already_exists' | 'permission_denied' | 'resource_exhausted' | 'failed_precondition' | 'aborted' | 'out_of_range' | 'unimplemented' | 'internal' | 'unavailable' | 'data_loss' | 'unauthenticated';
-  /** What is wrong and what to do about it. */
+  /** A description of the error and how to fix it. */
   message: string;
-  /** By which logs know the request. */
+  /** The id that identifies the request in the logs. */
   requestId?: string | undefined;
-  /** The code that the CloudBase clients know, such as `DATABASE_COLLECTION_NOT_EXIST`. */
+  /** The error code used by the CloudBase clients, such as `DATABASE_COLLECTION_NOT_EXIST`. */
   reason?: string | undefined;
-  /** `never`: the same request fails again. `safe`: nothing happened, send it again after a pause. `same-sequence`: it may have happened. */
+  /** `never`: the same request will fail again. `safe`: the request had no effect and can be retried after a delay. `same-sequence`: the request may have been applied. */
   retry?: 'never' | 'safe' | 'same-sequence' | undefined;
 }
 
@@ -450,7 +450,7 @@ export interface EventsResponse {
   events: ClusterEvent[];
 }
 
-/** At most one of `find`, `count`, `update`, `remove`, `aggregate` is there. */
+/** At most one of `find`, `count`, `update`, `remove`, `aggregate` may be set. */
 export interface Explain {
   find?: Find | undefined;
   count?: Count | undefined;
@@ -469,7 +469,7 @@ export interface Failure {
   hint: string;
 }
 
-/** At most one of `absent`, `version`, `etag` is there. */
+/** At most one of `absent`, `version`, `etag` may be set. */
 export interface FileCondition {
   /** There is no file of this name. */
   absent?: boolean | undefined;
@@ -1109,7 +1109,7 @@ export interface ReplicaStatus {
   lag: number;
 }
 
-/** At most one of `openSession`, `createCollection`, `dropCollection`, `listCollections`, `insert`, `find`, `count`, `update`, `remove`, `createIndex`, `dropIndex`, `listIndexes`, `explain`, `aggregate`, `setAccess`, `getAccess`, `setValidator`, `renameCollection` is there. */
+/** At most one of `openSession`, `createCollection`, `dropCollection`, `listCollections`, `insert`, `find`, `count`, `update`, `remove`, `createIndex`, `dropIndex`, `listIndexes`, `explain`, `aggregate`, `setAccess`, `getAccess`, `setValidator`, `renameCollection` may be set. */
 export interface Request {
   /** Unique on its stream; repeated in the answer. */
   id?: number | undefined;
@@ -1163,7 +1163,7 @@ export interface ResetPasswordResponse {
   uid: string;
 }
 
-/** At most one of `failure`, `sessionOpened`, `done`, `inserted`, `found`, `counted`, `updated`, `removed`, `described` is there. */
+/** At most one of `failure`, `sessionOpened`, `done`, `inserted`, `found`, `counted`, `updated`, `removed`, `described` may be set. */
 export interface Response {
   id: number;
   failure?: Failure | undefined;

@@ -80,7 +80,7 @@ test('one changes the own password and stays signed in here only', async ({ page
   await page.getByLabel('Current password').fill('wrong-horse-1');
   await page.getByLabel('New password').fill('another-horse-battery-2');
   await page.getByRole('button', { name: 'Change password' }).click();
-  await expect(page.getByText('the present password is wrong')).toBeVisible();
+  await expect(page.getByText('the current password is wrong')).toBeVisible();
   await expectAccessible(page);
   await page.getByLabel('Current password').fill(operator.password);
   await page.getByRole('button', { name: 'Change password' }).click();

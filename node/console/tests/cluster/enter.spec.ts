@@ -39,7 +39,7 @@ test('a phone lets another browser in, once', async ({ page, browser, baseURL })
 
   // Nobody else gets in by the same code.
   await scanner.reload();
-  await expect(scanner.getByRole('alert')).toContainText('let the browser show a new code');
+  await expect(scanner.getByRole('alert')).toContainText('display a new code in the browser');
   await scanner.context().close();
 });
 

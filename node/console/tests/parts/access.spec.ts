@@ -28,7 +28,7 @@ test('a new password keeps the browser signed in, and a wrong one is tried once'
     'Operators/SetOperatorPassword': ({ presentPassword = '' }) => {
       tried.push(presentPassword);
       if (presentPassword === 'right') return {};
-      return new Failure(401, { code: 'unauthenticated', message: 'the present password is wrong' });
+      return new Failure(401, { code: 'unauthenticated', message: 'the current password is wrong' });
     },
     'Operators/SignIn': ({ password = '' }) => ({ ...signedIn(), accessToken: `yop_${password}` }),
   });
@@ -37,7 +37,7 @@ test('a new password keeps the browser signed in, and a wrong one is tried once'
   await page.getByLabel('New password').fill('another-horse-2');
   await page.getByLabel('Current password').fill('wrong');
   await page.getByRole('button', { name: 'Change password' }).click();
-  await expect(page.getByText('the present password is wrong')).toBeVisible();
+  await expect(page.getByText('the current password is wrong')).toBeVisible();
   await page.getByLabel('Current password').fill('right');
   await page.getByRole('button', { name: 'Change password' }).click();
   await expect(page.getByText('Password changed')).toBeVisible();

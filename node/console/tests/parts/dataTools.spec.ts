@@ -92,7 +92,7 @@ test('a refusal is taken into the playground', async ({ page }) => {
   await page.getByRole('row', { name: /ann/ }).getByRole('button', { name: 'Replay' }).click();
   await expect(page).toHaveURL(/action=delete&as=ann/);
   await expect(page.getByText('Denied', { exact: true })).toBeVisible();
-  await expect(page.getByText('there is nothing at this path')).toBeVisible();
+  await expect(page.getByText('nothing exists at this path')).toBeVisible();
 });
 
 test('a watch shows the result and what has become of it', async ({ page }) => {
