@@ -3,11 +3,12 @@
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cache=$(realpath -m "${YUNBASE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/yunbase}")
-# Outside the clone, so that a fresh clone on the same machine does not compile RocksDB again.
-CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-$cache/target}")
+# Outside the clone, so that a fresh clone on the same machine can start from the compiled dependencies.
+CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-$cache/targets/$(printf '%s' "$root" | sha256sum | cut -c1-12)}")
 export CARGO_TARGET_DIR
-# One profile for everything, for the same reason.
+# `release`, or `debug` for a script that can use the development build.
 profile=release
+source "$root/deploy/build.sh"
 
 # With the minutes and seconds since the beginning.
 say() { printf '\033[1m==> [%d:%02d] %s\033[0m\n' $((SECONDS / 60)) $((SECONDS % 60)) "$*" >&2; }
@@ -70,45 +71,31 @@ npm_packages() {
   printf '%s\n' "$into"
 }
 
-# Checks what may be linked into yunbase. Pinned, so that a new release does not change what the check means.
-cargo_deny_version=0.20.2
-
-# Sets `cargo_deny` to the cargo-deny to use: the one on PATH, else one that is compiled into the cache once.
-ensure_cargo_deny() {
-  local tools=$cache/tools/cargo-deny-$cargo_deny_version
-  if command -v cargo-deny >/dev/null; then
-    cargo_deny=$(command -v cargo-deny)
-    return
+# Installs a cargo plugin into the cache and puts it on PATH: install_tool <name> <version>
+install_tool() {
+  local tools=$cache/tools/$1-$2
+  PATH=$PATH:$tools/bin
+  [[ -x $tools/bin/$1 ]] && return
+  if command -v micromamba >/dev/null; then
+    say "installing $1 $2 from conda-forge into $tools"
+    micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge "$1=$2" >&2 && return
   fi
-  cargo_deny=$tools/bin/cargo-deny
-  [[ -x $cargo_deny ]] && return
-  say "installing cargo-deny $cargo_deny_version into $tools (once; compiling it takes some minutes)"
+  say "installing $1 $2 into $tools (once; compiling it takes some minutes)"
   # A target directory of its own: its dependencies are nobody else's, and go when it is installed. Without optimization
   # (--debug) it is compiled much sooner, and fast enough.
-  (cd "$root" && nice cargo install --locked --quiet --debug --version "=$cargo_deny_version" --root "$tools" --target-dir "$tools/target" cargo-deny >&2) ||
-    fail "cargo could not install cargo-deny $cargo_deny_version; put a cargo-deny on PATH, then run this again"
+  (cd "$root" && nice cargo install --locked --quiet --debug --version "=$2" --root "$tools" --target-dir "$tools/target" "$1" >&2) ||
+    fail "cargo could not install $1 $2; put $1 on PATH, then run this again"
   rm -rf "$tools/target"
 }
 
-# Runs cargo on a copy of this clone that stays where it is, in which only files whose content differs are written anew:
-# cargo and rustc take whatever has another path or a later time for changed, and so each fresh clone would compile all of
-# yunbase again. Other clones wait, for it is their copy, too. compile <argument of cargo ...>
-compile() {
-  local sources=$cache/source
-  mkdir -p "$sources"
-  (
-    flock --nonblock 9 || { say "waiting for another clone that compiles or tests"; flock 9; }
-    rsync --recursive --links --perms --checksum --delete --exclude=/.git --filter=':- .gitignore' "$root/" "$sources/" &&
-    cd "$sources" && cargo "$@" 9>&-
-  ) 9>"$sources.lock"
+# Puts cargo-deny on PATH. Pinned, so that a new release does not change what the check means.
+ensure_cargo_deny() {
+  command -v cargo-deny >/dev/null || install_tool cargo-deny 0.19.0
 }
 
-build() { compile build --locked "--$profile" "$@"; }
-
-build_yunbase() {
-  say "building yunbase (the first build compiles RocksDB: 10 to 20 minutes on two cores)"
-  build --package yunbase
-  yunbase=$CARGO_TARGET_DIR/$profile/yunbase
+# Puts cargo-nextest on PATH.
+ensure_nextest() {
+  command -v cargo-nextest >/dev/null || install_tool cargo-nextest 0.9.132
 }
 
 # Gives the nodes that are started from here Node.js and the packages that most cloud functions use.

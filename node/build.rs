@@ -2,8 +2,6 @@
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=proto");
-    // Files that are new there: the crate itself only follows those that it has.
-    println!("cargo:rerun-if-changed=console/dist");
     let descriptors = protox::compile(["proto/yunbase/peer/v1/node.proto"], ["proto"])?;
     tonic_prost_build::configure()
         .bytes(".")

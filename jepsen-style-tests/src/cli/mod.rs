@@ -27,7 +27,13 @@ enum Command {
     /// Run one workload
     Run(RunArguments),
     /// Run the short suite (at most 8 minutes)
-    Suite(Common),
+    Suite {
+        /// Run only these workloads
+        #[arg(long, value_delimiter = ',')]
+        only: Vec<String>,
+        #[command(flatten)]
+        common: Common,
+    },
     /// Cycle through workloads and faults with new seeds
     Soak {
         /// Total duration in minutes
@@ -118,7 +124,7 @@ pub(crate) fn main() -> ExitCode {
             Ok(true)
         }
         Command::Run(arguments) => runs::one(arguments),
-        Command::Suite(common) => runs::suite(&common),
+        Command::Suite { only, common } => runs::suite(&only, &common),
         Command::Soak {
             minutes,
             seed,

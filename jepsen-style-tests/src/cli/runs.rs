@@ -128,9 +128,10 @@ pub(super) fn one(arguments: RunArguments) -> anyhow::Result<bool> {
 }
 
 /// `suite`
-pub(super) fn suite(common: &Common) -> anyhow::Result<bool> {
+pub(super) fn suite(only: &[String], common: &Common) -> anyhow::Result<bool> {
+    let selected = suite_runs(only)?;
     let mut passed = 0;
-    for (at, pair) in SUITE.iter().enumerate() {
+    for &(at, pair) in &selected {
         let out = common.out.join(format!("{:02}-{}", at + 1, pair.workload));
         let mut options = common.options(pair, SUITE_SEED + at as u64, out)?;
         // Without root what happens between hosts and to disks cannot be; what is left still proves something.
@@ -149,13 +150,31 @@ pub(super) fn suite(common: &Common) -> anyhow::Result<bool> {
         }
         passed += usize::from(run.verdict.validity == Validity::Valid);
     }
-    let failed = SUITE.len() - passed;
+    let failed = selected.len() - passed;
     let word = if failed == 0 { "ok" } else { "FAILED" };
     println!(
         "test result: {word}. {passed} passed; {failed} failed; the reports are in {}",
         common.out.display()
     );
-    Ok(passed == SUITE.len())
+    Ok(failed == 0)
+}
+
+/// The runs of the suite whose workloads are named in `only`, or all, each with its index, which decides its seed.
+fn suite_runs(only: &[String]) -> anyhow::Result<Vec<(usize, &'static Pair)>> {
+    let names: Vec<&str> = SUITE.iter().map(|pair| pair.workload).collect();
+    if let Some(unknown) = only.iter().find(|name| !names.contains(&name.as_str())) {
+        bail!(
+            "the suite has no workload `{unknown}`; choose from {}",
+            names.join(", ")
+        );
+    }
+    let is_selected =
+        |pair: &Pair| only.is_empty() || only.iter().any(|name| name == pair.workload);
+    Ok(SUITE
+        .iter()
+        .enumerate()
+        .filter(|(_, pair)| is_selected(pair))
+        .collect())
 }
 
 /// Whether nothing is wrong but that service came back late, which a machine that is busy with something else does too.
@@ -297,4 +316,16 @@ pub(super) fn render(folder: &Path) -> anyhow::Result<bool> {
     run.render(folder)?;
     tell(&run, folder);
     Ok(run.verdict.validity == Validity::Valid)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_selected_suite_run_keeps_its_index() {
+        assert_eq!(suite_runs(&[]).unwrap().len(), SUITE.len());
+        assert_eq!(suite_runs(&["files".to_owned()]).unwrap(), [(7, &SUITE[7])]);
+        assert!(suite_runs(&["file".to_owned()]).is_err());
+    }
 }

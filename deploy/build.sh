@@ -1,0 +1,98 @@
+# Sourced by common.sh: the target folder, RocksDB, and the three ways to compile.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # root and cache are set by common.sh.
+
+# Prints the version of the RocksDB that librocksdb-sys bundles, which its own version carries after the plus sign.
+rocksdb_version() { sed -n '/^name = "librocksdb-sys"$/{n;s/.*+\(.*\)"/\1/p;}' "$root/Cargo.lock"; }
+
+# Gives this clone a target folder of its own, so that clones neither wait for each other nor overwrite each other's
+# builds. A new folder starts with the compiled dependencies of the last one used, which `$cache/target` points to.
+ensure_target() {
+  [[ $CARGO_TARGET_DIR == "$cache"/targets/* ]] || return 0
+  local last=$cache/target other
+  mkdir -p "$cache/targets"
+  # Release 0.1.0 built in this folder itself, with another profile.
+  [[ -L $last || ! -d $last ]] || rm -rf "$last"
+  if [[ ! -d $CARGO_TARGET_DIR ]]; then
+    mkdir -p "$CARGO_TARGET_DIR.partial"
+    if [[ -d $last ]]; then
+      say "copying the compiled dependencies of another clone"
+      # Without the workspace's own crates: cargo compares only modification times, and could take them for current.
+      rsync --archive --hard-links --exclude='*yunbase*' --exclude='*jepsen*' --exclude=incremental --exclude=/bin \
+        --exclude=examples --exclude=/chaos "$last/" "$CARGO_TARGET_DIR.partial/"
+    fi
+    printf '%s\n' "$root" >"$CARGO_TARGET_DIR.partial/clone"
+    mv "$CARGO_TARGET_DIR.partial" "$CARGO_TARGET_DIR"
+    for other in "$cache"/targets/*/clone; do
+      [[ -d $(<"$other") ]] || rm -rf "$(dirname "$other")"
+    done
+  fi
+  ln -sfn "$CARGO_TARGET_DIR" "$last"
+}
+
+# Makes cargo link conda-forge's RocksDB. Returns 1 if it cannot be installed.
+use_prebuilt_rocksdb() {
+  local version prefix flags
+  version=$(rocksdb_version)
+  prefix=$cache/rocksdb/conda-$version
+  if [[ ! -e $prefix/link/librocksdb.so ]]; then
+    command -v micromamba >/dev/null || return 1
+    say "installing RocksDB $version from conda-forge into $prefix"
+    micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "rocksdb=$version" >&2 || return 1
+    # A folder with this library alone, so that the linker takes no other library from conda-forge.
+    mkdir -p "$prefix/link"
+    ln -sf ../lib/librocksdb.so "$prefix/link/"
+  fi
+  # An rpath rather than LD_LIBRARY_PATH: the sandbox starts the binary again with an empty environment.
+  flags=CARGO_TARGET_$(rustc --print host-tuple | tr 'a-z-' 'A-Z_')_RUSTFLAGS
+  export ROCKSDB_LIB_DIR=$prefix/link "$flags=-Clink-arg=-Wl,-rpath,$prefix/lib"
+}
+
+# Makes cargo link a static RocksDB, which is compiled once for each version and set of flags.
+use_static_rocksdb() {
+  local key
+  key=$(sha256sum <"$root/deploy/build-rocksdb" | cut -c1-12)
+  export ROCKSDB_STATIC=1 ROCKSDB_LIB_DIR
+  ROCKSDB_LIB_DIR=$cache/rocksdb/static-$(rocksdb_version)-$key
+  [[ -e $ROCKSDB_LIB_DIR/librocksdb.a ]] && return
+  say "compiling RocksDB (once on this machine)"
+  "$root/deploy/build-rocksdb" "$ROCKSDB_LIB_DIR" >&2 || fail "RocksDB could not be compiled; see the compiler's output above"
+}
+
+# Runs cargo with this clone's target folder and the cached RocksDB. Release builds always link the static library:
+# conda-forge's has no hardware CRC32, and a binary that links it runs only on this machine.
+compile() (
+  ensure_target
+  if [[ -z ${ROCKSDB_LIB_DIR:-} ]]; then
+    if [[ " $* " == *" --release "* || " $* " == *" -r "* || $1 == bench ]]; then use_static_rocksdb; else use_prebuilt_rocksdb || use_static_rocksdb; fi
+  fi
+  cd "$root" && exec cargo "$@"
+)
+
+# Sets `optimized` to cargo's arguments for programs that serve requests. The dev profile at level 1 shares its
+# dependencies with unit tests, and is fast enough for system tests.
+select_optimized() {
+  if [[ $profile == release ]]; then optimized=(--release); else optimized=(--config profile.dev.opt-level=1); fi
+}
+
+build() {
+  select_optimized
+  compile build --locked "${optimized[@]}" "$@"
+}
+
+# Builds the programs of the named packages and links them into `$CARGO_TARGET_DIR/bin`, where a build with other
+# settings does not replace them. `$cache/bin` points to the folder that was built last.
+install_programs() {
+  local name
+  build "${@/#/--package=}" --bins
+  mkdir -p "$CARGO_TARGET_DIR/bin"
+  for name; do ln -f "$CARGO_TARGET_DIR/$profile/$name" "$CARGO_TARGET_DIR/bin/"; done
+  ln -sfn "$CARGO_TARGET_DIR/bin" "$cache/bin"
+}
+
+build_yunbase() {
+  say "building yunbase"
+  install_programs yunbase
+  # shellcheck disable=SC2034 # For the calling script.
+  yunbase=$CARGO_TARGET_DIR/bin/yunbase
+}
