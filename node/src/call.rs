@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_docdb::op::{Op, OpReply};
 
 use crate::cluster::records::CLUSTER_ENV;
-use crate::rules::joined_by;
+use crate::joins::joined_by;
 use crate::storage::record::FILES;
 
 /// Who asks, as the door has established.
@@ -307,6 +307,50 @@ pub trait TokenVerifier: Send + Sync + 'static {
     /// `INVALID_ACCESS_TOKEN` otherwise. Says nothing about revocation, which is checked with each call's data.
     fn verify(&self, env: &str, token: &str, now_ms: i64) -> Result<Arc<EndUser>, Failure>;
 }
+
+/// Reads [`LoginType::as_str`] back.
+pub fn login_type_of(text: &str) -> LoginType {
+    match text {
+        "USERNAME" => LoginType::Username,
+        "EMAIL" => LoginType::Email,
+        "PHONE" => LoginType::Phone,
+        "CUSTOM" => LoginType::Custom,
+        "WECHAT" => LoginType::Wechat,
+        // The least of all: what cannot be read must not give more.
+        _ => LoginType::Anonymous,
+    }
+}
+
+/// The failure for BSON that cannot be parsed.
+#[allow(
+    clippy::needless_pass_by_value,
+    reason = "its shape is that of `map_err`"
+)]
+pub(crate) fn malformed(error: bson::error::Error) -> Failure {
+    Failure::new(
+        "INVALID_PARAM",
+        format!("malformed bson: {error}; send a well-formed document"),
+        Retry::Never,
+    )
+}
+
+/// Code of a write that the disk has no room for.
+pub const RESOURCE_INSUFFICIENT: &str = "RESOURCE_INSUFFICIENT";
+
+/// The failure for a request that was not started because the node is busy.
+pub(crate) fn overloaded(reason: &str) -> Failure {
+    Failure::new(
+        "EXCEED_CONCURRENT_REQUEST_LIMIT",
+        format!("{reason}; retry later"),
+        Retry::Safe,
+    )
+}
+
+/// Key of the metadata of a refusal that say more than its code.
+pub const REASON: &str = "yunbase-reason";
+
+/// Refused because it could do damage.
+pub const REASON_UNSAFE: &str = "unsafe";
 
 #[cfg(test)]
 mod tests {

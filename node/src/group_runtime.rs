@@ -18,6 +18,8 @@ use yunbase_docdb::command::{
 use yunbase_docdb::op::{Op, OpReply};
 use yunbase_docdb::{Budget, Database, Step, WritePlan, limits};
 
+pub use crate::call::RESOURCE_INSUFFICIENT;
+use crate::call::overloaded;
 use crate::call::{Failure, ReadLevel, Retry, SessionSequence};
 use crate::insight::{Ran, Recorder};
 use crate::scan_threads::{ScanError, ScanThreads};
@@ -31,9 +33,6 @@ const BARRIER_PAUSE: Duration = Duration::from_millis(100);
 
 /// Code of what ended for want of time.
 const TIMEOUT: &str = "SERVER_TIMEOUT";
-
-/// Code of a write that the disk has no room for.
-pub const RESOURCE_INSUFFICIENT: &str = "RESOURCE_INSUFFICIENT";
 
 /// What came of one attempt at a call.
 #[derive(Debug)]
@@ -523,15 +522,6 @@ fn is_quick(filter: &RawDocument, depth: usize) -> bool {
     })
 }
 
-impl From<ScanError> for Failure {
-    fn from(error: ScanError) -> Self {
-        match error {
-            ScanError::Broken => Self::new("SYS_ERR", error.to_string(), Retry::Never),
-            ScanError::NoThread => overloaded(&error.to_string()),
-        }
-    }
-}
-
 /// A place behind `semaphore`, if one is free before the deadline.
 async fn turn(semaphore: Arc<Semaphore>, deadline: Instant) -> Option<OwnedSemaphorePermit> {
     // None of them is ever closed, so that only time can run out.
@@ -545,14 +535,6 @@ fn too_late(group: GroupId, others: &str) -> Failure {
     Failure::new(
         TIMEOUT,
         format!("too many {others} are queued in group {group}; retry later"),
-        Retry::Safe,
-    )
-}
-
-fn overloaded(reason: &str) -> Failure {
-    Failure::new(
-        "EXCEED_CONCURRENT_REQUEST_LIMIT",
-        format!("{reason}; retry later"),
         Retry::Safe,
     )
 }

@@ -44,6 +44,8 @@ pub mod auth;
 pub mod call;
 pub mod cli;
 pub mod cluster;
+mod collections;
+mod command;
 pub mod config;
 pub mod console;
 pub mod data_service;
@@ -56,14 +58,17 @@ pub mod gateway;
 pub mod group_runtime;
 pub mod identity;
 pub mod insight;
+mod joins;
 pub mod json_api;
 pub mod leader_hints;
+mod leadership;
 pub mod maintenance;
 pub mod metrics;
 pub mod multiplex;
 mod mutant;
 pub mod node;
 pub mod operators;
+pub mod peer_proto;
 mod priority;
 pub mod realtime;
 pub mod router;
@@ -78,16 +83,5 @@ pub mod surface;
 mod system_store;
 pub mod threads;
 pub mod tls;
+mod transact;
 pub mod transactions;
-
-/// The generated node-to-node protocol.
-#[allow(
-    missing_docs,
-    unreachable_pub,
-    unused_qualifications,
-    clippy::all,
-    clippy::pedantic
-)]
-pub mod peer_proto {
-    tonic::include_proto!("yunbase.peer.v1");
-}

@@ -5,11 +5,13 @@
 
 mod beginning;
 mod chunks;
+pub(crate) mod functions;
+pub(crate) mod membership;
 mod opened;
 mod write_down;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use tokio::net::TcpListener;
@@ -39,6 +41,7 @@ use crate::disk_space::Reserve;
 use crate::forward::{EndpointFactory, ForwardPool, ForwardServer};
 use crate::functions::{EngineOptions, FunctionParts, NodeFunctions};
 use crate::gateway;
+pub use crate::gateway::clock::now_ms;
 use crate::identity::DataDir;
 use crate::insight::{self, InsightService, PeerInsight};
 use crate::json_api::JsonApi;
@@ -88,15 +91,6 @@ fn peer_server(certificates: &NodeCertificates) -> anyhow::Result<Server> {
 
 /// Tells why a node cannot go on, should that come to pass.
 type Failed = watch::Receiver<Option<String>>;
-
-/// Milliseconds since 1970: the clock that commands are stamped with.
-pub fn now_ms() -> i64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |elapsed| {
-            i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
-        })
-}
 
 impl Node {
     /// Starts a node and returns once its ports are open; it becomes ready by and by. `None` when `cancelled` came first.
@@ -166,7 +160,7 @@ impl Node {
                 identity
             }
             None if config.bootstrap => found(&config, &data)?,
-            None if !config.join.is_empty() => join::join(&config, &data).await?,
+            None if !config.join.is_empty() => membership::join(&config, &data).await?,
             None => anyhow::bail!(
                 "{} belongs to no cluster yet; set `bootstrap = true` to create one, or `join` and `join_token` to join one",
                 config.data_dir.display()

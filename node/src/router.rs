@@ -7,11 +7,14 @@
 //! one of this node's session, so every retry here is safe whatever became of the attempt before.
 
 mod contact;
+mod leadership;
 mod outcome;
 mod transaction;
 mod user;
+mod watch_source;
 
 use std::collections::HashMap;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -25,7 +28,6 @@ use crate::call::{
     check_collection, check_environment,
 };
 use crate::cluster::map::SharedMap;
-use crate::data_service::{Leaders, OpenSessions, SessionFuture};
 use crate::forward::codec::{
     ForwardBody, ForwardRequest, ForwardResponse, failure, level, level_code,
 };
@@ -34,7 +36,6 @@ use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
 use crate::insight::Recorder;
 use crate::leader_hints::LeaderHints;
 use crate::node::now_ms;
-use crate::realtime;
 use crate::rules::{Denials, RuleCache, Rules};
 use crate::sessions::SessionPool;
 use crate::storage::record::FILES;
@@ -535,7 +536,7 @@ impl Router {
                 ))),
             },
             body @ (ForwardBody::Watch { .. } | ForwardBody::Changes { .. }) => {
-                return realtime::serve(&local, request.env, body, deadline).await;
+                return watch_source::serve(&local, request.env, body, deadline).await;
             }
             ForwardBody::Read { op, level: code } => {
                 let (env, request_id) = (&request.env, &request.request_id);
@@ -646,8 +647,26 @@ impl Leader for RouterHandle {
     fn lead(
         &self,
         request: ForwardRequest,
-    ) -> std::pin::Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
+    ) -> Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
         let router = self.0.clone();
         Box::pin(async move { router.lead(request).await })
     }
+}
+
+/// A session being opened: its id and window.
+pub type SessionFuture = Pin<Box<dyn Future<Output = Result<(u64, u32), Failure>> + Send>>;
+
+/// Opens sessions for callers that keep their own.
+pub trait OpenSessions: Send + Sync + 'static {
+    /// A new session in the group of `env`: its id and window.
+    fn open_session(&self, env: String, deadline: Instant) -> SessionFuture;
+}
+
+/// Knows where writes are decided.
+pub trait Leaders: Send + Sync + 'static {
+    /// HTTP address of the leader of `env`'s group, when it is known and another node.
+    fn leader_elsewhere(&self, env: &str) -> Option<String>;
+
+    /// This node's contact with the group of `env`, if there is such an environment.
+    fn contact(&self, env: &str) -> Option<Arc<Contact>>;
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use tokio::sync::oneshot;
 
+use crate::call::{Failure, Retry, overloaded};
 use crate::priority::Thread;
 
 /// From then on a scan has what others leave. Ten times what a read by an index takes.
@@ -191,6 +192,15 @@ struct LowerOnDrop(Arc<Priority>);
 impl Drop for LowerOnDrop {
     fn drop(&mut self) {
         self.0.lower();
+    }
+}
+
+impl From<ScanError> for Failure {
+    fn from(error: ScanError) -> Self {
+        match error {
+            ScanError::Broken => Self::new("SYS_ERR", error.to_string(), Retry::Never),
+            ScanError::NoThread => overloaded(&error.to_string()),
+        }
     }
 }
 

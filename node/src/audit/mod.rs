@@ -37,6 +37,7 @@ use crate::call::{Call, Caller, Execute, Failure, ReadLevel};
 use crate::cluster::records::CLUSTER_ENV;
 use crate::gateway::{Clock, document_id};
 use limits::{DETAIL_BYTES_MAX, REQUEST_ID_BYTES_MAX, TARGET_BYTES_MAX, WRITE_TIMEOUT};
+pub use record::Entry;
 use record::{Act, AuditRecord, Origin, bounded, collection_of, index_by_time};
 
 /// What stands in an entry when the act was carried out.
@@ -47,14 +48,6 @@ pub struct Audit {
     execute: Arc<dyn Execute>,
     clock: Arc<dyn Clock>,
     written: AtomicU32,
-}
-
-/// What a commit must hold so that an entry becomes part of it.
-pub struct Entry {
-    /// That there is none yet.
-    pub read: ReadDocument,
-    /// The entry.
-    pub write: WrittenDocument,
 }
 
 impl Audit {

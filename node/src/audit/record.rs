@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_docdb::op::{IndexField, IndexSpec};
 
 use crate::cluster::records::CLUSTER_ENV;
+use yunbase_docdb::transaction::{ReadDocument, WrittenDocument};
 
 /// The log of the cluster, in its own environment.
 pub const CLUSTER_AUDIT: &str = "audit";
@@ -108,6 +109,14 @@ pub fn bounded(text: &str, bytes_max: usize) -> String {
         short.push(c);
     }
     short
+}
+
+/// What a commit must hold so that an entry becomes part of it.
+pub struct Entry {
+    /// That there is none yet.
+    pub read: ReadDocument,
+    /// The entry.
+    pub write: WrittenDocument,
 }
 
 #[cfg(test)]

@@ -14,12 +14,12 @@ use super::{Audit, is_missing};
 use crate::call::{Call, Caller, Failure, ReadLevel};
 use crate::cluster::map::SharedMap;
 use crate::cluster::records::CLUSTER_ENV;
-use crate::router::Router;
+use crate::leadership::Lead;
 
 /// Keeps entries for `days`; runs until `stop` says so.
 pub async fn run(
     audit: Arc<Audit>,
-    router: Arc<Router>,
+    lead: Arc<dyn Lead>,
     map: SharedMap,
     days: i64,
     mut stop: watch::Receiver<bool>,
@@ -37,7 +37,7 @@ pub async fn run(
             if *stop.borrow() {
                 return;
             }
-            let leads = router.group(group).is_some_and(|group| group.is_leader());
+            let leads = lead.leads_group(group);
             if !leads {
                 continue;
             }

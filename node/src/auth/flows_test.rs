@@ -4,15 +4,16 @@ use serde_json::json;
 
 use super::records::{GRANTS, SESSIONS, SigningKeyRecord, THROTTLE, USERS};
 use super::sign_in::NewUser;
-use super::test_bed::{Bed, ENV, OTHER_ENV, PASSWORD, members};
+use super::test_bed::{Bed, ENV, OTHER_ENV, members};
 use super::users::Identity;
 use super::{Reason, web_login_action};
+use crate::auth::testing::{PASSWORD, auth_node};
 use crate::call::LoginType;
 
 #[tokio::test]
 async fn a_device_keeps_its_anonymous_user_until_that_has_a_name() {
     let bed = Bed::new();
-    let (a, b) = (bed.node(), bed.node());
+    let (a, b) = (auth_node(&bed), auth_node(&bed));
     let device = Some("0f9d2a3c-aaaa-bbbb-cccc-000000000001");
     let first = a
         .sign_in_anonymously(&a.at(ENV), device, true)
@@ -68,7 +69,7 @@ async fn a_device_keeps_its_anonymous_user_until_that_has_a_name() {
 #[tokio::test]
 async fn two_nodes_cannot_give_one_name_twice() {
     let bed = Bed::new();
-    let (a, b) = (bed.node(), bed.node());
+    let (a, b) = (auth_node(&bed), auth_node(&bed));
     a.newcomer(ENV, "alice").await;
     let new = NewUser {
         username: "Alice".into(),
@@ -84,7 +85,7 @@ async fn two_nodes_cannot_give_one_name_twice() {
 #[tokio::test]
 async fn refresh_tokens_turn_over_and_a_repeated_request_gets_the_same_answer() {
     let bed = Bed::new();
-    let (a, b) = (bed.node(), bed.node());
+    let (a, b) = (auth_node(&bed), auth_node(&bed));
     let first = a.newcomer(ENV, "alice").await;
     let second = b.refresh(&b.at(ENV), &first.refresh_token).await.unwrap();
     assert_ne!(first.refresh_token, second.refresh_token);
@@ -94,7 +95,7 @@ async fn refresh_tokens_turn_over_and_a_repeated_request_gets_the_same_answer() 
     let third = a.refresh(&a.at(ENV), &second.refresh_token).await.unwrap();
     b.end_user(&b.at(ENV), &third.access_token).await.unwrap();
 
-    bed.pass(bed.node().limits.refresh_token_ms + 1);
+    bed.pass(auth_node(&bed).limits.refresh_token_ms + 1);
     let refused = a
         .refresh(&a.at(ENV), &third.refresh_token)
         .await
@@ -110,7 +111,7 @@ async fn refresh_tokens_turn_over_and_a_repeated_request_gets_the_same_answer() 
 #[tokio::test]
 async fn a_revocation_holds_on_every_node_at_once() {
     let bed = Bed::new();
-    let (a, b) = (bed.node(), bed.node());
+    let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     let other = a
         .sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true)
@@ -133,7 +134,7 @@ async fn a_revocation_holds_on_every_node_at_once() {
 #[tokio::test]
 async fn disabling_ends_all_sessions_and_enabling_lets_in_again() {
     let bed = Bed::new();
-    let (a, b) = (bed.node(), bed.node());
+    let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     b.set_disabled(&b.at(ENV), &user.sub, true).await.unwrap();
     assert!(a.end_user(&a.at(ENV), &user.access_token).await.is_err());
@@ -151,7 +152,7 @@ async fn disabling_ends_all_sessions_and_enabling_lets_in_again() {
 #[tokio::test]
 async fn a_new_password_ends_every_other_session() {
     let bed = Bed::new();
-    let (a, b) = (bed.node(), bed.node());
+    let (a, b) = (auth_node(&bed), auth_node(&bed));
     let here = a.newcomer(ENV, "alice").await;
     let there = b
         .sign_in_with_password(&b.at(ENV), "alice", PASSWORD, true)
@@ -182,7 +183,7 @@ async fn a_new_password_ends_every_other_session() {
 #[tokio::test]
 async fn a_user_has_a_bounded_number_of_sessions() {
     let bed = Bed::new();
-    let mut node = bed.node();
+    let mut node = auth_node(&bed);
     node.limits.sessions_per_user_max = 3;
     let first = node.newcomer(ENV, "alice").await;
     for _ in 0..4 {
@@ -202,7 +203,7 @@ async fn a_user_has_a_bounded_number_of_sessions() {
 #[tokio::test]
 async fn signing_keys_are_succeeded_and_old_tokens_stay_good() {
     let bed = Bed::new();
-    let (a, b) = (bed.node(), bed.node());
+    let (a, b) = (auth_node(&bed), auth_node(&bed));
     let day = 24 * 3_600_000;
     let user = a.newcomer(ENV, "alice").await;
     bed.pass(30 * day - 60_000);
@@ -244,7 +245,7 @@ async fn signing_keys_are_succeeded_and_old_tokens_stay_good() {
 #[tokio::test]
 async fn js_sdk_1_signs_in_and_keeps_its_refresh_token() {
     let bed = Bed::new();
-    let node = bed.node();
+    let node = auth_node(&bed);
     let call = |action: &'static str, body: serde_json::Value| {
         let node = &node;
         async move { web_login_action(node, &node.at(ENV), action, &members(body), None).await }
@@ -318,7 +319,7 @@ async fn js_sdk_1_signs_in_and_keeps_its_refresh_token() {
 #[tokio::test]
 async fn administrators_find_users_by_every_id() {
     let bed = Bed::new();
-    let node = bed.node();
+    let node = auth_node(&bed);
     let alice = node.newcomer(ENV, "alice").await;
     node.newcomer(ENV, "robert").await;
     let scope = node.at(ENV);

@@ -178,3 +178,5 @@ mod attempts_test;
 mod flows_test;
 #[cfg(test)]
 pub(crate) mod test_bed;
+#[cfg(test)]
+pub(crate) mod testing;

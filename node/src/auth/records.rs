@@ -5,14 +5,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::call::LoginType;
+pub use crate::call::login_type_of;
+pub use crate::collections::SESSIONS;
 
 /// Users: [`UserRecord`].
 pub const USERS: &str = "_sys.users";
 /// What a user signs in with: [`IdentityRecord`]. The `_id` is what must be unique.
 pub const IDENTITIES: &str = "_sys.identities";
-/// Sign-in sessions: [`SessionRecord`].
-pub const SESSIONS: &str = "_sys.sessions";
 /// Keys that sign access tokens: [`SigningKeyRecord`].
 pub const KEYS: &str = "_sys.keys";
 /// Public halves of custom login keys: [`TicketKeyRecord`].
@@ -256,17 +255,4 @@ pub struct AuthSettings {
     /// Keys the hashes of names, addresses and devices, so that nobody outside can tell which share a counter.
     #[serde(with = "serde_bytes")]
     pub secret: Vec<u8>,
-}
-
-/// Reads [`LoginType::as_str`] back.
-pub fn login_type_of(text: &str) -> LoginType {
-    match text {
-        "USERNAME" => LoginType::Username,
-        "EMAIL" => LoginType::Email,
-        "PHONE" => LoginType::Phone,
-        "CUSTOM" => LoginType::Custom,
-        "WECHAT" => LoginType::Wechat,
-        // The least of all: what cannot be read must not give more.
-        _ => LoginType::Anonymous,
-    }
 }

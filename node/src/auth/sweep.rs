@@ -13,13 +13,13 @@ use super::Auth;
 use super::error::AuthResult;
 use super::records::{GRANTS, SESSIONS, THROTTLE};
 use super::store::Scope;
-use crate::router::Router;
+use crate::leadership::Lead;
 
 /// Longest that one environment may take.
 const ENV_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs until `stop` says so.
-pub async fn run(auth: Arc<Auth>, router: Arc<Router>, mut stop: watch::Receiver<bool>) {
+pub async fn run(auth: Arc<Auth>, lead: Arc<dyn Lead>, mut stop: watch::Receiver<bool>) {
     loop {
         tokio::select! {
             () = tokio::time::sleep(auth.limits.sweep_interval) => {}
@@ -30,7 +30,7 @@ pub async fn run(auth: Arc<Auth>, router: Arc<Router>, mut stop: watch::Receiver
             if *stop.borrow() {
                 return;
             }
-            let leads = router.group(group).is_some_and(|group| group.is_leader());
+            let leads = lead.leads_group(group);
             if !leads {
                 continue;
             }

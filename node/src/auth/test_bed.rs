@@ -1,6 +1,5 @@
-//! A cluster of one database for the tests of login: real documents, a clock that the test turns, any number of nodes.
+//! Test fixtures: an in-memory database with two environments, and a clock that the test controls.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
@@ -11,7 +10,6 @@ use yunbase_docdb::memory::MemoryStore;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 use yunbase_docdb::{Budget, Database, Entry, Options, Step, WritePlan};
 
-use super::{Auth, AuthLimits, Credentials, Scope, SystemRandom};
 use crate::call::{Call, CallFuture, Caller, Execute, Failure, ReadLevel};
 use crate::cluster::map::SharedMap;
 use crate::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, EnvRecord, KEYS, NODES, SETTINGS};
@@ -21,7 +19,6 @@ use crate::gateway::Clock;
 pub(crate) const ENV: &str = "demo";
 pub(crate) const OTHER_ENV: &str = "other";
 pub(crate) const START_MS: i64 = 1_700_000_000_000;
-pub(crate) const PASSWORD: &str = "correct-horse-1";
 
 /// The database that all nodes share.
 pub(crate) struct Bed {
@@ -77,24 +74,6 @@ impl Bed {
             );
         }
         bed
-    }
-
-    /// A node. All nodes of a bed see the same documents at each commit.
-    pub(crate) fn node(self: &Arc<Self>) -> Auth {
-        let limits = AuthLimits {
-            argon2_memory_kib: 64,
-            argon2_passes: 1,
-            ..AuthLimits::default()
-        };
-        let execute: Arc<dyn Execute> = self.clone();
-        Auth::new(
-            execute,
-            self.map.clone(),
-            self.clone(),
-            Arc::new(SystemRandom),
-            limits,
-        )
-        .unwrap()
     }
 
     /// What every node knows of the cluster.
@@ -191,29 +170,46 @@ impl Bed {
     }
 }
 
-impl Auth {
-    /// A scope at this moment of the test.
-    pub(crate) fn at(&self, env: &str) -> Scope {
-        let address: IpAddr = "192.0.2.7".parse().unwrap();
-        self.scope(env, "test", Duration::from_secs(5), Some(address))
-            .unwrap()
-    }
-
-    /// A new user with a name and [`PASSWORD`], signed in.
-    pub(crate) async fn newcomer(&self, env: &str, username: &str) -> Credentials {
-        let new = super::sign_in::NewUser {
-            username: username.to_owned(),
-            password: Some(PASSWORD.to_owned()),
-            ..Default::default()
-        };
-        self.sign_up(&self.at(env), new, true).await.unwrap()
-    }
-}
-
 /// The members of a request.
 pub(crate) fn members(value: Value) -> Map<String, Value> {
     match value {
         Value::Object(members) => members,
         other => panic!("{other} is no object"),
     }
+}
+
+/// A zip file of uncompressed files with these modes.
+pub(crate) fn zip(files: &[(&str, &str, u32)]) -> Vec<u8> {
+    let (mut out, mut list) = (Vec::new(), Vec::new());
+    for (name, text, mode) in files {
+        let mut crc = flate2::Crc::new();
+        crc.update(text.as_bytes());
+        let (at, size) = (out.len() as u32, (text.len() as u32).to_le_bytes());
+        // From the version that is needed to the length of the extra field.
+        let mut facts = vec![20, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+        facts.extend(crc.sum().to_le_bytes());
+        facts.extend([size, size].concat());
+        facts.extend((name.len() as u32).to_le_bytes());
+        out.extend(
+            [
+                &b"PK\x03\x04"[..],
+                &facts[..],
+                name.as_bytes(),
+                text.as_bytes(),
+            ]
+            .concat(),
+        );
+        // 3 = made on Unix, so that the upper half of the attributes is the mode.
+        list.extend([&b"PK\x01\x02\x14\x03"[..], &facts[..], &[0; 6]].concat());
+        list.extend((mode << 16).to_le_bytes());
+        list.extend(at.to_le_bytes());
+        list.extend(name.as_bytes());
+    }
+    let (at, count) = (out.len() as u32, (files.len() as u16).to_le_bytes());
+    out.extend(&list);
+    out.extend([&b"PK\x05\x06\0\0\0\0"[..], &count[..], &count].concat());
+    out.extend((list.len() as u32).to_le_bytes());
+    out.extend(at.to_le_bytes());
+    out.extend([0, 0]);
+    out
 }

@@ -3,7 +3,6 @@
 //! The appid's secret goes to WeChat and nowhere else; the `session_key` that comes back is dropped unread. Neither the
 //! URL of a question nor the text of an answer is ever logged, since both hold secrets.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bson::doc;
@@ -57,7 +56,7 @@ struct Answer {
 impl WechatClient {
     pub(super) fn new(limits: &AuthLimits) -> Result<Self, rustls::Error> {
         let connector = hyper_rustls::HttpsConnectorBuilder::new()
-            .with_tls_config(tls()?)
+            .with_tls_config(crate::tls::public_client_config()?)
             .https_or_http()
             .enable_http1()
             .build();
@@ -117,23 +116,6 @@ impl WechatClient {
             .map_err(|_| unavailable("cannot parse the response from WeChat"))?;
         user_of(answer)
     }
-}
-
-/// TLS by the certificate authorities of this machine. Without any, only a stand-in over plain HTTP can be reached.
-/// TLS to servers elsewhere, trusted as this machine trusts them.
-pub(crate) fn tls() -> Result<rustls::ClientConfig, rustls::Error> {
-    let found = rustls_native_certs::load_native_certs();
-    for error in &found.errors {
-        tracing::warn!(%error, "failed to load the system CA certificates");
-    }
-    let mut roots = rustls::RootCertStore::empty();
-    roots.add_parsable_certificates(found.certs);
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = rustls::ClientConfig::builder_with_provider(provider);
-    Ok(builder
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth())
 }
 
 fn user_of(answer: Answer) -> AuthResult<WechatUser> {

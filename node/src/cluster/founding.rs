@@ -4,67 +4,12 @@
 
 use super::changes::Changes;
 use super::map::SharedMap;
-use super::records::{
-    CLUSTER_ENV, ENVIRONMENTS, EnvRecord, KEYS, KeyRecord, NODES, NodeRecord, SETTINGS,
-    SETTINGS_ID, SettingsRecord,
-};
+use super::records::{ENVIRONMENTS, EnvRecord, KEYS, KeyRecord};
 use super::store::ClusterStore;
 use crate::audit::Entry;
-use crate::call::{Failure, Retry};
-use crate::config::Config;
-use crate::identity::{Identity, random_id};
-use crate::tls::Authority;
-
-/// Longest name of an environment, as the official clients allow it.
-const ENV_NAME_BYTES_MAX: usize = 64;
-
-/// Writes what the founder of a cluster must write.
-pub async fn found(
-    store: &ClusterStore,
-    identity: &Identity,
-    authority: Authority,
-    config: &Config,
-    now_ms: i64,
-) -> Result<(), Failure> {
-    for collection in [NODES, ENVIRONMENTS, KEYS, SETTINGS] {
-        store.ensure_collection(collection).await?;
-    }
-    let settings = SettingsRecord {
-        id: SETTINGS_ID.to_owned(),
-        cluster_id: identity.cluster_id.clone(),
-        groups: i64::from(identity.groups) - 1,
-        replicas: i64::from(config.replicas),
-        next_node_id: 2,
-        join_secret: random_id(),
-        authority_certificate: authority.certificate,
-        authority_key: authority.key,
-    };
-    store.insert(SETTINGS, &settings).await?;
-    store
-        .insert(NODES, &node_record(identity, config, now_ms)?)
-        .await?;
-    Ok(())
-}
-
-/// This node's own record.
-pub fn node_record(
-    identity: &Identity,
-    config: &Config,
-    now_ms: i64,
-) -> Result<NodeRecord, Failure> {
-    Ok(NodeRecord {
-        id: i64::try_from(identity.node_id)
-            .map_err(|_| Failure::new("SYS_ERR", "the node id is out of range", Retry::Never))?,
-        disk_id: identity.disk_id.clone(),
-        peer_address: config.peer_advertise.clone(),
-        http_address: config.http_advertise.clone(),
-        zone: config.zone.clone(),
-        joined_at_ms: now_ms,
-        leaving_since_ms: None,
-        storage_weight: None,
-        chunk_disks: Vec::new(),
-    })
-}
+use crate::call::Failure;
+pub use crate::collections::check_env_name;
+pub use crate::node::membership::{found, node_record};
 
 /// Creates an environment unless it exists; says whether it did and where the environment lives. An entry of the audit log
 /// becomes part of the commit that creates it.
@@ -117,39 +62,4 @@ pub async fn ensure_key(
         expires_at_ms: None,
     };
     store.insert(KEYS, &record).await.map(drop)
-}
-
-/// Whether an environment may have this name.
-pub fn check_env_name(name: &str) -> Result<(), Failure> {
-    let well_formed = !name.is_empty()
-        && name.len() <= ENV_NAME_BYTES_MAX
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_')
-        && !name.starts_with('_');
-    if well_formed && name != CLUSTER_ENV {
-        return Ok(());
-    }
-    Err(Failure::new(
-        "INVALID_PARAM",
-        format!(
-            "invalid environment name `{name}`: use up to {ENV_NAME_BYTES_MAX} letters, digits, `-` and `_`, not beginning with `_`"
-        ),
-        Retry::Never,
-    ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn environment_names_are_checked() {
-        for good in ["demo", "prod-1", "a_b"] {
-            assert!(check_env_name(good).is_ok(), "{good}");
-        }
-        for bad in ["", "_cluster", "a.b", "ü", &"x".repeat(65)] {
-            assert!(check_env_name(bad).is_err(), "{bad}");
-        }
-    }
 }

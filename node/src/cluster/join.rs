@@ -1,10 +1,8 @@
 //! Joining a cluster: the serving side on every member, the asking side on a new node.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use subtle::ConstantTimeEq as _;
-use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status};
 use yunbase_consensus::GroupId;
 
@@ -20,26 +18,18 @@ use super::store::ClusterStore;
 use crate::audit::Audit;
 use crate::audit::record::{Act, Origin};
 use crate::call::{Failure, Retry};
-use crate::config::Config;
-use crate::identity::{DataDir, Identity, LogLost};
-use crate::peer_proto::membership_client::MembershipClient;
+pub use crate::node::membership::join;
 use crate::peer_proto::membership_server::Membership;
 use crate::peer_proto::{
     DigestRequest, DigestResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse,
 };
 use crate::surface::peer::{MemberDoor, PeerCalls};
-use crate::tls::{Authority, JoinToken, NewKey, NodeCertificates};
-
-/// Longest that a node tries to join before it gives up with an error.
-const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
-const JOIN_PAUSE: Duration = Duration::from_millis(200);
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+use crate::tls::Authority;
 
 /// A member does not let this node in; trying again would not help.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to join through {0}")]
-pub struct JoinRefused(String);
+pub struct JoinRefused(pub String);
 
 /// The `Membership` service of the peer port.
 pub struct MembershipService {
@@ -212,97 +202,4 @@ impl Membership for MembershipService {
             Err(error) => Err(Status::internal(error.to_string())),
         }
     }
-}
-
-/// Joins the cluster that `config` names: on return the identity and the certificates are on disk.
-pub async fn join(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
-    let token = JoinToken::decode(config.join_token.as_deref().unwrap_or_default())?;
-    let disk_id = disk_id(data)?;
-    let key = NewKey::generate()?;
-    let request = JoinRequest {
-        secret: token.secret.clone(),
-        disk_id: disk_id.clone(),
-        certificate_request: key.request.clone().into(),
-        peer_address: config.peer_advertise.clone(),
-        http_address: config.http_advertise.clone(),
-        zone: config.zone.clone(),
-    };
-    let given_up = Instant::now() + JOIN_TIMEOUT;
-    let mut last = String::new();
-    while Instant::now() < given_up {
-        for address in &config.join {
-            match ask(address, &token, request.clone()).await {
-                Ok(response) => return settle(data, &token, key, response, disk_id),
-                Err(status) if status.code() == tonic::Code::PermissionDenied => {
-                    return Err(JoinRefused(format!("{address}: {}", status.message())).into());
-                }
-                Err(status) => last = format!("{address}: {}", status.message()),
-            }
-        }
-        tokio::time::sleep(JOIN_PAUSE).await;
-    }
-    anyhow::bail!(
-        "no member admitted this node within {} s; last response: {last}",
-        JOIN_TIMEOUT.as_secs()
-    )
-}
-
-async fn ask(
-    address: &str,
-    token: &JoinToken,
-    request: JoinRequest,
-) -> Result<JoinResponse, Status> {
-    let endpoint = Endpoint::from_shared(format!("https://{address}"))
-        .and_then(|endpoint| endpoint.tls_config(token.client()))
-        .map_err(|error| Status::invalid_argument(error.to_string()))?
-        .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(ANSWER_TIMEOUT);
-    let channel = endpoint
-        .connect()
-        .await
-        .map_err(|error| Status::unavailable(format!("{error:?}")))?;
-    MembershipClient::new(channel)
-        .join(request)
-        .await
-        .map(Response::into_inner)
-}
-
-fn settle(
-    data: &DataDir,
-    token: &JoinToken,
-    key: NewKey,
-    response: JoinResponse,
-    disk_id: String,
-) -> anyhow::Result<Identity> {
-    anyhow::ensure!(
-        response.cluster_id == token.cluster_id,
-        "the member belongs to a different cluster than the join token"
-    );
-    let certificates = NodeCertificates {
-        authority: token.authority.clone(),
-        certificate: response.certificate,
-        key: key.key,
-    };
-    certificates.store(&data.tls())?;
-    let identity = Identity {
-        cluster_id: response.cluster_id,
-        node_id: response.node_id,
-        disk_id,
-        groups: response.groups,
-    };
-    // Last: from here on this disk is that node.
-    data.set_identity(&identity)?;
-    Ok(identity)
-}
-
-/// The marker of this disk, drawn at its first use, so that asking twice is recognised as one node: one that still has its
-/// log, which the marker is left in first.
-fn disk_id(data: &DataDir) -> Result<String, LogLost> {
-    let path = data.path().join("disk");
-    let known: Option<String> = crate::durable_file::read(&path, "disk", 1)?;
-    let id = data.claim_log(known.as_deref())?;
-    if known.is_none() {
-        crate::durable_file::write(&path, "disk", 1, &id)?;
-    }
-    Ok(id)
 }

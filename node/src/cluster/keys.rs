@@ -6,15 +6,13 @@
 use std::time::Duration;
 
 use super::changes::{Changes, Kept};
+pub use super::records::TEMPORARY_KEY_LIFE_MAX;
 use super::records::{KEYS, KeyRecord};
 use super::store::ClusterStore;
 use crate::audit::Audit;
 use crate::audit::record::{Act, Origin};
 use crate::call::{Failure, Retry};
 use crate::identity::random_id;
-
-/// Longest life of a temporary key: a week. What must live longer deserves a permanent one.
-pub const TEMPORARY_KEY_LIFE_MAX: Duration = Duration::from_secs(168 * 3600);
 
 /// How often a revocation is tried again that another change came in between of.
 const ROUNDS_MAX: usize = 4;

@@ -128,3 +128,6 @@ pub struct SettingsRecord {
     /// PEM key of the cluster's authority.
     pub authority_key: String,
 }
+
+/// Longest life of a temporary key: a week. What must live longer deserves a permanent one.
+pub const TEMPORARY_KEY_LIFE_MAX: std::time::Duration = std::time::Duration::from_secs(168 * 3600);

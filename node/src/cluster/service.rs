@@ -29,16 +29,12 @@ use crate::audit::record::{Act, Origin};
 use crate::audit::{Audit, OK};
 use crate::auth::Auth;
 use crate::call::{Failure, KeyDirectory};
+pub use crate::call::{REASON, REASON_UNSAFE};
 use crate::operators::access::Access;
 use crate::operators::door::Door;
 use crate::operators::roles::{Action, Place};
 use crate::surface::peer::PeerCalls;
 use crate::tls::JoinToken;
-
-/// Key of the metadata of a refusal that say more than its code.
-pub const REASON: &str = "yunbase-reason";
-/// Refused because it could do damage.
-pub const REASON_UNSAFE: &str = "unsafe";
 
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest that creating an environment waits for its login.

@@ -1,7 +1,5 @@
 //! The public gRPC surface: documents for the Rust SDK, the command line and the console, many requests on one stream.
 
-mod door;
-mod status;
 mod watches;
 mod wire;
 
@@ -15,9 +13,8 @@ use tonic::{Request, Response, Status, Streaming};
 use yunbase_client::proto::data_server::{Data, DataServer};
 use yunbase_client::proto::{self, RequestFrame, ResponseFrame};
 
-pub(crate) use door::key_id;
-pub use door::{Admitted, admit};
-pub(crate) use status::status_of;
+pub use crate::operators::door::{Admitted, admit};
+pub(crate) use crate::surface::status::status_of;
 pub(crate) use wire::document;
 pub use wire::with_id;
 
@@ -29,31 +26,13 @@ use crate::operators::door::Door;
 use crate::operators::gate::Gate;
 use crate::operators::roles::{Action, Place};
 use crate::realtime::Realtime;
-use crate::router::Contact;
+pub use crate::router::{Leaders, OpenSessions, SessionFuture};
 use crate::transactions::Transact;
 
 const CALL: &str = "/yunbase.v1.Data/Call";
 const EXECUTE: &str = "/yunbase.v1.Data/Execute";
 /// Largest message: a frame of requests, or one document of 16 MiB with its update.
 const MESSAGE_BYTES_MAX: usize = 40 << 20;
-
-/// A session being opened: its id and window.
-pub type SessionFuture = Pin<Box<dyn Future<Output = Result<(u64, u32), Failure>> + Send>>;
-
-/// Opens sessions for callers that keep their own.
-pub trait OpenSessions: Send + Sync + 'static {
-    /// A new session in the group of `env`: its id and window.
-    fn open_session(&self, env: String, deadline: Instant) -> SessionFuture;
-}
-
-/// Knows where writes are decided.
-pub trait Leaders: Send + Sync + 'static {
-    /// HTTP address of the leader of `env`'s group, when it is known and another node.
-    fn leader_elsewhere(&self, env: &str) -> Option<String>;
-
-    /// This node's contact with the group of `env`, if there is such an environment.
-    fn contact(&self, env: &str) -> Option<Arc<Contact>>;
-}
 
 /// The `Data` service.
 #[derive(Clone)]

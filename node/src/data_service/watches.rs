@@ -18,12 +18,12 @@ use yunbase_client::proto::watched_change::Kind;
 use yunbase_client::proto::{WatchEvent, WatchRequest, WatchedChange};
 
 use super::Admitted;
-use super::status::status_of;
 use super::wire::document;
 use crate::call::Failure;
 use crate::operators::door::Door;
 use crate::operators::roles::{Action, Place};
 use crate::realtime::{Realtime, ResultChange, ResultStream, StreamQuery, Turn, interrupted};
+use crate::surface::status::status_of;
 
 const WATCH: &str = "/yunbase.v1.Data/Watch";
 /// Bytes of documents in one event; a single document may be larger.

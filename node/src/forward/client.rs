@@ -17,6 +17,7 @@ use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
 use crate::multiplex::{StreamLimits, batches};
 use crate::peer_proto::forward_client::ForwardClient;
 use crate::peer_proto::{ForwardFrame, ForwardItem};
+pub use crate::surface::peers::EndpointFactory;
 
 /// Longest a connection attempt may take, which is three ways there and back between distant nodes: a dead host must not hold
 /// calls that another leader could serve.
@@ -37,9 +38,6 @@ pub enum ForwardError {
     #[error("the connection to node {0} was lost before a response arrived")]
     Unknown(u64),
 }
-
-/// Makes the endpoint (address, TLS) of a peer. A seam for tests.
-pub type EndpointFactory = Arc<dyn Fn(u64) -> Result<Endpoint, String> + Send + Sync>;
 
 /// Streams to all peers.
 pub struct ForwardPool {

@@ -8,18 +8,12 @@ use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
-use yunbase_docdb::Position;
-use yunbase_docdb::change_log::{Changes, ChangesError};
 
 use super::call::CallFunctions;
 use super::limits::{RETRY_PAUSE_MAX, RETRY_PAUSE_MIN};
-use crate::cluster::map::SharedMap;
 use crate::gateway::Clock;
-use crate::group_runtime::GroupRuntime;
-use crate::mutant;
-use crate::router::Router;
+pub(crate) use crate::leadership::{GroupLog, Lead, Led};
 use crate::system_store::{Scope, SystemStore};
 
 /// What everything that runs by itself is given.
@@ -41,87 +35,6 @@ impl Background {
             env: env.to_owned(),
             request_id: request_id.to_owned(),
         }
-    }
-}
-
-/// Knows which groups this node leads.
-pub(crate) trait Lead: Send + Sync + 'static {
-    /// The environments of these groups.
-    fn led(&self) -> Vec<Led>;
-    /// Whether this node still leads the group of `env`.
-    fn leads(&self, env: &str) -> bool;
-}
-
-/// An environment whose group this node leads.
-#[derive(Clone)]
-pub(crate) struct Led {
-    /// The environment.
-    pub(crate) env: String,
-    /// Number of its group.
-    pub(crate) group: u32,
-    /// The group's replica here.
-    pub(crate) log: Arc<dyn GroupLog>,
-}
-
-/// The change log of a group, as its replica on this node has it.
-pub(crate) trait GroupLog: Send + Sync + 'static {
-    /// Changes whenever the replica has applied something.
-    fn news(&self) -> watch::Receiver<u64>;
-    /// Blocking. Changes behind `after`: at most `count_max`, and but for the first at most `bytes_max` bytes.
-    fn changes(
-        &self,
-        after: Position,
-        count_max: usize,
-        bytes_max: usize,
-    ) -> Result<Changes, ChangesError>;
-}
-
-impl GroupLog for GroupRuntime {
-    fn news(&self) -> watch::Receiver<u64> {
-        self.watch_applied()
-    }
-
-    fn changes(
-        &self,
-        after: Position,
-        count_max: usize,
-        bytes_max: usize,
-    ) -> Result<Changes, ChangesError> {
-        let mut found = self.database().changes(after, count_max, bytes_max)?;
-        if mutant::has("skip-change") {
-            // By their place in the log, so that whoever reads again misses the same ones.
-            found
-                .changes
-                .retain(|(at, _)| !at.log_index.is_multiple_of(8));
-        }
-        Ok(found)
-    }
-}
-
-/// The groups of this node.
-pub(crate) struct Here {
-    pub(crate) router: Arc<Router>,
-    pub(crate) map: SharedMap,
-}
-
-impl Lead for Here {
-    fn led(&self) -> Vec<Led> {
-        let map = self.map.get();
-        let led = map.environments.iter().filter_map(|(env, id)| {
-            let group = self.router.group(*id).filter(|group| group.is_leader())?;
-            Some(Led {
-                env: env.clone(),
-                group: id.0,
-                log: group,
-            })
-        });
-        led.collect()
-    }
-
-    fn leads(&self, env: &str) -> bool {
-        let group = self.map.get().group_of(env);
-        let group = group.and_then(|id| self.router.group(id));
-        group.is_some_and(|group| group.is_leader())
     }
 }
 

@@ -7,6 +7,8 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
+use super::keys::FunctionKeys;
+use super::paths::Paths;
 use crate::call::{Caller, Failure};
 
 /// What made a call.
@@ -93,4 +95,15 @@ pub trait CallFunctions: Send + Sync + 'static {
     /// Runs a function and answers by the deadline. Failures have the codes of the gateway's functions, for example
     /// `FUNCTION_NOT_FOUND`, `FUNCTION_INVOCATION_FAILED`, `FUNCTION_TIME_LIMIT_EXCEEDED`; doors spell them for their clients.
     fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>>;
+}
+
+/// What the doors need to have functions called.
+#[derive(Clone)]
+pub struct FunctionDoor {
+    /// Runs them.
+    pub calls: std::sync::Arc<dyn CallFunctions>,
+    /// Knows who a function runs for that calls another.
+    pub keys: FunctionKeys,
+    /// Finds the function of a path.
+    pub paths: Paths,
 }

@@ -19,6 +19,7 @@ use super::registry::{Registry, Runnable};
 use super::runs::Runs;
 use crate::call::{Failure, Retry};
 use crate::gateway::Clock;
+use crate::insight::EndedCall;
 use crate::insight::Recorder;
 use crate::system_store::Scope;
 
@@ -134,7 +135,9 @@ impl Calls {
         };
         let record = self.record(call, runnable, started_at_ms, ended, &outcome);
         parts.metrics.count(&call.env, &record);
-        parts.recorder.function_ended(&call.env, &record);
+        parts
+            .recorder
+            .function_ended(&call.env, &ended_call(&record));
         parts.log.add(&call.env, record);
         Ran::Answered(outcome)
     }
@@ -201,4 +204,16 @@ pub(crate) fn failure_of(reason: &Reason) -> Failure {
         Reason::CutOff => ("FUNCTION_STATUS_ABNORMAL", Retry::SameSequence),
     };
     Failure::new(code, reason.to_string(), retry)
+}
+
+/// The part of a call's log record that the node's metrics use.
+fn ended_call(record: &LogRecord) -> EndedCall<'_> {
+    let took_us = u64::try_from(record.took_us).ok().filter(|us| *us > 0);
+    EndedCall {
+        function: &record.function,
+        at_ms: record.started_at_ms.saturating_add(record.took_us / 1_000),
+        took: took_us.map(Duration::from_micros),
+        error: (record.outcome != OK).then_some(record.outcome.as_str()),
+        is_cold: record.cold,
+    }
 }

@@ -48,8 +48,8 @@ use self::matching::{KINDS, Matcher};
 use super::background::{Background, Tasks, check_name};
 use super::limits::{LOOK_PAUSE, RETRIES_MAX};
 use super::record::{ChangeRecord, ChangeTrigger};
+use crate::call::Execute;
 use crate::call::{Call, Caller, Failure, ReadLevel};
-use crate::router::Router;
 use crate::system_store::unexpected;
 
 /// Says what is wrong with a trigger, if anything.
@@ -74,7 +74,7 @@ pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
 
 /// Where the change log of an environment is now: a new trigger begins there.
 pub(crate) async fn position(
-    router: &Router,
+    execute: &dyn Execute,
     env: &str,
     deadline: Instant,
 ) -> Result<String, Failure> {
@@ -88,7 +88,7 @@ pub(crate) async fn position(
         deadline,
         request_id: "position".to_owned(),
     };
-    match router.run(call).await? {
+    match execute.execute(call).await? {
         OpReply::Positioned { as_of, .. } => Ok(place::text(as_of)),
         _ => Err(unexpected()),
     }

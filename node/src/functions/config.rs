@@ -249,26 +249,10 @@ fn path_of(path: &str) -> Result<String, String> {
     Ok(format!("/{inside}"))
 }
 
-/// The paths that could call a function for a request of `path`, the longest first.
-pub(crate) fn paths_above(path: &str) -> Vec<String> {
-    let path = format!("/{}", path.trim_matches('/'));
-    let cuts = path.match_indices('/').skip(1).map(|(at, _)| at);
-    let mut above: Vec<String> = cuts.map(|at| path[..at].to_owned()).collect();
-    above.insert(0, "/".to_owned());
-    if path != "/" {
-        above.push(path);
-    }
-    above.reverse();
-    above.truncate(SEGMENTS_MAX);
-    above
-}
-
-/// Parts of a path that are looked at.
-const SEGMENTS_MAX: usize = 32;
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::functions::paths::paths_above;
 
     fn asked() -> proto::FunctionConfig {
         proto::FunctionConfig::default()

@@ -17,7 +17,6 @@ use yunbase_functions::{Gateway, Runner, RunnerFacts, RunnerOptions};
 
 use super::attacks::Attacks;
 use crate::cluster::map::SharedMap;
-use crate::config::Config;
 use crate::identity::DataDir;
 use crate::peer_proto::{FunctionsReport, ProtectionReport};
 
@@ -41,20 +40,16 @@ pub struct EngineOptions {
     pub allowed_networks: Vec<IpNet>,
 }
 
+/// A node configuration that [`EngineOptions`] can be read from.
+pub trait EngineConfig {
+    /// The options of a node whose data folder is `data`.
+    fn engine_options(&self, data: &DataDir) -> EngineOptions;
+}
+
 impl EngineOptions {
     /// As a node's configuration has them.
-    pub fn of(config: &Config, data: &DataDir) -> Self {
-        Self {
-            node: config.functions_node.clone(),
-            runtime: config.functions_runtime.clone(),
-            folder: data.path().join("functions"),
-            isolation_min: config.functions_isolation,
-            limits: RunnerLimits {
-                workers_max: config.functions_workers_max,
-                ..RunnerLimits::default()
-            },
-            allowed_networks: config.functions_allowed_networks.clone(),
-        }
+    pub fn of(config: &impl EngineConfig, data: &DataDir) -> Self {
+        config.engine_options(data)
     }
 
     /// Where packages are unpacked.

@@ -25,6 +25,7 @@ use super::registry::Registry;
 use super::runs::Runs;
 use super::secrets::Secrets;
 use super::store;
+pub(crate) use crate::auth::test_bed::zip;
 use crate::auth::test_bed::{Bed as Documents, ENV};
 use crate::call::Failure;
 use crate::cluster::map::SharedMap;
@@ -121,40 +122,4 @@ impl Kit {
         let door = Door::new(Arc::new(self.documents.map()), operators);
         FunctionService::new(self.calls.clone(), self.deployer.clone(), door)
     }
-}
-
-/// A zip file of uncompressed files with these modes.
-pub(crate) fn zip(files: &[(&str, &str, u32)]) -> Vec<u8> {
-    let (mut out, mut list) = (Vec::new(), Vec::new());
-    for (name, text, mode) in files {
-        let mut crc = flate2::Crc::new();
-        crc.update(text.as_bytes());
-        let (at, size) = (out.len() as u32, (text.len() as u32).to_le_bytes());
-        // From the version that is needed to the length of the extra field.
-        let mut facts = vec![20, 0, 0, 0, 0, 0, 0, 0, 0, 0];
-        facts.extend(crc.sum().to_le_bytes());
-        facts.extend([size, size].concat());
-        facts.extend((name.len() as u32).to_le_bytes());
-        out.extend(
-            [
-                &b"PK\x03\x04"[..],
-                &facts[..],
-                name.as_bytes(),
-                text.as_bytes(),
-            ]
-            .concat(),
-        );
-        // 3 = made on Unix, so that the upper half of the attributes is the mode.
-        list.extend([&b"PK\x01\x02\x14\x03"[..], &facts[..], &[0; 6]].concat());
-        list.extend((mode << 16).to_le_bytes());
-        list.extend(at.to_le_bytes());
-        list.extend(name.as_bytes());
-    }
-    let (at, count) = (out.len() as u32, (files.len() as u16).to_le_bytes());
-    out.extend(&list);
-    out.extend([&b"PK\x05\x06\0\0\0\0"[..], &count[..], &count].concat());
-    out.extend((list.len() as u32).to_le_bytes());
-    out.extend(at.to_le_bytes());
-    out.extend([0, 0]);
-    out
 }

@@ -62,14 +62,14 @@ mod store;
 mod test_bed;
 mod timers;
 
+pub use crate::node::functions::FunctionParts;
 pub use call::{CallFunctions, FunctionAnswer, FunctionCall, Source};
-pub use engine::EngineOptions;
+pub use engine::{EngineConfig, EngineOptions};
 pub use keys::FunctionKeys;
-pub(crate) use logs::OK;
 pub use others::PeerFunctions;
 pub use paths::Paths;
 pub use service::FunctionService;
-pub use start::{FunctionParts, NodeFunctions};
+pub use start::{FunctionDependencies, NodeFunctions};
 
 /// The hidden command of this program that locks a worker in.
 pub const SANDBOX_COMMAND: &str = "function-sandbox";

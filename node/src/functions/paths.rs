@@ -1,12 +1,27 @@
 //! Which function answers a path: the one with the longest path that the request's begins with.
 
 use bson::doc;
+use serde::{Deserialize, Serialize};
 use yunbase_docdb::op::FindOp;
 
-use super::config::paths_above;
-use super::record::{PATHS, PathRecord};
 use crate::call::{Failure, ReadLevel, Retry};
 use crate::system_store::{Scope, SystemStore, record};
+
+/// Paths of live versions: [`PathRecord`], by path.
+pub const PATHS: &str = "_sys.function_paths";
+
+/// A path that calls a function over HTTP.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PathRecord {
+    /// With `/` in front and none at the end.
+    #[serde(rename = "_id")]
+    pub path: String,
+    /// The function.
+    pub function: String,
+}
+
+/// Parts of a path that are looked at.
+const SEGMENTS_MAX: usize = 32;
 
 /// Finds the functions of paths.
 #[derive(Clone)]
@@ -38,4 +53,18 @@ impl Paths {
         let longest = records?.into_iter().max_by_key(|record| record.path.len());
         Ok(longest.map(|record| record.function))
     }
+}
+
+/// The paths that could call a function for a request of `path`, the longest first.
+pub(crate) fn paths_above(path: &str) -> Vec<String> {
+    let path = format!("/{}", path.trim_matches('/'));
+    let cuts = path.match_indices('/').skip(1).map(|(at, _)| at);
+    let mut above: Vec<String> = cuts.map(|at| path[..at].to_owned()).collect();
+    above.insert(0, "/".to_owned());
+    if path != "/" {
+        above.push(path);
+    }
+    above.reverse();
+    above.truncate(SEGMENTS_MAX);
+    above
 }

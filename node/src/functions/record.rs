@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 use yunbase_functions::LogLine;
 
 use super::call::Source;
+pub use super::paths::{PATHS, PathRecord};
+pub use crate::collections::VERSIONS;
 use crate::storage::record::Content;
 
 /// Functions: [`FunctionRecord`], by name.
 pub const FUNCTIONS: &str = "_sys.functions";
-/// Their versions: [`VersionRecord`].
-pub const VERSIONS: &str = "_sys.function_versions";
 /// What calls have printed and come to: [`LogBatch`].
 pub const LOGS: &str = "_sys.function_logs";
 /// Calls that may be asked for again: [`RunRecord`].
@@ -20,8 +20,6 @@ pub const RUNS: &str = "_sys.function_runs";
 pub const TIMERS: &str = "_sys.function_timers";
 /// Triggers by changes, and where they are in the change log: [`ChangeRecord`].
 pub const CHANGES: &str = "_sys.function_changes";
-/// Paths of live versions: [`PathRecord`], by path.
-pub const PATHS: &str = "_sys.function_paths";
 /// Changes that a function could not take: [`DeadLetter`].
 pub const DEAD_LETTERS: &str = "_sys.function_dead_letters";
 
@@ -252,16 +250,6 @@ pub struct TimerRecord {
     /// Set while it runs, or is thought to: every due time up to here is answered for by this run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken: Option<bson::DateTime>,
-}
-
-/// A path that calls a function over HTTP.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PathRecord {
-    /// With `/` in front and none at the end.
-    #[serde(rename = "_id")]
-    pub path: String,
-    /// The function.
-    pub function: String,
 }
 
 /// A trigger of a live version, and how far it is.

@@ -25,7 +25,6 @@ use super::record::LogRecord;
 use crate::audit::OK;
 use crate::audit::record::{Act, Origin};
 use crate::call::{Caller, Failure};
-use crate::data_service;
 use crate::operators::door::{Door, address_of};
 use crate::operators::roles::{Action, Place};
 use crate::system_store::Scope;
@@ -60,7 +59,7 @@ struct Admitted {
     /// May see what functions are told, not only that they exist.
     reads_data: bool,
     /// To ask again later, on a stream.
-    standing: data_service::Admitted,
+    standing: crate::operators::door::Admitted,
 }
 
 impl FunctionService {

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use yunbase_functions::Gateway;
 
-use super::background::{Background, Here};
+use super::background::Background;
 use super::calls::{self, Calls};
 use super::clock_steps::{ClockSteps, Earliest, Latest};
 use super::cluster_clock::ClusterClock;
@@ -32,19 +32,22 @@ use crate::call::Execute;
 use crate::cluster::map::SharedMap;
 use crate::forward::EndpointFactory;
 use crate::gateway::{Clock, FunctionDoor};
+use crate::insight::Recorder;
+use crate::leadership::Lead;
 use crate::operators::door::Door;
 use crate::peer_proto::FunctionsReport;
-use crate::router::Router;
 use crate::storage::Files;
 
-/// What the functions of a node are made of.
-pub struct FunctionParts {
+/// The components that [`NodeFunctions`] is built from.
+pub struct FunctionDependencies {
     /// This node.
     pub node: u64,
     /// Carries out what is asked of documents.
     pub execute: Arc<dyn Execute>,
-    /// Knows the groups of this node.
-    pub router: Arc<Router>,
+    /// The groups that this node leads.
+    pub lead: Arc<dyn Lead>,
+    /// Counts calls.
+    pub recorder: Arc<Recorder>,
     /// The cluster.
     pub map: SharedMap,
     /// Reaches other nodes.
@@ -79,11 +82,16 @@ pub struct NodeFunctions {
 
 impl NodeFunctions {
     /// Functions over these parts.
-    pub fn new(parts: FunctionParts) -> anyhow::Result<Self> {
-        let FunctionParts {
+    pub fn new(parts: impl Into<FunctionDependencies>) -> anyhow::Result<Self> {
+        Self::build(parts.into())
+    }
+
+    fn build(parts: FunctionDependencies) -> anyhow::Result<Self> {
+        let FunctionDependencies {
             node,
             execute,
-            router,
+            lead,
+            recorder,
             map,
             endpoints,
             files,
@@ -93,11 +101,11 @@ impl NodeFunctions {
             gateway,
             timeout,
         } = parts;
-        let store = store::open(execute, timeout);
+        let store = store::open(execute.clone(), timeout);
         let secrets = Secrets::of_cluster(map.clone());
         let has_replica = {
-            let router = router.clone();
-            Arc::new(move |env: &str| router.has_replica_of(env))
+            let lead = lead.clone();
+            Arc::new(move |env: &str| lead.has_replica_of(env))
         };
         let registry = Registry::new(store.clone(), secrets.clone(), has_replica);
         let packages = Packages::open(files, options.packages()).with_context(|| {
@@ -120,7 +128,7 @@ impl NodeFunctions {
             runs: Runs::new(store.clone(), clock.clone(), node),
             log: log.clone(),
             metrics: CallMetrics::default(),
-            recorder: router.recorder().clone(),
+            recorder,
             others: others.clone(),
             clock,
             node,
@@ -129,22 +137,16 @@ impl NodeFunctions {
         let background = Arc::new(Background {
             store: store.clone(),
             functions: Arc::new(calls.clone()),
-            lead: Arc::new(Here {
-                router: router.clone(),
-                map: map.clone(),
-            }),
+            lead,
             clock: cluster_clock.clone(),
         });
-        let position = {
-            let router = router.clone();
-            Arc::new(move |env: String| -> BoxFuture<'static, _> {
-                let router = router.clone();
-                Box::pin(async move {
-                    let deadline = Instant::now() + timeout;
-                    changes::position(&router, &env, deadline).await
-                })
+        let position = Arc::new(move |env: String| -> BoxFuture<'static, _> {
+            let execute = execute.clone();
+            Box::pin(async move {
+                let deadline = Instant::now() + timeout;
+                changes::position(&*execute, &env, deadline).await
             })
-        };
+        });
         let deployer = Deployer::new(deploy::Parts {
             store,
             registry,

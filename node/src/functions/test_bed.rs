@@ -149,6 +149,14 @@ impl Lead for Belief {
     fn leads(&self, _env: &str) -> bool {
         self.leads.load(Ordering::Relaxed)
     }
+
+    fn leads_group(&self, _group: yunbase_consensus::GroupId) -> bool {
+        self.leads(ENV)
+    }
+
+    fn has_replica_of(&self, _env: &str) -> bool {
+        true
+    }
 }
 
 /// A node that runs one kind of loop.

@@ -16,6 +16,7 @@ use serde_json::value::RawValue;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::codes;
+pub(crate) use super::ejson::depth::check_depth;
 use super::limits::Limits;
 use crate::call::{Failure, Retry};
 
@@ -122,41 +123,6 @@ fn hold(
 fn too_slow(limit: Duration) -> Failure {
     let message = format!("the body did not arrive within {} s", limit.as_secs_f32());
     Failure::new(codes::SERVER_TIMEOUT, message, Retry::Safe)
-}
-
-/// Refuses JSON text nested deeper than `depth_max`, before any recursive parser sees it.
-pub(crate) fn check_depth(text: &str, depth_max: usize) -> Result<(), TooDeep> {
-    let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);
-    for byte in text.bytes() {
-        if in_string {
-            match byte {
-                _ if escaped => escaped = false,
-                b'\\' => escaped = true,
-                b'"' => in_string = false,
-                _ => {}
-            }
-            continue;
-        }
-        match byte {
-            b'"' => in_string = true,
-            b'{' | b'[' => {
-                depth += 1;
-                if depth > depth_max {
-                    return Err(TooDeep { depth_max });
-                }
-            }
-            b'}' | b']' => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-    }
-    Ok(())
-}
-
-/// JSON nested deeper than allowed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the JSON is nested more than {depth_max} levels deep: flatten it")]
-pub(crate) struct TooDeep {
-    depth_max: usize,
 }
 
 /// The top-level members of a JSON object, each with its value as sent.

@@ -1,4 +1,4 @@
-//! Wall-clock time as the gateway uses it: injected, so that signatures and server dates can be tested.
+//! Wall-clock time. Components take a [`Clock`], so that tests can control it.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -14,10 +14,7 @@ pub struct SystemClock;
 
 impl Clock for SystemClock {
     fn now_unix_ms(&self) -> i64 {
-        let since_epoch = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default();
-        i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX)
+        now_ms()
     }
 }
 
@@ -39,6 +36,15 @@ pub(crate) fn utc_date(unix_seconds: u64) -> String {
     };
     let year = year_of_era + era * 400 + u64::from(month <= 2);
     format!("{year:04}-{month:02}-{day:02}")
+}
+
+/// Milliseconds since 1970: the clock that commands are stamped with.
+pub fn now_ms() -> i64 {
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .map_or(0, |elapsed| {
+            i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
+        })
 }
 
 #[cfg(test)]

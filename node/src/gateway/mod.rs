@@ -31,7 +31,7 @@ mod admin;
 mod aside;
 mod bearer;
 mod body;
-mod clock;
+pub(crate) mod clock;
 mod codes;
 mod door;
 pub mod ejson;

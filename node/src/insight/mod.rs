@@ -36,6 +36,7 @@ mod service;
 mod times;
 mod watch;
 
+pub(crate) use called::EndedCall;
 pub(crate) use peers::{Others, PeerInsight};
 pub(crate) use queries::Ran;
 pub use recorder::Recorder;

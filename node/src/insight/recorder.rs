@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use parking_lot::Mutex;
 use yunbase_client::proto::ClusterEvent;
@@ -19,7 +18,6 @@ use super::series::Grid;
 use crate::audit::record::bounded;
 use crate::call::is_housekeeping;
 use crate::cluster::map::ClusterMap;
-use crate::functions::record::LogRecord;
 use crate::peer_proto::{Figures, Levels};
 
 /// The memory of a node.
@@ -77,19 +75,10 @@ impl Recorder {
     }
 
     /// Counts a call of a function.
-    pub(crate) fn function_ended(&self, env: &str, call: &LogRecord) {
-        let is_error = call.outcome != crate::functions::OK;
-        let took_us = u64::try_from(call.took_us).ok().filter(|us| *us > 0);
-        let ended = EndedCall {
-            function: &call.function,
-            at_ms: call.started_at_ms.saturating_add(call.took_us / 1_000),
-            took: took_us.map(Duration::from_micros),
-            error: is_error.then_some(call.outcome.as_str()),
-            is_cold: call.cold,
-        };
+    pub(crate) fn function_ended(&self, env: &str, ended: &EndedCall<'_>) {
         let meter = self.meters.of(env);
-        meter.function_ended(ended.took, is_error, ended.is_cold);
-        self.functions.count(env, &ended);
+        meter.function_ended(ended.took, ended.error.is_some(), ended.is_cold);
+        self.functions.count(env, ended);
     }
 
     /// Remembers that a version of functions of `env` became live.
@@ -170,6 +159,8 @@ impl Recorder {
 mod tests {
     use yunbase_consensus::GroupId;
 
+    use std::time::Duration;
+
     use super::*;
 
     const BEGIN_MS: i64 = 1_767_225_600_000;
@@ -222,20 +213,12 @@ mod tests {
     fn a_call_counts_for_its_environment_and_its_function() {
         let recorder = Recorder::new(3);
         recorder.follow(&map(&["a"]));
-        let call = LogRecord {
-            request_id: String::new(),
-            function: "pay".into(),
-            version: 1,
-            started_at_ms: BEGIN_MS,
-            took_us: 3_000,
-            outcome: "FUNCTION_INVOCATION_FAILED".into(),
-            message: "nobody's business".into(),
-            source: crate::functions::Source::Http,
-            cold: true,
-            memory_kib: 0,
-            lines: Vec::new(),
-            cut_bytes: 0,
-            node: 3,
+        let call = EndedCall {
+            function: "pay",
+            at_ms: BEGIN_MS + 3,
+            took: Some(Duration::from_millis(3)),
+            error: Some("FUNCTION_INVOCATION_FAILED"),
+            is_cold: true,
         };
         recorder.function_ended("a", &call);
         let figures = recorder.meter("a").take();

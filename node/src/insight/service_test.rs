@@ -11,8 +11,7 @@ use super::*;
 use crate::auth::test_bed::{Bed, ENV, OTHER_ENV};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::records::{KeyRecord, NodeRecord};
-use crate::functions::Source;
-use crate::functions::record::LogRecord;
+use crate::insight::EndedCall;
 use crate::insight::peers::PeerInsight;
 use crate::insight::queries::Ran;
 use crate::node::now_ms;
@@ -87,20 +86,12 @@ fn busy(bed: &Bed, map: &SharedMap, node: u64, at_ms: i64) -> Arc<Recorder> {
     };
     let found = Ok(OpReply::Counted { count: 0 });
     recorder.queries.read(&ran, &op, &found);
-    let call = LogRecord {
-        request_id: String::new(),
-        function: "pay".into(),
-        version: 1,
-        started_at_ms: at_ms,
-        took_us: 3_000,
-        outcome: "ok".into(),
-        message: String::new(),
-        source: Source::Http,
-        cold: false,
-        memory_kib: 0,
-        lines: Vec::new(),
-        cut_bytes: 0,
-        node: 1,
+    let call = EndedCall {
+        function: "pay",
+        at_ms: at_ms + 3,
+        took: Some(Duration::from_millis(3)),
+        error: None,
+        is_cold: false,
     };
     recorder.function_ended(ENV, &call);
     recorder.deployed(OTHER_ENV, "pay", at_ms);

@@ -52,7 +52,7 @@ use self::from_json::Reader;
 use self::to_json::{Unwritable, Writer};
 use crate::call::{Failure, Retry};
 use crate::data_service::status_of;
-use crate::gateway::{self, HeldBody, aside, ejson};
+use crate::gateway::{HeldBody, Limits, aside, check_depth, ejson, read_body};
 
 const JSON: &str = "application/json";
 const JSON_STREAM: &str = "application/connect+json";
@@ -77,7 +77,7 @@ pub struct JsonApi {
     forms: BytesForms,
     /// By path.
     methods: HashMap<String, MethodDescriptor>,
-    limits: gateway::Limits,
+    limits: Limits,
     memory: Arc<Semaphore>,
     small_memory: Arc<Semaphore>,
     openapi: OnceLock<Bytes>,
@@ -96,10 +96,10 @@ impl JsonApi {
                 .map(|method| (openapi::path(&method), method))
                 .collect(),
             pool,
-            limits: gateway::Limits {
+            limits: Limits {
                 body_bytes_max: REQUEST_BYTES_MAX,
                 body_read_timeout: REQUEST_TIMEOUT,
-                ..gateway::Limits::default()
+                ..Limits::default()
             },
             memory: Arc::new(Semaphore::new(REQUESTS_BYTES_MAX)),
             small_memory: Arc::new(Semaphore::new(SMALL_REQUESTS_BYTES_MAX)),
@@ -145,7 +145,7 @@ impl JsonApi {
             Some(bytes) if bytes <= SMALL_REQUEST_BYTES_MAX => &self.small_memory,
             _ => &self.memory,
         };
-        gateway::read_body(body, &self.limits, memory)
+        read_body(body, &self.limits, memory)
             .await
             .map_err(|failure| status_of(failure, ""))
     }
@@ -155,7 +155,7 @@ impl JsonApi {
         let invalid =
             |reason: String| status_of(Failure::new("INVALID_PARAM", reason, Retry::Never), "");
         let text = std::str::from_utf8(json).map_err(|error| invalid(error.to_string()))?;
-        gateway::check_depth(text, self.limits.json_depth_max)
+        check_depth(text, self.limits.json_depth_max)
             .map_err(|error| invalid(error.to_string()))?;
         let documents = ejson::Context {
             now_unix_ms: crate::node::now_ms(),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::chunks::{self, ChunkDisks};
-use super::now_ms;
+use super::{membership, now_ms};
 use crate::audit::record::Origin;
 use crate::auth::Auth;
 use crate::cluster::founding;
@@ -61,11 +61,11 @@ async fn try_write_down(
 ) -> anyhow::Result<()> {
     let authority_path = data.tls().join("authority");
     if let Some(authority) = durable_file::read::<Authority>(&authority_path, "authority", 1)? {
-        founding::found(store, identity, authority, config, now_ms()).await?;
+        membership::found(store, identity, authority, config, now_ms()).await?;
         // The replicated settings hold it now.
         std::fs::remove_file(&authority_path)?;
     }
-    let own = founding::node_record(identity, config, now_ms())?;
+    let own = membership::node_record(identity, config, now_ms())?;
     let known = map.get().nodes.get(&identity.node_id).cloned();
     let known_weight = known.as_ref().and_then(|known| known.storage_weight);
     let own = NodeRecord {

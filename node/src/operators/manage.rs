@@ -6,6 +6,7 @@ use bson::doc;
 
 use super::limits::OperatorLimits;
 use super::records::{OPERATOR_SETUP, OPERATORS, OperatorRecord, SETUP_ID};
+pub use super::roles::LAST_OWNER;
 use super::roles::{Grant, Role};
 use super::{Operators, busy};
 use crate::audit::record::{Act, Origin};
@@ -235,9 +236,6 @@ impl Operators {
         busy()
     }
 }
-
-/// The sentence that refuses to remove the last owner begins so; commands know it by that.
-pub const LAST_OWNER: &str = "this is the last owner";
 
 fn last_owner() -> AuthError {
     AuthError::new(

@@ -229,3 +229,6 @@ pub fn permits(grants: &[Grant], action: Action, place: Place<'_>) -> bool {
         holds_there && action.is_for(grant.role)
     })
 }
+
+/// The sentence that refuses to remove the last owner begins so; commands know it by that.
+pub const LAST_OWNER: &str = "this is the last owner";

@@ -12,21 +12,19 @@ use super::Operators;
 use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS};
 use crate::auth::AuthResult;
 use crate::cluster::changes::Kept;
-use crate::router::Router;
+use crate::leadership::Lead;
 
 /// How often.
 const INTERVAL: Duration = Duration::from_secs(600);
 
 /// Runs until `stop` says so.
-pub async fn run(operators: Arc<Operators>, router: Arc<Router>, mut stop: watch::Receiver<bool>) {
+pub async fn run(operators: Arc<Operators>, lead: Arc<dyn Lead>, mut stop: watch::Receiver<bool>) {
     loop {
         tokio::select! {
             () = tokio::time::sleep(INTERVAL) => {}
             _ = stop.wait_for(|stopping| *stopping) => return,
         }
-        let leads = router
-            .group(GroupId(0))
-            .is_some_and(|group| group.is_leader());
+        let leads = lead.leads_group(GroupId(0));
         if leads && let Err(error) = operators.sweep().await {
             tracing::warn!(%error, "failed to remove expired operator sessions");
         }

@@ -9,6 +9,7 @@ use crate::audit::Audit;
 use crate::audit::read::AuditQuery;
 use crate::audit::record::{AuditRecord, Origin};
 use crate::auth::test_bed::Bed;
+use crate::auth::testing::auth_node;
 use crate::call::Execute;
 use crate::cluster::records::CLUSTER_ENV;
 use crate::cluster::store::ClusterStore;
@@ -21,7 +22,7 @@ pub(crate) fn node(bed: &Arc<Bed>) -> Arc<Operators> {
     let timeout = Duration::from_secs(5);
     Arc::new(Operators::new(
         ClusterStore::new(execute.clone(), timeout),
-        Arc::new(bed.node()),
+        Arc::new(auth_node(bed)),
         Arc::new(Audit::new(execute, bed.clone())),
         bed.clone(),
         OperatorLimits::default(),

@@ -42,14 +42,13 @@ pub mod limits;
 mod message;
 pub mod metrics;
 mod outbox;
-mod query;
+pub mod query;
 mod query_id;
 mod registry;
-mod remote;
 mod replay;
 mod session;
 mod socket;
-mod source;
+pub mod source;
 mod stream;
 mod tasks;
 mod ticket;
@@ -68,10 +67,8 @@ use axum::routing::get;
 use tokio::sync::watch;
 
 use crate::call::{Caller, Failure, KeyDirectory};
-use crate::router::RouterHandle;
 use crate::scan_threads::ScanThreads;
 
-pub(crate) use remote::serve;
 pub(crate) use stream::{ResultChange, ResultStream, StreamQuery, Turn, interrupted};
 
 /// Where the socket is, on every node.
@@ -82,9 +79,9 @@ pub const PATH: &str = "/realtime";
 pub struct Realtime(Arc<hub::Hub>);
 
 impl Realtime {
-    /// Watches of the data behind `router`, until `stop` says so.
+    /// Watches of the data in `sources`, until `stop` says so.
     pub fn new(
-        router: RouterHandle,
+        sources: impl source::Sources,
         access: Arc<dyn access::Access>,
         keys: Arc<dyn KeyDirectory>,
         seal: crate::seal::Seal,
@@ -93,7 +90,7 @@ impl Realtime {
         stop: watch::Receiver<bool>,
     ) -> Self {
         Self(hub::Hub::new(
-            Arc::new(router),
+            Arc::new(sources),
             access,
             keys,
             seal,

@@ -9,7 +9,7 @@ use yunbase_docdb::{Error, Result};
 
 /// A query with everything that its result depends on.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct WatchQuery {
+pub struct WatchQuery {
     pub(crate) env: String,
     pub(crate) collection: String,
     /// What the client asks for.

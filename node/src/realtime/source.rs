@@ -15,11 +15,9 @@ use yunbase_docdb::{Budget, Database, Position};
 use super::limits::Limits;
 use super::query::WatchQuery;
 use crate::call::{Failure, Retry};
-use crate::group_runtime::GroupRuntime;
-use crate::router::Router;
 
 /// A replica of a group, as watches need it.
-pub(crate) trait ChangeSource: Send + Sync + 'static {
+pub trait ChangeSource: Send + Sync + 'static {
     /// Whether this is still where to read; else watches resume at another source.
     fn serves(&self) -> bool;
 
@@ -43,55 +41,9 @@ pub(crate) trait ChangeSource: Send + Sync + 'static {
 }
 
 /// Finds the source of an environment.
-pub(crate) trait Sources: Send + Sync + 'static {
+pub trait Sources: Send + Sync + 'static {
     /// The group's number and its source here.
     fn of_env(&self, env: &str) -> Result<(u32, Arc<dyn ChangeSource>), Failure>;
-}
-
-/// A replica on this node.
-pub(crate) struct Replica {
-    pub(crate) router: Arc<Router>,
-    pub(crate) group: Arc<GroupRuntime>,
-}
-
-impl ChangeSource for Replica {
-    fn serves(&self) -> bool {
-        self.router.keeps_up(&self.group)
-    }
-
-    fn barrier(&self, deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {
-        Box::pin(self.group.caught_up(deadline))
-    }
-
-    fn news(&self) -> watch::Receiver<u64> {
-        self.group.watch_applied()
-    }
-
-    fn changes(&self, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
-        self.group
-            .database()
-            .changes(after, limits.changes_max, limits.changes_bytes_max)
-    }
-
-    fn find(
-        &self,
-        query: &WatchQuery,
-        find: FindOp,
-        limits: &Limits,
-        deadline: Instant,
-    ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
-        let (env, collection) = (&query.env, &query.collection);
-        let database = self.group.database();
-        find_in(
-            database,
-            env,
-            collection,
-            find,
-            query.now_ms,
-            limits,
-            deadline,
-        )
-    }
 }
 
 /// Reads a result from a database.

@@ -19,25 +19,9 @@ use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failur
 use crate::node::now_ms;
 use crate::rules::refusal::DENIED;
 use crate::rules::{Denial, subject_of};
+pub use crate::transact::TransactionCall;
 use crate::transactions::{CONFLICT, FAIL, Registry, Step, conflict};
 use inside::InTransaction;
-
-/// A request for a transaction.
-#[derive(Debug, Clone)]
-pub struct TransactionCall {
-    /// The transaction.
-    pub id: String,
-    /// What to do with it.
-    pub step: Step,
-    /// Who asks: whoever began it.
-    pub caller: Caller,
-    /// The environment.
-    pub env: String,
-    /// When its caller stops waiting.
-    pub deadline: Instant,
-    /// For logs and errors.
-    pub request_id: String,
-}
 
 impl Router {
     /// Opens a transaction of `caller` in `env`, on this node.

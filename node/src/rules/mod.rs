@@ -59,4 +59,3 @@ pub use cache::RuleCache;
 pub use denials::{Denial, Denials};
 pub use enforce::{Asker, Collections, Documents, InForce, enforce, subject_of};
 pub use owner::fill_in;
-pub(crate) use pipeline::joined_by;

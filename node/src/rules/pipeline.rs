@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use bson::{Bson, Document, RawBsonRef, RawDocument, RawDocumentBuf};
-use yunbase_docdb::value::check_document;
+use bson::{Bson, Document, RawDocumentBuf};
 
 use super::limits::JOINED_COLLECTIONS_MAX;
 use super::owner::{fill_in, fill_in_document, mentions_owner};
 use super::refusal::{denied, malformed};
 use crate::call::{EndUser, Failure};
+use crate::joins::joined_by;
 
 /// A pipeline as an end user may send it.
 pub(super) struct Pipeline {
@@ -30,57 +30,6 @@ pub(super) fn read(pipeline: Vec<RawDocumentBuf>, user: &EndUser) -> Result<Pipe
         stages: stages.collect::<Result<_, _>>()?,
         joined,
     })
-}
-
-/// The collections that a pipeline reads beside its own, however deep in it they are named.
-pub(crate) fn joined_by(pipeline: &[RawDocumentBuf]) -> Result<BTreeSet<String>, Failure> {
-    let mut joined = BTreeSet::new();
-    for stage in pipeline {
-        // Bounds the depth of what is walked next.
-        check_document(stage)?;
-        find_joins(RawBsonRef::Document(stage), &mut joined)?;
-    }
-    Ok(joined)
-}
-
-/// Gathers the collections that stages name anywhere in a value: stages may nest pipelines, and BSON may repeat a name.
-fn find_joins(value: RawBsonRef<'_>, joined: &mut BTreeSet<String>) -> Result<(), Failure> {
-    match value {
-        RawBsonRef::Document(document) => {
-            for element in document {
-                let (name, value) = element.map_err(malformed)?;
-                match (name.as_str(), value) {
-                    ("$lookup" | "$graphLookup", RawBsonRef::Document(spec)) => {
-                        named(spec, "from", joined)?;
-                    }
-                    ("$unionWith", RawBsonRef::Document(spec)) => named(spec, "coll", joined)?,
-                    ("$unionWith", RawBsonRef::String(collection)) => {
-                        joined.insert(collection.to_owned());
-                    }
-                    _ => {}
-                }
-                find_joins(value, joined)?;
-            }
-        }
-        RawBsonRef::Array(array) => {
-            for value in array {
-                find_joins(value.map_err(malformed)?, joined)?;
-            }
-        }
-        _ => {}
-    }
-    Ok(())
-}
-
-fn named(spec: &RawDocument, member: &str, joined: &mut BTreeSet<String>) -> Result<(), Failure> {
-    for element in spec {
-        if let (name, RawBsonRef::String(collection)) = element.map_err(malformed)?
-            && name.as_str() == member
-        {
-            joined.insert(collection.to_owned());
-        }
-    }
-    Ok(())
 }
 
 /// A stage with the placeholders of its conditions filled in.

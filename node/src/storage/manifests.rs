@@ -4,11 +4,20 @@ use super::error::StorageResult;
 use super::files::Scope;
 use super::record::{Content, DELETED_FILES, DeletedRecord, FILES, FileRecord, PARTS, PartRecord};
 use super::store::NAMING_CHUNKS;
-use crate::functions::record::{VERSIONS, VersionRecord};
+use crate::collections::VERSIONS;
 use crate::system_store::SystemStore;
 
 /// Manifests of a page: up to 150 kB each.
 const PAGE: usize = 64;
+
+/// The chunk references of a function version. `content` has no default: if the field were renamed, collection must
+/// stop with an error instead of deleting every package.
+#[derive(serde::Deserialize)]
+struct Package {
+    #[serde(rename = "_id")]
+    id: String,
+    content: Content,
+}
 
 /// Reads manifests.
 #[derive(Clone)]
@@ -86,7 +95,7 @@ impl Contents<'_> {
             }
             VERSIONS => {
                 let page = store
-                    .page::<VersionRecord>(scope, VERSIONS, filter, &[], after, PAGE)
+                    .page::<Package>(scope, VERSIONS, filter, &[], after, PAGE)
                     .await?;
                 let named = page.records.into_iter();
                 (

@@ -7,9 +7,8 @@ use yunbase_chunkstore::ChunkHash;
 
 use super::error::StorageError;
 use super::path::FilePath;
+pub use crate::collections::FILES;
 
-/// Manifests: [`FileRecord`], by path.
-pub const FILES: &str = "_sys.files";
 /// Manifests of deleted files: [`DeletedRecord`].
 pub const DELETED_FILES: &str = "_sys.files_deleted";
 /// Uploads in parts: [`UploadRecord`].

@@ -8,3 +8,5 @@ pub mod inside;
 pub mod lanes;
 pub mod member_origins;
 pub mod peer;
+pub(crate) mod peers;
+pub(crate) mod status;

@@ -21,11 +21,8 @@ mod working_set;
 pub use registry::{Open, Registry};
 pub use working_set::{Named, WorkingSet, Write};
 
-use serde::{Deserialize, Serialize};
-use yunbase_docdb::op::Op;
-
-use crate::call::{CallFuture, Caller, Failure, Retry};
-use crate::router::TransactionCall;
+use crate::call::{Failure, Retry};
+pub use crate::transact::{Step, Transact};
 
 /// A document that the transaction had read has been changed since: the clients run it again.
 pub const CONFLICT: &str = "DATABASE_TRANSACTION_CONFLICT";
@@ -33,25 +30,6 @@ pub const CONFLICT: &str = "DATABASE_TRANSACTION_CONFLICT";
 pub const NOT_EXIST: &str = "DATABASE_TRANSACTION_NOT_EXIST";
 /// The transaction cannot go on.
 pub const FAIL: &str = "DATABASE_TRANSACTION_FAIL";
-
-/// Whoever keeps transactions: the router of this node, or a stand-in in a test.
-pub trait Transact: Send + Sync + 'static {
-    /// Opens a transaction of `caller` in `env` and gives its id.
-    fn begin(&self, env: &str, caller: &Caller) -> Result<String, Failure>;
-    /// Carries out a step, wherever the transaction lives.
-    fn step(&self, call: TransactionCall) -> CallFuture;
-}
-
-/// What a request does with a transaction.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Step {
-    /// An operation inside of it.
-    Run(Op),
-    /// Its end, with effect.
-    Commit,
-    /// Its end, without.
-    Abort,
-}
 
 pub(crate) fn unknown() -> Failure {
     Failure::new(

@@ -13,7 +13,8 @@ use tower::ServiceExt as _;
 use super::router;
 use crate::auth::Auth;
 use crate::auth::records::{GRANTS, SESSIONS};
-use crate::auth::test_bed::{Bed, ENV, PASSWORD};
+use crate::auth::test_bed::{Bed, ENV};
+use crate::auth::testing::{PASSWORD, auth_node};
 
 struct Client {
     bed: Arc<Bed>,
@@ -25,7 +26,7 @@ type Answer = (StatusCode, Value);
 impl Client {
     fn new() -> Self {
         let bed = Bed::new();
-        let auth = Arc::new(bed.node());
+        let auth = Arc::new(auth_node(&bed));
         Self { bed, auth }
     }
 

@@ -212,3 +212,8 @@ impl BenchCommand {
         Ok(())
     }
 }
+
+/// Runs `yunbase bench`. The future is boxed here, so that it is compiled with the benchmarks and not by the caller.
+pub fn run_command(matches: &clap::ArgMatches) -> Exit {
+    crate::cli::dispatch::parsed(matches, BenchCommand::run)
+}

@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use yunbase_client::auth::Credentials;
 
 use super::workload::StepError;
-use crate::auth::wechat::tls;
 use crate::cli::environment::Environment;
 use crate::cli::failure::CliError;
+use crate::tls::public_client_config;
 
 const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 const ANSWER_BYTES_MAX: usize = 32 << 20;
@@ -53,7 +53,7 @@ impl Transfers {
             Some(Credentials::ApiKey(key)) => key,
             None => return Err(CliError::usage("workload txn requires a secret key")),
         };
-        let tls = tls().map_err(|error| CliError::failed(error.to_string()))?;
+        let tls = public_client_config().map_err(|error| CliError::failed(error.to_string()))?;
         let connector = hyper_rustls::HttpsConnectorBuilder::new()
             .with_tls_config(tls)
             .https_or_http()

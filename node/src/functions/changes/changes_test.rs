@@ -14,7 +14,6 @@ use yunbase_docdb::op::UpdateOp;
 
 use super::*;
 use crate::auth::test_bed::ENV;
-use crate::call::Execute as _;
 use crate::functions::record::{CHANGES, DEAD_LETTERS};
 use crate::functions::test_bed::{Bed, Behaviour, Functions, Node, Run, move_leadership};
 

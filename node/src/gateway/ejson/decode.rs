@@ -11,8 +11,8 @@ use bson::{RawDocument, RawDocumentBuf};
 use serde::de::{DeserializeSeed, Error as _, MapAccess, SeqAccess, Visitor};
 
 use super::Error;
+use super::depth::check_depth;
 use super::wrapper::{self, Scalar};
-use crate::gateway::body::check_depth;
 
 /// What decoding needs to know besides the text.
 #[derive(Debug, Clone, Copy)]

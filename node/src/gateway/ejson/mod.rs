@@ -6,6 +6,7 @@
 //! could be an operator of a query or update stays an object.
 
 mod decode;
+pub(crate) mod depth;
 mod encode;
 mod wrapper;
 

@@ -23,9 +23,9 @@ use super::params::{Params, wrong};
 use super::rest::{Proving, credentials, method};
 use super::{GatewayState, codes, head, operator};
 use crate::call::{Caller, Failure, Retry};
-use crate::functions::keys::FunctionKeys;
+pub use crate::functions::call::FunctionDoor;
 use crate::functions::limits::TIMEOUT_S_MAX;
-use crate::functions::{CallFunctions, FunctionCall, Source};
+use crate::functions::{FunctionCall, Source};
 use crate::operators::gate::Gate;
 use crate::operators::roles::Action;
 use crate::surface::client_address::ClientAddress;
@@ -36,17 +36,6 @@ const INVOKE: &str = "functions.invokeFunction";
 const CALL_MAX: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 30);
 /// Asks that a call run once, whoever asks again with the same value.
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
-
-/// What the doors need to have functions called.
-#[derive(Clone)]
-pub struct FunctionDoor {
-    /// Runs them.
-    pub calls: std::sync::Arc<dyn CallFunctions>,
-    /// Knows who a function runs for that calls another.
-    pub keys: FunctionKeys,
-    /// Finds the function of a path.
-    pub paths: crate::functions::Paths,
-}
 
 /// Whether an action is about functions.
 pub(super) fn is_action(name: &str) -> bool {

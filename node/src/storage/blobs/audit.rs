@@ -17,8 +17,8 @@ use yunbase_consensus::GroupId;
 use super::departures::{Answers, Departures, Due, older_uploads};
 use super::{Blobs, collect::Collector};
 use crate::cluster::map::SharedMap;
+use crate::leadership::Lead;
 use crate::peer_proto::{ChunkState, GroupFiles};
-use crate::router::Router;
 use crate::storage::error::StorageResult;
 use crate::storage::manifests::Manifests;
 use crate::storage::record::Content;
@@ -131,16 +131,16 @@ impl Auditor {
     }
 
     /// Audits until the node stops.
-    pub async fn run(self: Arc<Self>, router: Arc<Router>, mut stopping: watch::Receiver<bool>) {
+    pub async fn run(self: Arc<Self>, lead: Arc<dyn Lead>, mut stopping: watch::Receiver<bool>) {
         let work = async {
             let mut members = self.members();
             loop {
-                self.audit_led(&router).await;
+                self.audit_led(&*lead).await;
                 let interval = self.blobs.inner.limits.audit_interval;
                 tokio::select! {
                     () = tokio::time::sleep(interval) => {}
                     () = self.changed(&members) => {}
-                    () = self.departures_due(&router) => {}
+                    () = self.departures_due(&*lead) => {}
                 }
                 members = self.members();
             }
@@ -182,14 +182,14 @@ impl Auditor {
     }
 
     /// Returns when an audit may find out that files can do without a node that is leaving.
-    async fn departures_due(&self, router: &Router) {
+    async fn departures_due(&self, lead: &dyn Lead) {
         loop {
             tokio::time::sleep(DEPARTURES_PAUSE).await;
             let leaving = self.blobs.leaving();
             if leaving.is_empty() {
                 continue;
             }
-            let led = self.led(router);
+            let led = self.led(lead);
             let due = self.departures.lock().due(&led, &leaving, Instant::now());
             match due {
                 Due::No => {}
@@ -222,14 +222,14 @@ impl Auditor {
     }
 
     /// The groups that this node leads and that have environments.
-    fn led(&self, router: &Router) -> BTreeSet<GroupId> {
+    fn led(&self, lead: &dyn Lead) -> BTreeSet<GroupId> {
         let groups: BTreeSet<GroupId> = self.map.get().environments.values().copied().collect();
-        let leads = |id: &GroupId| router.group(*id).is_some_and(|group| group.is_leader());
+        let leads = |id: &GroupId| lead.leads_group(*id);
         groups.into_iter().filter(leads).collect()
     }
 
     /// One audit of the environments whose groups this node leads.
-    async fn audit_led(&self, router: &Router) {
+    async fn audit_led(&self, lead: &dyn Lead) {
         self.files.store(0, Ordering::Relaxed);
         let began = Instant::now();
         let leaving = self.blobs.leaving();
@@ -237,7 +237,7 @@ impl Auditor {
         let mut total = VerifyReport::default();
         // Of each group the copies that could not be made; none when the audit did not get through it.
         let mut unmade: BTreeMap<GroupId, Option<u64>> = self
-            .led(router)
+            .led(lead)
             .into_iter()
             .map(|group| (group, Some(0)))
             .collect();

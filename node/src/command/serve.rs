@@ -8,8 +8,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 use yunbase_consensus::LogError;
 
-use super::config;
-use super::exit::Exit;
+use crate::cli::config;
+use crate::cli::exit::Exit;
 use crate::cluster::join::JoinRefused;
 use crate::cluster::standing::WasRemoved;
 use crate::config::{Config, LogFormat};

@@ -1,6 +1,6 @@
-//! A group without a replica on this node: its leader is asked for results and changes.
+//! Where watches read results and changes: this node's replica of a group, or the group's leader when there is none.
 //!
-//! Instead of being told of news, this node looks for them a few times a second, as long as somebody here watches.
+//! Without a replica the node polls the leader, for as long as a watch is open.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,12 +15,12 @@ use yunbase_docdb::change_log::{Changes, ChangesError};
 use yunbase_docdb::kv::StorageError;
 use yunbase_docdb::op::FindOp;
 
-use super::limits::Limits;
-use super::query::WatchQuery;
-use super::source::{ChangeSource, Replica, Sources, find_in};
 use crate::call::{Failure, Retry};
 use crate::forward::codec::{ForwardBody, ForwardResponse};
 use crate::group_runtime::GroupRuntime;
+use crate::realtime::limits::Limits;
+use crate::realtime::query::WatchQuery;
+use crate::realtime::source::{ChangeSource, Sources, find_in};
 use crate::router::{Router, RouterHandle};
 
 /// Pause between looks for news.
@@ -28,6 +28,53 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Longest wait for a leader's changes; then the watches resume, which waits anew.
 const CHANGES_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// A replica on this node.
+struct Replica {
+    router: Arc<Router>,
+    group: Arc<GroupRuntime>,
+}
+
+impl ChangeSource for Replica {
+    fn serves(&self) -> bool {
+        self.router.keeps_up(&self.group)
+    }
+
+    fn barrier(&self, deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {
+        Box::pin(self.group.caught_up(deadline))
+    }
+
+    fn news(&self) -> watch::Receiver<u64> {
+        self.group.watch_applied()
+    }
+
+    fn changes(&self, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
+        self.group
+            .database()
+            .changes(after, limits.changes_max, limits.changes_bytes_max)
+    }
+
+    fn find(
+        &self,
+        query: &WatchQuery,
+        find: FindOp,
+        limits: &Limits,
+        deadline: Instant,
+    ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
+        let (env, collection) = (&query.env, &query.collection);
+        let database = self.group.database();
+        find_in(
+            database,
+            env,
+            collection,
+            find,
+            query.now_ms,
+            limits,
+            deadline,
+        )
+    }
+}
+
+/// A group without a replica on this node.
 struct Remote {
     router: Arc<Router>,
     group: GroupId,

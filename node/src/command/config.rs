@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
-use super::exit::Exit;
-use super::output::line;
+use crate::cli::exit::Exit;
+use crate::cli::output::line;
 use crate::config::{Config, ConfigError, KEYS, Layers, Source};
 
 /// Adds `--config` and one flag for each configuration key.

@@ -1,0 +1,65 @@
+//! The `yunbase` command: the list of subcommands, and the two that run or describe a node.
+
+pub mod config;
+pub mod serve;
+
+use clap::{Args as _, Command};
+
+use crate::cli::exit::Exit;
+use crate::cli::{
+    bench, cluster, db, deploy, dev, dispatch, env, functions, key, operators, rules, status,
+    storage, users,
+};
+
+fn command() -> Command {
+    Command::new("yunbase")
+        .about("Self-hosted Mini Program cloud: document database, file storage, functions and console in one binary")
+        .version(env!("CARGO_PKG_VERSION"))
+        .subcommand_required(true)
+        .arg_required_else_help(true)
+        .subcommand(serve::command())
+        .subcommand(dev::DevCommand::augment_args(Command::new("dev").about("Run a development cluster on this machine")))
+        .subcommand(status::StatusCommand::augment_args(Command::new("status").about("Show nodes, groups, leaders and lag")))
+        .subcommand(db::DbCommand::augment_args(Command::new("db").about("Manage documents, collections and indexes; import and export data")))
+        .subcommand(functions::FunctionCommand::augment_args(Command::new("fn").about("Manage cloud functions: calls, logs, versions, settings")))
+        .subcommand(deploy::DeployCommand::augment_args(Command::new("deploy").about("Deploy the cloud functions of a project atomically")))
+        .subcommand(storage::StorageCommand::augment_args(Command::new("storage").about("Manage the files of an environment")))
+        .subcommand(users::UserCommand::augment_args(Command::new("user").about("Manage the end users of an environment")))
+        .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("Configure sign-in for end users")))
+        .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("Manage security rules for end-user access")))
+        .subcommand(bench::BenchCommand::augment_args(Command::new("bench").about("Benchmark a cluster")))
+        .subcommand(cluster::ClusterCommand::augment_args(Command::new("cluster").about("Manage cluster membership and leadership")))
+        .subcommand(env::EnvCommand::augment_args(Command::new("env").about("Manage environments")))
+        .subcommand(key::KeyCommand::augment_args(Command::new("key").about("Manage secret keys")))
+        .subcommand(operators::LoginCommand::augment_args(Command::new("login").about("Sign in as an operator")))
+        .subcommand(operators::LogoutCommand::augment_args(Command::new("logout").about("Sign out")))
+        .subcommand(operators::WhoAmICommand::augment_args(Command::new("whoami").about("Show the identity that commands run as")))
+        .subcommand(operators::OperatorCommand::augment_args(Command::new("operator").about("Manage operator accounts")))
+        .subcommand(operators::AuditCommand::augment_args(Command::new("audit").about("Show the audit log")))
+        .subcommand(config::command())
+}
+
+/// Runs the command line of this process.
+pub fn run() -> Exit {
+    let matches = match command().try_get_matches() {
+        Ok(matches) => matches,
+        Err(error) => {
+            let _ = error.print();
+            return if error.use_stderr() {
+                Exit::Usage
+            } else {
+                Exit::Ok
+            };
+        }
+    };
+    match matches.subcommand() {
+        Some(("serve", matches)) => serve::run(matches),
+        Some(("config", matches)) => match matches.subcommand() {
+            Some(("explain", matches)) => config::explain(matches),
+            _ => Exit::Usage,
+        },
+        Some(("bench", matches)) => bench::run_command(matches),
+        Some((name, matches)) => dispatch::run(name, matches),
+        None => Exit::Usage,
+    }
+}

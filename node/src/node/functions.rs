@@ -1,0 +1,79 @@
+//! Connects the function tier to the node's configuration and router.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use yunbase_functions::Gateway;
+use yunbase_functions::limits::RunnerLimits;
+
+use crate::auth::Auth;
+use crate::call::Execute;
+use crate::cluster::map::SharedMap;
+use crate::config::Config;
+use crate::forward::EndpointFactory;
+use crate::functions::{EngineConfig, EngineOptions, FunctionDependencies};
+use crate::gateway::Clock;
+use crate::identity::DataDir;
+use crate::router::Router;
+use crate::storage::Files;
+
+/// [`FunctionDependencies`] with the router in place of the interfaces that it provides.
+pub struct FunctionParts {
+    /// This node.
+    pub node: u64,
+    /// Carries out what is asked of documents.
+    pub execute: Arc<dyn Execute>,
+    /// Knows the groups of this node.
+    pub router: Arc<Router>,
+    /// The cluster.
+    pub map: SharedMap,
+    /// Reaches other nodes.
+    pub endpoints: EndpointFactory,
+    /// Has the packages.
+    pub files: Files,
+    /// Knows users.
+    pub auth: Arc<Auth>,
+    /// Tells the time.
+    pub clock: Arc<dyn Clock>,
+    /// How functions run here.
+    pub options: EngineOptions,
+    /// Serves what functions ask of their cluster.
+    pub gateway: Arc<dyn Gateway>,
+    /// Longest that a question about documents waits.
+    pub timeout: Duration,
+}
+
+impl From<FunctionParts> for FunctionDependencies {
+    fn from(parts: FunctionParts) -> Self {
+        Self {
+            node: parts.node,
+            execute: parts.execute,
+            recorder: parts.router.recorder().clone(),
+            lead: parts.router,
+            map: parts.map,
+            endpoints: parts.endpoints,
+            files: parts.files,
+            auth: parts.auth,
+            clock: parts.clock,
+            options: parts.options,
+            gateway: parts.gateway,
+            timeout: parts.timeout,
+        }
+    }
+}
+
+impl EngineConfig for Config {
+    fn engine_options(&self, data: &DataDir) -> EngineOptions {
+        EngineOptions {
+            node: self.functions_node.clone(),
+            runtime: self.functions_runtime.clone(),
+            folder: data.path().join("functions"),
+            isolation_min: self.functions_isolation,
+            limits: RunnerLimits {
+                workers_max: self.functions_workers_max,
+                ..RunnerLimits::default()
+            },
+            allowed_networks: self.functions_allowed_networks.clone(),
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! How this node becomes a member: it writes the first records of a new cluster, or joins an existing one.
+
+use std::time::{Duration, Instant};
+
+use tonic::transport::Endpoint;
+use tonic::{Response, Status};
+
+use crate::call::{Failure, Retry};
+use crate::cluster::join::JoinRefused;
+use crate::cluster::records::{
+    ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
+};
+use crate::cluster::store::ClusterStore;
+use crate::config::Config;
+use crate::identity::{DataDir, Identity, LogLost, random_id};
+use crate::peer_proto::membership_client::MembershipClient;
+use crate::peer_proto::{JoinRequest, JoinResponse};
+use crate::tls::{Authority, JoinToken, NewKey, NodeCertificates};
+
+/// Longest that a node tries to join before it gives up with an error.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
+
+const JOIN_PAUSE: Duration = Duration::from_millis(200);
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Writes what the founder of a cluster must write.
+pub async fn found(
+    store: &ClusterStore,
+    identity: &Identity,
+    authority: Authority,
+    config: &Config,
+    now_ms: i64,
+) -> Result<(), Failure> {
+    for collection in [NODES, ENVIRONMENTS, KEYS, SETTINGS] {
+        store.ensure_collection(collection).await?;
+    }
+    let settings = SettingsRecord {
+        id: SETTINGS_ID.to_owned(),
+        cluster_id: identity.cluster_id.clone(),
+        groups: i64::from(identity.groups) - 1,
+        replicas: i64::from(config.replicas),
+        next_node_id: 2,
+        join_secret: random_id(),
+        authority_certificate: authority.certificate,
+        authority_key: authority.key,
+    };
+    store.insert(SETTINGS, &settings).await?;
+    store
+        .insert(NODES, &node_record(identity, config, now_ms)?)
+        .await?;
+    Ok(())
+}
+
+/// This node's own record.
+pub fn node_record(
+    identity: &Identity,
+    config: &Config,
+    now_ms: i64,
+) -> Result<NodeRecord, Failure> {
+    Ok(NodeRecord {
+        id: i64::try_from(identity.node_id)
+            .map_err(|_| Failure::new("SYS_ERR", "the node id is out of range", Retry::Never))?,
+        disk_id: identity.disk_id.clone(),
+        peer_address: config.peer_advertise.clone(),
+        http_address: config.http_advertise.clone(),
+        zone: config.zone.clone(),
+        joined_at_ms: now_ms,
+        leaving_since_ms: None,
+        storage_weight: None,
+        chunk_disks: Vec::new(),
+    })
+}
+
+/// Joins the cluster that `config` names: on return the identity and the certificates are on disk.
+pub async fn join(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
+    let token = JoinToken::decode(config.join_token.as_deref().unwrap_or_default())?;
+    let disk_id = disk_id(data)?;
+    let key = NewKey::generate()?;
+    let request = JoinRequest {
+        secret: token.secret.clone(),
+        disk_id: disk_id.clone(),
+        certificate_request: key.request.clone().into(),
+        peer_address: config.peer_advertise.clone(),
+        http_address: config.http_advertise.clone(),
+        zone: config.zone.clone(),
+    };
+    let given_up = Instant::now() + JOIN_TIMEOUT;
+    let mut last = String::new();
+    while Instant::now() < given_up {
+        for address in &config.join {
+            match ask(address, &token, request.clone()).await {
+                Ok(response) => return settle(data, &token, key, response, disk_id),
+                Err(status) if status.code() == tonic::Code::PermissionDenied => {
+                    return Err(JoinRefused(format!("{address}: {}", status.message())).into());
+                }
+                Err(status) => last = format!("{address}: {}", status.message()),
+            }
+        }
+        tokio::time::sleep(JOIN_PAUSE).await;
+    }
+    anyhow::bail!(
+        "no member admitted this node within {} s; last response: {last}",
+        JOIN_TIMEOUT.as_secs()
+    )
+}
+
+async fn ask(
+    address: &str,
+    token: &JoinToken,
+    request: JoinRequest,
+) -> Result<JoinResponse, Status> {
+    let endpoint = Endpoint::from_shared(format!("https://{address}"))
+        .and_then(|endpoint| endpoint.tls_config(token.client()))
+        .map_err(|error| Status::invalid_argument(error.to_string()))?
+        .connect_timeout(CONNECT_TIMEOUT)
+        .timeout(ANSWER_TIMEOUT);
+    let channel = endpoint
+        .connect()
+        .await
+        .map_err(|error| Status::unavailable(format!("{error:?}")))?;
+    MembershipClient::new(channel)
+        .join(request)
+        .await
+        .map(Response::into_inner)
+}
+
+fn settle(
+    data: &DataDir,
+    token: &JoinToken,
+    key: NewKey,
+    response: JoinResponse,
+    disk_id: String,
+) -> anyhow::Result<Identity> {
+    anyhow::ensure!(
+        response.cluster_id == token.cluster_id,
+        "the member belongs to a different cluster than the join token"
+    );
+    let certificates = NodeCertificates {
+        authority: token.authority.clone(),
+        certificate: response.certificate,
+        key: key.key,
+    };
+    certificates.store(&data.tls())?;
+    let identity = Identity {
+        cluster_id: response.cluster_id,
+        node_id: response.node_id,
+        disk_id,
+        groups: response.groups,
+    };
+    // Last: from here on this disk is that node.
+    data.set_identity(&identity)?;
+    Ok(identity)
+}
+
+/// The marker of this disk, drawn at its first use, so that asking twice is recognised as one node: one that still has its
+/// log, which the marker is left in first.
+fn disk_id(data: &DataDir) -> Result<String, LogLost> {
+    let path = data.path().join("disk");
+    let known: Option<String> = crate::durable_file::read(&path, "disk", 1)?;
+    let id = data.claim_log(known.as_deref())?;
+    if known.is_none() {
+        crate::durable_file::write(&path, "disk", 1, &id)?;
+    }
+    Ok(id)
+}

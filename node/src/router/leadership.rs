@@ -1,0 +1,61 @@
+//! The router's answers to background jobs: which groups this node leads, and their change logs.
+
+use tokio::sync::watch;
+use yunbase_consensus::GroupId;
+use yunbase_docdb::Position;
+use yunbase_docdb::change_log::{Changes, ChangesError};
+
+use super::Router;
+use crate::group_runtime::GroupRuntime;
+use crate::leadership::{GroupLog, Lead, Led};
+use crate::mutant;
+
+impl Lead for Router {
+    fn led(&self) -> Vec<Led> {
+        let map = self.map.get();
+        let led = map.environments.iter().filter_map(|(env, id)| {
+            let group = self.group(*id).filter(|group| group.is_leader())?;
+            Some(Led {
+                env: env.clone(),
+                group: id.0,
+                log: group,
+            })
+        });
+        led.collect()
+    }
+
+    fn leads(&self, env: &str) -> bool {
+        let group = self.map.get().group_of(env);
+        group.is_some_and(|group| self.leads_group(group))
+    }
+
+    fn leads_group(&self, group: GroupId) -> bool {
+        self.group(group).is_some_and(|group| group.is_leader())
+    }
+
+    fn has_replica_of(&self, env: &str) -> bool {
+        Self::has_replica_of(self, env)
+    }
+}
+
+impl GroupLog for GroupRuntime {
+    fn news(&self) -> watch::Receiver<u64> {
+        self.watch_applied()
+    }
+
+    fn changes(
+        &self,
+        after: Position,
+        count_max: usize,
+        bytes_max: usize,
+    ) -> Result<Changes, ChangesError> {
+        let mut found = self.database().changes(after, count_max, bytes_max)?;
+        if mutant::has("skip-change") {
+            // By their place in the log, so that whoever reads again misses the same ones.
+            found
+                .changes
+                .retain(|(at, _)| !at.log_index.is_multiple_of(8));
+        }
+        Ok(found)
+    }
+}
