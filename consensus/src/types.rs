@@ -5,19 +5,7 @@ use std::io::Cursor;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
-
-/// A Raft group: 0 is the cluster's own, 1..N hold environments.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct GroupId(pub u32);
-
-impl fmt::Display for GroupId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "g{}", self.0)
-    }
-}
-
-/// A node's identity: given out once by the cluster, persisted, never reused, not tied to an address.
-pub type NodeId = u64;
+pub use yunbase_consensus_types::{GroupId, NodeId};
 
 /// Where a member of a group is reached by its peers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
