@@ -9,6 +9,11 @@ use std::time::{Duration, Instant};
 use bson::{RawBsonRef, RawDocument};
 use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use yunbase_base::call::{
+    Failure, RESOURCE_INSUFFICIENT, ReadLevel, Retry, SessionSequence, overloaded,
+};
+use yunbase_base::scan_threads::{ScanError, ScanThreads};
+use yunbase_base::spill::SpillFolder;
 use yunbase_consensus::{
     Barrier, Group, GroupId, GroupStatus, Leadership, NodeId, ProposeError, ReadError,
 };
@@ -18,12 +23,7 @@ use yunbase_docdb::command::{
 use yunbase_docdb::op::{Op, OpReply};
 use yunbase_docdb::{Budget, Database, Step, WritePlan, limits};
 
-pub use crate::call::RESOURCE_INSUFFICIENT;
-use crate::call::overloaded;
-use crate::call::{Failure, ReadLevel, Retry, SessionSequence};
 use crate::insight::{Ran, Recorder};
-use crate::scan_threads::{ScanError, ScanThreads};
-use crate::spill::SpillFolder;
 
 /// Queries that scan run beside each other at most this many a group.
 const SCANS_MAX: usize = 4;
@@ -558,8 +558,9 @@ fn stopped(group: GroupId) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bson::rawdoc;
+
+    use super::*;
 
     #[tokio::test]
     async fn nobody_waits_for_a_turn_beyond_the_deadline() {
@@ -606,3 +607,6 @@ mod tests {
         }
     }
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::call::RESOURCE_INSUFFICIENT;

@@ -5,9 +5,8 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
+use yunbase_base::cluster::map::ClusterMap;
 use yunbase_consensus::{GroupId, NodeId};
-
-use crate::cluster::map::ClusterMap;
 
 /// What other nodes said about leaders.
 #[derive(Default)]
@@ -67,8 +66,9 @@ impl LeaderHints {
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::cluster::records::{NodeRecord, SettingsRecord};
+
     use super::*;
-    use crate::cluster::records::{NodeRecord, SettingsRecord};
 
     #[test]
     fn voters_are_asked_in_turn_until_one_names_the_leader() {

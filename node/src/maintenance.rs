@@ -78,7 +78,9 @@ async fn build_indexes(group: &GroupRuntime) -> bool {
     let until = Instant::now() + BUILD_TURN;
     let lines = (0..BUILD_STEPS).map(|_| async {
         loop {
-            let pending = group.database().pending_builds(crate::node::now_ms());
+            let pending = group
+                .database()
+                .pending_builds(yunbase_base::clock::now_ms());
             if !propose(group, "index build", pending).await {
                 return false;
             }
@@ -94,7 +96,7 @@ async fn build_indexes(group: &GroupRuntime) -> bool {
 async fn expire_documents(group: &GroupRuntime, turn: usize) {
     let pending = group
         .database()
-        .pending_expirations(crate::node::now_ms(), turn);
+        .pending_expirations(yunbase_base::clock::now_ms(), turn);
     propose(group, "removal of expired documents", pending).await;
 }
 

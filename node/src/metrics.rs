@@ -9,9 +9,9 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::{DiskRoom, Host, LogEngine, NodeId};
 
-use crate::cluster::map::SharedMap;
 use crate::functions::NodeFunctions;
 use crate::realtime::metrics::Counters;
 use crate::router::Router;

@@ -19,41 +19,41 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
+use yunbase_base::call::{Execute, KeyDirectory};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::direct_io;
+use yunbase_base::identity::DataDir;
+use yunbase_base::scan_threads::ScanThreads;
 use yunbase_consensus::{LogEngine, LogOptions};
 use yunbase_docdb::rocks_options::RocksShared;
 
 use self::beginning::{found, found_groups, open_groups, start_host};
 use self::opened::Opened;
 use self::write_down::write_down;
-use crate::audit::Audit;
 use crate::audit::service::AuditService;
+use crate::audit::{self, Audit};
 use crate::auth::service::AuthService;
 use crate::auth::{Auth, AuthLimits, SystemRandom, rest, sweep};
-use crate::call::{Execute, KeyDirectory};
 use crate::cluster::directory::Directory;
-use crate::cluster::map::SharedMap;
-use crate::cluster::standing::WasRemoved;
-use crate::cluster::store::ClusterStore;
-use crate::cluster::{join, reconcile, removal, service::ClusterService, standing};
+use crate::cluster::service::ClusterService;
+use crate::cluster::standing::{self, WasRemoved};
+use crate::cluster::{join, reconcile, removal};
 use crate::config::Config;
 use crate::data_service::DataService;
-use crate::disk_space::Reserve;
+use crate::disk_space::{self, Reserve};
 use crate::forward::{EndpointFactory, ForwardPool, ForwardServer};
 use crate::functions::{EngineOptions, FunctionParts, NodeFunctions};
-use crate::gateway;
-pub use crate::gateway::clock::now_ms;
-use crate::identity::DataDir;
 use crate::insight::{self, InsightService, PeerInsight};
 use crate::json_api::JsonApi;
 use crate::metrics::{NodeHealth, Wanted};
 use crate::operators::door::Door;
 use crate::operators::service::OperatorsService;
-use crate::operators::{OperatorLimits, Operators};
+use crate::operators::{self, OperatorLimits, Operators};
 use crate::peer_proto::{chunks_server, forward_server, functions_server, membership_server};
-use crate::realtime;
 use crate::router::{Router, RouterHandle};
 use crate::rules::service::RulesService;
-use crate::scan_threads::ScanThreads;
 use crate::storage::blobs::server::ChunkService;
 use crate::storage::links::Links;
 use crate::storage::s3::{self, S3Door};
@@ -66,7 +66,7 @@ use crate::surface::member_origins::MemberOrigins;
 use crate::surface::peer::{MemberDoor, PeerAddresses, PeerCalls};
 use crate::surface::{cors, health, http, lanes};
 use crate::tls::NodeCertificates;
-use crate::{audit, console, direct_io, disk_space, maintenance, operators};
+use crate::{console, gateway, maintenance, realtime};
 
 /// Largest message between peers.
 const PEER_MESSAGE_BYTES_MAX: usize = 64 << 20;
@@ -219,7 +219,7 @@ impl Node {
             &addresses,
             execute.clone(),
         );
-        let clock: Arc<dyn gateway::Clock> = Arc::new(gateway::SystemClock);
+        let clock: Arc<dyn yunbase_base::clock::Clock> = Arc::new(yunbase_base::clock::SystemClock);
         let chunk_status = StatusBoard::default();
         let endpoints: EndpointFactory = {
             let addresses = addresses.clone();
@@ -235,7 +235,7 @@ impl Node {
         let auth = Arc::new(Auth::new(
             execute.clone(),
             map.clone(),
-            Arc::new(gateway::SystemClock),
+            Arc::new(yunbase_base::clock::SystemClock),
             Arc::new(SystemRandom),
             AuthLimits {
                 request_deadline: config.request_timeout,
@@ -261,12 +261,15 @@ impl Node {
             functions: functions.clone(),
             inside: inside.clone(),
         });
-        let audit = Arc::new(Audit::new(execute.clone(), Arc::new(gateway::SystemClock)));
+        let audit = Arc::new(Audit::new(
+            execute.clone(),
+            Arc::new(yunbase_base::clock::SystemClock),
+        ));
         let operators = Arc::new(Operators::new(
             store.clone(),
             auth.clone(),
             audit.clone(),
-            Arc::new(gateway::SystemClock),
+            Arc::new(yunbase_base::clock::SystemClock),
             OperatorLimits::default(),
             config.request_timeout,
         ));
@@ -436,7 +439,7 @@ impl Node {
         let keys: Arc<dyn KeyDirectory> = Arc::new(Directory::new(map.clone(), router.clone()));
         let door = Door::new(keys.clone(), operators.clone());
         let watch_limits = realtime::limits::Limits::default();
-        let seal = crate::seal::Seal::of_cluster(map.clone());
+        let seal = yunbase_base::seal::Seal::of_cluster(map.clone());
         let tickets = realtime::Tickets::new(seal.clone(), &watch_limits);
         let realtime = realtime::Realtime::new(
             handle.clone(),
@@ -648,3 +651,6 @@ impl Node {
         opened.release().await;
     }
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::clock::now_ms;

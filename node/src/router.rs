@@ -19,15 +19,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
-use yunbase_consensus::{DiskRoom, GroupId, NodeId};
-use yunbase_docdb::op::{Op, OpReply};
-
-use crate::audit::append_only;
-use crate::call::{
+use yunbase_base::audit::append_only;
+use yunbase_base::call::{
     Call, CallFuture, Caller, Execute, Failure, ReadLevel, Retry, SessionSequence,
     check_collection, check_environment,
 };
-use crate::cluster::map::SharedMap;
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::collections::FILES;
+use yunbase_base::transact::Transact;
+use yunbase_consensus::{DiskRoom, GroupId, NodeId};
+use yunbase_docdb::op::{Op, OpReply};
+
 use crate::forward::codec::{
     ForwardBody, ForwardRequest, ForwardResponse, failure, level, level_code,
 };
@@ -35,15 +38,14 @@ use crate::forward::{ForwardError, ForwardPool, Leader};
 use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
 use crate::insight::Recorder;
 use crate::leader_hints::LeaderHints;
-use crate::node::now_ms;
 use crate::rules::{Denials, RuleCache, Rules};
 use crate::sessions::SessionPool;
-use crate::storage::record::FILES;
-use crate::transactions::{Registry, Transact};
+use crate::transactions::Registry;
 
 pub use contact::Contact;
+use yunbase_base::transact::TransactionCall;
+
 use outcome::{doubt, settle, unknown};
-pub use transaction::TransactionCall;
 
 /// First pause after an attempt that found no leader; doubles up to the second. A vote takes some
 /// milliseconds, so the first retries come soon; a watch on the leader cuts the pause short anyway.
@@ -670,3 +672,6 @@ pub trait Leaders: Send + Sync + 'static {
     /// This node's contact with the group of `env`, if there is such an environment.
     fn contact(&self, env: &str) -> Option<Arc<Contact>>;
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::transact::TransactionCall;

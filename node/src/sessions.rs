@@ -14,9 +14,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
+use yunbase_base::call::{Failure, SessionSequence};
 use yunbase_consensus::GroupId;
-
-use crate::call::{Failure, SessionSequence};
 
 /// Sessions of this process, by group.
 #[derive(Default)]
@@ -87,7 +86,7 @@ impl NodeSession {
             _ => Err(Failure::new(
                 "SYS_ERR",
                 "no free slot in the session",
-                crate::call::Retry::Safe,
+                yunbase_base::call::Retry::Safe,
             )),
         }
     }

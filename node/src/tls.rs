@@ -15,8 +15,7 @@ use rcgen::{
 };
 use serde::{Deserialize, Serialize};
 use tonic::transport::{Certificate, ClientTlsConfig, Identity, ServerTlsConfig};
-
-use crate::durable_file;
+use yunbase_base::durable_file;
 
 const KIND: &str = "certificates";
 const VERSION: u32 = 1;

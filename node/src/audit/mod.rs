@@ -18,10 +18,7 @@
 //! | `sweep` | removes what is older than the retention |
 //! | `limits` | every bound, with its default |
 
-pub mod append_only;
-pub mod limits;
 pub mod read;
-pub mod record;
 pub mod service;
 pub mod sweep;
 
@@ -30,15 +27,18 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
 
 use bson::{RawDocumentBuf, rawdoc};
+use yunbase_base::audit::limits::{
+    DETAIL_BYTES_MAX, REQUEST_ID_BYTES_MAX, TARGET_BYTES_MAX, WRITE_TIMEOUT,
+};
+use yunbase_base::audit::record::{
+    Act, AuditRecord, Entry, Origin, bounded, collection_of, index_by_time,
+};
+use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel};
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::ids::document_id;
 use yunbase_docdb::op::{Op, OpReply};
 use yunbase_docdb::transaction::{ReadDocument, WrittenDocument};
-
-use crate::call::{Call, Caller, Execute, Failure, ReadLevel};
-use crate::cluster::records::CLUSTER_ENV;
-use crate::gateway::{Clock, document_id};
-use limits::{DETAIL_BYTES_MAX, REQUEST_ID_BYTES_MAX, TARGET_BYTES_MAX, WRITE_TIMEOUT};
-pub use record::Entry;
-use record::{Act, AuditRecord, Origin, bounded, collection_of, index_by_time};
 
 /// What stands in an entry when the act was carried out.
 pub const OK: &str = "ok";
@@ -176,6 +176,10 @@ fn is_missing(failure: &Failure) -> bool {
 fn raw(record: &AuditRecord) -> Result<RawDocumentBuf, Failure> {
     bson::serialize_to_raw_document_buf(record).map_err(|error| {
         let message = format!("failed to encode an audit log entry: {error}");
-        Failure::new("SYS_ERR", message, crate::call::Retry::Never)
+        Failure::new("SYS_ERR", message, yunbase_base::call::Retry::Never)
     })
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::audit::record::{self, Entry};
+pub use yunbase_base::audit::{append_only, limits};

@@ -1,12 +1,12 @@
 //! Pages of a log.
 
 use bson::{Document, RawDocumentBuf, doc};
+use yunbase_base::audit::limits::{PAGE_DEFAULT, PAGE_MAX};
+use yunbase_base::audit::record::{AuditRecord, collection_of};
+use yunbase_base::call::{Failure, Retry};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 
-use super::limits::{PAGE_DEFAULT, PAGE_MAX};
-use super::record::{AuditRecord, collection_of};
 use super::{Audit, is_missing};
-use crate::call::{Failure, Retry};
 
 /// Which entries are asked for.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,17 +1,17 @@
 //! The gRPC service `Audit`: reading the logs, and notes of what many requests have done together.
 
 use tonic::{Request, Response, Status};
+use yunbase_base::audit::record::{Act, AuditRecord};
+use yunbase_base::call::Failure;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto;
 use yunbase_client::proto::audit_server::{Audit as AuditRpc, AuditServer};
 use yunbase_client::proto::note_movement_request::Movement;
 
 use super::OK;
 use super::read::AuditQuery;
-use super::record::{Act, AuditRecord};
-use crate::call::Failure;
-use crate::cluster::records::CLUSTER_ENV;
 use crate::operators::door::Door;
-use crate::operators::roles::{Action, Place};
 
 /// Largest request: none holds more than a few names.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;

@@ -5,16 +5,16 @@ use std::time::Instant;
 
 use bson::rawdoc;
 use tokio::sync::watch;
+use yunbase_base::audit::limits::{SWEEP_INTERVAL, SWEEP_TIMEOUT, days_ms};
+use yunbase_base::audit::record::collection_of;
+use yunbase_base::call::{Call, Caller, Failure, ReadLevel};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::leadership::Lead;
 use yunbase_consensus::GroupId;
 use yunbase_docdb::op::{Op, OpReply};
 
-use super::limits::{SWEEP_INTERVAL, SWEEP_TIMEOUT, days_ms};
-use super::record::collection_of;
 use super::{Audit, is_missing};
-use crate::call::{Call, Caller, Failure, ReadLevel};
-use crate::cluster::map::SharedMap;
-use crate::cluster::records::CLUSTER_ENV;
-use crate::leadership::Lead;
 
 /// Keeps entries for `days`; runs until `stop` says so.
 pub async fn run(

@@ -6,15 +6,14 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use yunbase_base::call::{EndUser, Failure, TokenVerifier, login_type_of};
+use yunbase_base::cluster::map::SharedMap;
 
-use super::Auth;
 use super::error::{AuthError, AuthResult, Reason};
-use super::jws;
 use super::limits::AuthLimits;
-use super::records::{SessionRecord, UserRecord, login_type_of};
+use super::records::{SessionRecord, UserRecord};
 use super::store::Scope;
-use crate::call::{EndUser, Failure, TokenVerifier};
-use crate::cluster::map::SharedMap;
+use super::{Auth, jws};
 
 /// Who gives out the tokens.
 const ISSUER: &str = "yunbase";

@@ -2,9 +2,10 @@
 
 use bson::doc;
 use serde_json::{Value, json};
+use yunbase_base::collections::SESSIONS;
 
 use super::error::{AuthError, AuthResult};
-use super::records::{SESSIONS, SessionRecord, USERS, UserRecord};
+use super::records::{SessionRecord, USERS, UserRecord};
 use super::store::{PAGE_MAX, Scope, Search};
 use super::users::{Identity, no_user};
 use super::{Auth, passwords};

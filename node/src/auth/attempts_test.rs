@@ -6,9 +6,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use serde_json::{Value, json};
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::testing::{Bed, ENV, OTHER_ENV, START_MS};
 
-use super::records::{SESSIONS, THROTTLE, USERS};
-use super::test_bed::{Bed, ENV, OTHER_ENV, START_MS};
+use super::records::{THROTTLE, USERS};
 use super::throttle::Counted;
 use super::{Auth, Credentials, Reason};
 use crate::auth::testing::{PASSWORD, auth_node};

@@ -1,8 +1,7 @@
 //! Why login refuses: one name for each reason, as the clients know it, and how each surface spells it.
 
 use axum::http::StatusCode;
-
-use crate::call::{Failure, Retry};
+use yunbase_base::call::{Failure, Retry};
 
 /// A reason. The name on `/auth` is what the clients act on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

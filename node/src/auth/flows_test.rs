@@ -1,14 +1,15 @@
 //! The ways in and out, each through two nodes that share nothing but documents.
 
 use serde_json::json;
+use yunbase_base::call::LoginType;
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::testing::{Bed, ENV, OTHER_ENV, members};
 
-use super::records::{GRANTS, SESSIONS, SigningKeyRecord, THROTTLE, USERS};
+use super::records::{GRANTS, SigningKeyRecord, THROTTLE, USERS};
 use super::sign_in::NewUser;
-use super::test_bed::{Bed, ENV, OTHER_ENV, members};
 use super::users::Identity;
 use super::{Reason, web_login_action};
 use crate::auth::testing::{PASSWORD, auth_node};
-use crate::call::LoginType;
 
 #[tokio::test]
 async fn a_device_keeps_its_anonymous_user_until_that_has_a_name() {

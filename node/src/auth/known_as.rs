@@ -1,12 +1,12 @@
 //! What a user is known as elsewhere: for the functions that run for it.
 
 use bson::doc;
+use yunbase_base::call::EndUser;
 
 use super::Auth;
 use super::error::AuthResult;
 use super::records::{IDENTITIES, IdentityRecord, USERS, UserRecord};
 use super::store::{Scope, Search};
-use crate::call::EndUser;
 
 /// Ids of a user that an access token does not carry.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

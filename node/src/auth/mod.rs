@@ -61,16 +61,16 @@ pub use store::Scope;
 pub(crate) use throttle::Counted;
 pub use web_actions::{is_login_action, web_login_action};
 
-use crate::call::{Execute, KeyDirectory as _};
-use crate::cluster::map::SharedMap;
-use crate::cluster::records::CLUSTER_ENV;
-use crate::gateway::Clock;
 pub(crate) use passwords::Passwords;
 pub(crate) use random::bytes as random_bytes;
 use records::{AuthSettings, SETTINGS, SETTINGS_ID};
 use signing_keys::SigningKeys;
 use store::SystemStore;
 use wechat::WechatClient;
+use yunbase_base::call::{Execute, KeyDirectory as _};
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::CLUSTER_ENV;
 
 /// Login of all environments, as one node carries it out.
 pub struct Auth {
@@ -176,7 +176,5 @@ impl Auth {
 mod attempts_test;
 #[cfg(test)]
 mod flows_test;
-#[cfg(test)]
-pub(crate) mod test_bed;
 #[cfg(test)]
 pub(crate) mod testing;

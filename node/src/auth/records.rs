@@ -5,9 +5,6 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::call::login_type_of;
-pub use crate::collections::SESSIONS;
-
 /// Users: [`UserRecord`].
 pub const USERS: &str = "_sys.users";
 /// What a user signs in with: [`IdentityRecord`]. The `_id` is what must be unique.
@@ -256,3 +253,7 @@ pub struct AuthSettings {
     #[serde(with = "serde_bytes")]
     pub secret: Vec<u8>,
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::call::login_type_of;
+pub use yunbase_base::collections::SESSIONS;

@@ -4,20 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tonic::{Code, Request, Response, Status};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::Failure;
+use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto;
 use yunbase_client::proto::auth_server::{Auth as AuthRpc, AuthServer};
 
 use super::admin::Named;
 use super::error::{AuthError, Reason};
-use super::records::UserRecord;
+use super::records::{self, UserRecord};
 use super::sign_in::NewUser;
 use super::store::Scope;
-use super::{Auth, AuthResult, records};
+use super::{Auth, AuthResult};
 use crate::audit::OK;
-use crate::audit::record::{Act, Origin};
-use crate::call::Failure;
 use crate::operators::door::Door;
-use crate::operators::roles::{Action, Place};
 
 /// Users on a page, unless the request says.
 const PAGE_DEFAULT: u32 = 100;

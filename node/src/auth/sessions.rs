@@ -9,14 +9,14 @@ use hmac::{Hmac, Mac};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq as _;
+use yunbase_base::call::{EndUser, LoginType};
+use yunbase_base::collections::SESSIONS;
 
-use super::Auth;
 use super::access_token::{ANONYMOUS, USER};
 use super::error::{AuthError, AuthResult, Reason};
-use super::random;
-use super::records::{SESSIONS, SessionRecord, USERS, UserRecord};
+use super::records::{SessionRecord, USERS, UserRecord};
 use super::store::{PAGE_MAX, Scope, Search};
-use crate::call::{EndUser, LoginType};
+use super::{Auth, random};
 
 /// What every sign-in and refresh answers.
 #[derive(Clone, Serialize)]

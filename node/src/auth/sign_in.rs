@@ -4,15 +4,15 @@
 
 use std::net::IpAddr;
 
-use super::Auth;
+use yunbase_base::call::LoginType;
+
 use super::error::{AuthError, AuthResult, Reason};
-use super::passwords;
 use super::records::{Profile, UserRecord};
 use super::sessions::{Credentials, SignIn, blocked};
 use super::store::Scope;
 use super::throttle::Counted;
 use super::users::{Identity, check_username};
-use crate::call::LoginType;
+use super::{Auth, passwords};
 
 /// Longer names and passwords are wrong without a look.
 const INPUT_BYTES_MAX: usize = 256;

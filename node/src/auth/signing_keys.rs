@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bson::doc;
 use moka::sync::Cache;
+use yunbase_base::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, PublishedKey};
 use yunbase_docdb::op::{Op, OpReply, UpdateOp};
 
 use super::Auth;
@@ -15,7 +16,6 @@ use super::error::{AuthError, AuthResult, Reason};
 use super::jws::SigningKey;
 use super::records::{KEYS, SigningKeyRecord};
 use super::store::{Scope, Search, raw, unexpected};
-use crate::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, PublishedKey};
 
 /// Nodes that make the first key at the same time draw the same number; one of them wins each round.
 const ROUNDS_MAX: usize = 8;

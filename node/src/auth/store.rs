@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 use bson::{Document, RawDocumentBuf};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use yunbase_base::call::{Execute, Failure, ReadLevel};
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::system_store::{self, Index, Layout, is_missing, record};
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
 
 use super::error::{AuthError, AuthResult};
-use super::records::{GRANTS, IDENTITIES, SESSIONS, THROTTLE, USERS};
-use crate::call::{Execute, Failure, ReadLevel};
-use crate::system_store::{self, Index, Layout, is_missing, record};
+use super::records::{GRANTS, IDENTITIES, THROTTLE, USERS};
 
 /// Most documents that one question to the store asks for.
 pub(super) const PAGE_MAX: u64 = 1000;

@@ -8,12 +8,13 @@ use std::time::Duration;
 
 use bson::doc;
 use tokio::sync::watch;
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::leadership::Lead;
 
 use super::Auth;
 use super::error::AuthResult;
-use super::records::{GRANTS, SESSIONS, THROTTLE};
+use super::records::{GRANTS, THROTTLE};
 use super::store::Scope;
-use crate::leadership::Lead;
 
 /// Longest that one environment may take.
 const ENV_TIMEOUT: Duration = Duration::from_secs(10);

@@ -4,9 +4,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use yunbase_base::call::Execute;
+use yunbase_base::testing::Bed;
+
 use super::{Auth, AuthLimits, Credentials, Scope, SystemRandom};
-use crate::auth::test_bed::Bed;
-use crate::call::Execute;
 
 pub(crate) const PASSWORD: &str = "correct-horse-1";
 

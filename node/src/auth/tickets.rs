@@ -6,14 +6,14 @@
 use bson::doc;
 use rsa::pkcs8::{EncodePrivateKey as _, EncodePublicKey as _, LineEnding};
 use serde::Deserialize;
+use yunbase_base::call::LoginType;
 
-use super::Auth;
 use super::error::{AuthError, AuthResult, Reason};
-use super::random;
 use super::records::{TICKET_KEYS, TicketKeyRecord};
+use super::sessions::{Credentials, SignIn};
 use super::store::{PAGE_MAX, Scope, Search};
-use super::{jws, sessions::Credentials, sessions::SignIn, users::Identity};
-use crate::call::LoginType;
+use super::users::Identity;
+use super::{Auth, jws, random};
 
 /// Between the key's id and the JWT.
 const SEPARATOR: &str = "/@@/";

@@ -5,16 +5,15 @@
 //! there is a user nobody can reach, never a name nobody can use.
 
 use bson::doc;
+use yunbase_base::call::LoginType;
+use yunbase_base::ids::document_id;
 
-use super::Auth;
 use super::error::{AuthError, AuthResult, Reason};
 use super::limits::AuthLimits;
-use super::random;
 use super::records::{IDENTITIES, IdentityRecord, Profile, USERS, UserRecord};
 use super::store::{PAGE_MAX, Scope, Search};
 use super::throttle::keyed_hash;
-use crate::call::LoginType;
-use crate::gateway::document_id;
+use super::{Auth, random};
 
 /// What a user signs in with.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -283,7 +282,7 @@ impl Auth {
             let set = doc! { "$set": { "credential_version": user.credential_version } };
             let filter = doc! { "_id": keep, "uid": uid };
             self.store
-                .update::<bson::Document>(scope, super::records::SESSIONS, filter, set)
+                .update::<bson::Document>(scope, yunbase_base::collections::SESSIONS, filter, set)
                 .await?;
         }
         self.end_sessions(scope, uid, keep).await.map(drop)

@@ -4,6 +4,7 @@
 //! the secret that brings the user back, and has nothing to do with the user's id.
 
 use serde_json::{Map, Value, json};
+use yunbase_base::call::{EndUser, Failure};
 
 use super::error::{AuthError, AuthResult, Reason};
 use super::records::{Profile, UserRecord};
@@ -11,7 +12,6 @@ use super::sign_in::NewUser;
 use super::store::Scope;
 use super::users::Identity;
 use super::{Auth, Credentials};
-use crate::call::{EndUser, Failure};
 
 /// The members of an answer beside `requestId`.
 pub(super) type Members = Map<String, Value>;

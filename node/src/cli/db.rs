@@ -10,6 +10,7 @@ use futures::TryStreamExt;
 use serde_json::json;
 use yunbase_client::filter::Filter;
 use yunbase_client::proto::ValidationLevel;
+use yunbase_client::proto::note_movement_request::Movement;
 use yunbase_client::{Client, Collection, Index, Updated};
 
 use super::ejson::{self, parse_document};
@@ -19,7 +20,7 @@ use super::export::ExportArgs;
 use super::failure::{CliError, conclude};
 use super::import::ImportArgs;
 use super::index_wait;
-use super::operators::{Movement, note};
+use super::operators::note;
 use super::output::{OutputArgs, would};
 
 /// Largest text that is read as documents of `db insert`; larger ones are imported.

@@ -2,13 +2,13 @@
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use yunbase_base::collections::check_env_name;
 use yunbase_client::proto::{CreateEnvironmentRequest, Environment, ListEnvironmentsRequest};
 
 use super::exit::Exit;
 use super::failure::CliError;
 use super::management::{Management, ManagementArgs};
 use super::output::{ChangeArgs, Printed, would};
-use crate::cluster::founding::check_env_name;
 
 /// Manage environments.
 #[derive(Debug, Args)]

@@ -1,9 +1,9 @@
 //! Why a command failed, and the exit code that says so to scripts.
 
+use yunbase_base::call::{REASON, REASON_UNSAFE};
 use yunbase_client::ErrorKind;
 
 use super::exit::Exit;
-use crate::cluster::service::{REASON, REASON_UNSAFE};
 
 /// A failed command: what to print on standard error and how to end.
 #[derive(Debug, thiserror::Error)]

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use yunbase_base::cluster::records::TEMPORARY_KEY_LIFE_MAX;
 use yunbase_client::proto::{CreateKeyRequest, DeleteKeyRequest, Key, ListKeysRequest};
 
 use super::env::environments;
@@ -9,7 +10,6 @@ use super::exit::Exit;
 use super::failure::CliError;
 use super::management::{Management, ManagementArgs};
 use super::output::{ChangeArgs, Printed, would};
-use crate::cluster::keys::TEMPORARY_KEY_LIFE_MAX;
 
 /// Most hours that a temporary key may live.
 const HOURS_MAX: i64 = (TEMPORARY_KEY_LIFE_MAX.as_secs() / 3600) as i64;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
+use yunbase_base::call::{REASON, REASON_UNSAFE};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::cluster_server::{Cluster, ClusterServer};
 use yunbase_client::proto::{
@@ -17,7 +18,6 @@ use yunbase_client::proto::{
 };
 
 use super::management::Management;
-use crate::cluster::service::{REASON, REASON_UNSAFE};
 
 #[derive(Default)]
 struct State {

@@ -9,6 +9,8 @@ use bson::{Bson, Document, RawDocument, RawDocumentBuf, doc};
 use clap::{Args, Subcommand, ValueEnum};
 use futures::future::BoxFuture;
 use serde_json::json;
+use yunbase_base::call::{EndUser, Failure, LoginType, Retry};
+use yunbase_base::collections::FILES;
 use yunbase_client::proto::RecentDenialsRequest;
 use yunbase_client::{Client, Collection};
 
@@ -18,11 +20,9 @@ use super::exit::Exit;
 use super::failure::{CliError, conclude};
 use super::management::Management;
 use super::output::OutputArgs;
-use crate::call::{EndUser, Failure, LoginType, Retry};
 use crate::rules::access::Permission;
 use crate::rules::trial::{Part, Trial, explain, test};
 use crate::rules::{Action, Asker, Documents, Rules};
-use crate::storage::record::FILES;
 
 /// Manage security rules for end-user access
 #[derive(Debug, Args)]

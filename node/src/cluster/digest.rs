@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use tokio::sync::Semaphore;
+use yunbase_base::scan_threads::ScanError;
 use yunbase_consensus::applied_index;
 
 use crate::group_runtime::GroupRuntime;
-use crate::scan_threads::ScanError;
 
 /// Longest that a digest may take, the wait for another included: a large state on a slow disk gets none.
 pub const DIGEST_TIMEOUT: Duration = Duration::from_secs(120);

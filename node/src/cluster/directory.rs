@@ -9,12 +9,12 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Instant;
 
+use yunbase_base::call::{KeyDirectory, SecretKey};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::refresh;
+use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_consensus::GroupId;
 
-use super::map::SharedMap;
-use super::refresh;
-use crate::call::{KeyDirectory, SecretKey};
-use crate::functions::FunctionKeys;
 use crate::router::Router;
 
 /// The directory of a node.

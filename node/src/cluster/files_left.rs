@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use yunbase_base::cluster::map::ClusterMap;
 use yunbase_consensus::{GroupId, NodeId};
 
 use super::inspect::Statements;
-use super::map::ClusterMap;
 use crate::peer_proto::{ChunksReport, GroupFiles};
 
 /// Files that a leaving node may still be needed for.
@@ -98,8 +98,9 @@ pub fn room_lacking(map: &ClusterMap, statements: &Statements, node: NodeId) -> 
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::cluster::records::{NodeRecord, SettingsRecord};
+
     use super::*;
-    use crate::cluster::records::{NodeRecord, SettingsRecord};
     use crate::peer_proto::InspectResponse;
 
     /// Nodes 1 to 4, of which 4 leaves, and environments in groups 1 and 2.

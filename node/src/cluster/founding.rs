@@ -2,14 +2,14 @@
 //!
 //! Every step may be repeated, so a crash in the middle is finished by the next start.
 
-use super::changes::Changes;
-use super::map::SharedMap;
-use super::records::{ENVIRONMENTS, EnvRecord, KEYS, KeyRecord};
-use super::store::ClusterStore;
-use crate::audit::Entry;
-use crate::call::Failure;
-pub use crate::collections::check_env_name;
 pub use crate::node::membership::{found, node_record};
+use yunbase_base::audit::record::Entry;
+use yunbase_base::call::Failure;
+use yunbase_base::cluster::changes::Changes;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord, KEYS, KeyRecord};
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::collections::check_env_name;
 
 /// Creates an environment unless it exists; says whether it did and where the environment lives. An entry of the audit log
 /// becomes part of the commit that creates it.
@@ -63,3 +63,6 @@ pub async fn ensure_key(
     };
     store.insert(KEYS, &record).await.map(drop)
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::collections::check_env_name;

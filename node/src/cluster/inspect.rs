@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use yunbase_base::cluster::map::ClusterMap;
 use yunbase_client::proto::{
     AttacksStatus, ChunksStatus, FunctionsStatus, GroupStatus, NodeStatus, ProtectionStatus,
     ReplicaStatus, StatusResponse, SucceededAttack,
 };
 
 use super::files_left::files_left;
-use super::map::ClusterMap;
 use crate::peer_proto::{AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica};
 
 /// Whoever knows this node's own state.
@@ -320,10 +320,10 @@ fn judge_chunks(nodes: &[NodeStatus]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::cluster::records::NodeRecord;
     use yunbase_consensus::GroupId;
 
     use super::*;
-    use crate::cluster::records::NodeRecord;
 
     fn statement(leader: u64) -> InspectResponse {
         let replica = Replica {

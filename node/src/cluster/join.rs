@@ -4,20 +4,20 @@ use std::sync::Arc;
 
 use subtle::ConstantTimeEq as _;
 use tonic::{Request, Response, Status};
-use yunbase_consensus::GroupId;
-
-use super::changes::Changes;
-use super::digest::{DigestError, ReplicaState};
-use super::inspect::Inspect as _;
-use super::map::SharedMap;
-use super::records::{
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::changes::Changes;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::{
     NODES, NodeRecord, REMOVED_NODES, RemovedNode, SETTINGS, SETTINGS_ID, SettingsRecord,
 };
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_consensus::GroupId;
+
+use super::digest::{DigestError, ReplicaState};
+use super::inspect::Inspect as _;
 use super::standing::WasRemoved;
-use super::store::ClusterStore;
 use crate::audit::Audit;
-use crate::audit::record::{Act, Origin};
-use crate::call::{Failure, Retry};
 pub use crate::node::membership::join;
 use crate::peer_proto::membership_server::Membership;
 use crate::peer_proto::{
@@ -100,7 +100,7 @@ impl MembershipService {
         let origin = Origin {
             by: format!("node:{}", record.id),
             from,
-            request_id: crate::gateway::request_id(),
+            request_id: yunbase_base::ids::request_id(),
         };
         let act = Act::new("cluster.join", format!("node {}", record.id))
             .with(format!("peer address {}", record.peer_address));

@@ -5,14 +5,14 @@
 
 use std::time::Duration;
 
-use super::changes::{Changes, Kept};
-pub use super::records::TEMPORARY_KEY_LIFE_MAX;
-use super::records::{KEYS, KeyRecord};
-use super::store::ClusterStore;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::changes::{Changes, Kept};
+use yunbase_base::cluster::records::{KEYS, KeyRecord, TEMPORARY_KEY_LIFE_MAX};
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::identity::random_id;
+
 use crate::audit::Audit;
-use crate::audit::record::{Act, Origin};
-use crate::call::{Failure, Retry};
-use crate::identity::random_id;
 
 /// How often a revocation is tried again that another change came in between of.
 const ROUNDS_MAX: usize = 4;
@@ -122,3 +122,6 @@ mod tests {
         }
     }
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::cluster::records::TEMPORARY_KEY_LIFE_MAX;

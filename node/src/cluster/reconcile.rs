@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
+use yunbase_base::cluster::map::{ClusterMap, SharedMap};
+use yunbase_base::cluster::placement::{Members, Step, next_step};
 use yunbase_consensus::{GroupId, GroupStatus, MembershipChange, NodeId, Peer, Role};
 
-use super::map::{ClusterMap, SharedMap};
-use super::placement::{Members, Step, next_step};
 use crate::group_runtime::GroupRuntime;
 use crate::router::Router;
 

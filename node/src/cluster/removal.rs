@@ -12,17 +12,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
+use yunbase_base::audit::record::Entry;
+use yunbase_base::call::Failure;
+use yunbase_base::cluster::changes::{Changes, Kept};
+use yunbase_base::cluster::map::{ClusterMap, SharedMap};
+use yunbase_base::cluster::placement::{Candidate, place, voters_to_be};
+use yunbase_base::cluster::records::{NODES, NodeRecord, REMOVED_NODES, RemovedNode};
+use yunbase_base::cluster::store::ClusterStore;
 use yunbase_consensus::{GroupId, NodeId};
 
-use super::changes::{Changes, Kept};
 use super::files_left::{FilesLeft, files_left, room_lacking};
 use super::inspect::{Statements, best_views, own_views_of_leaders};
-use super::map::{ClusterMap, SharedMap};
-use super::placement::{Candidate, place, voters_to_be};
-use super::records::{NODES, NodeRecord, REMOVED_NODES, RemovedNode};
-use super::store::ClusterStore;
-use crate::audit::Entry;
-use crate::call::Failure;
 use crate::router::Router;
 use crate::surface::peer::PeerCalls;
 

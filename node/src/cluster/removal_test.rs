@@ -2,11 +2,11 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use yunbase_base::call::{Call, CallFuture, Execute};
+use yunbase_base::cluster::records::SettingsRecord;
 use yunbase_docdb::op::{Op, OpReply};
 
-use super::super::records::SettingsRecord;
 use super::*;
-use crate::call::{Call, CallFuture, Execute};
 use crate::peer_proto::{ChunksReport, GroupFiles, InspectResponse, Replica};
 
 /// Nodes 1 to `count`, one data group beside group 0, three copies; all members of all groups up to the fifth.

@@ -6,6 +6,12 @@ use std::time::Duration;
 
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Failure, KeyDirectory, REASON, REASON_UNSAFE};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto::cluster_server::{Cluster, ClusterServer};
 use yunbase_client::proto::{
     CreateEnvironmentRequest, CreateEnvironmentResponse, CreateKeyRequest, CreateKeyResponse,
@@ -18,21 +24,13 @@ use yunbase_client::proto::{
 use yunbase_consensus::{GroupId, MembershipError};
 
 use super::digest::ReplicaState;
-use super::founding;
 use super::inspect::{assemble, best_views};
-use super::keys;
-use super::map::SharedMap;
-use super::records::CLUSTER_ENV;
 use super::removal::{self, Removal, RemovalError};
-use super::store::ClusterStore;
-use crate::audit::record::{Act, Origin};
+use super::{founding, keys};
 use crate::audit::{Audit, OK};
 use crate::auth::Auth;
-use crate::call::{Failure, KeyDirectory};
-pub use crate::call::{REASON, REASON_UNSAFE};
 use crate::operators::access::Access;
 use crate::operators::door::Door;
-use crate::operators::roles::{Action, Place};
 use crate::surface::peer::PeerCalls;
 use crate::tls::JoinToken;
 
@@ -85,7 +83,7 @@ impl ClusterService {
             while !self.keys.has_env(env) {
                 changes.changed().await.map_err(|error| error.to_string())?;
             }
-            let request_id = crate::gateway::request_id();
+            let request_id = yunbase_base::ids::request_id();
             let scope = self.auth.scope(env, &request_id, PREPARE_TIMEOUT, None);
             let scope = scope.map_err(|error| error.to_string())?;
             let prepared = self.auth.prepare(&scope).await;
@@ -476,3 +474,6 @@ impl Cluster for ClusterService {
         Ok(Response::new(RecentDenialsResponse { denials }))
     }
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::call::{REASON, REASON_UNSAFE};

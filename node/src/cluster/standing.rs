@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::identity::DataDir;
 use yunbase_consensus::{GroupId, NodeId};
 
-use super::map::SharedMap;
-use crate::identity::DataDir;
 use crate::router::Router;
 use crate::surface::peer::PeerCalls;
 

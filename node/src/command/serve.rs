@@ -6,6 +6,8 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use nix::sys::signal::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
+use yunbase_base::identity::LogLost;
+use yunbase_base::threads;
 use yunbase_consensus::LogError;
 
 use crate::cli::config;
@@ -13,9 +15,7 @@ use crate::cli::exit::Exit;
 use crate::cluster::join::JoinRefused;
 use crate::cluster::standing::WasRemoved;
 use crate::config::{Config, LogFormat};
-use crate::identity::LogLost;
 use crate::node::Node;
-use crate::threads;
 use crate::tls::TlsError;
 
 /// The `serve` command.

@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 pub use keys::{KEYS, Key};
+use yunbase_base::audit::limits::{RETENTION_DAYS_MAX, RETENTION_DAYS_MIN};
 use yunbase_functions::sandbox::Isolation;
 
-use crate::audit::limits::{RETENTION_DAYS_MAX, RETENTION_DAYS_MIN};
 use crate::operators::OperatorLimits;
 use crate::operators::manage::{check_name, check_password};
 use crate::surface::client_address::TrustedProxies;
@@ -602,7 +602,7 @@ mod tests {
             Config::from_layers(&layers)
         };
         let days = config("").expect("valid").audit_retention_days;
-        assert_eq!(days, crate::audit::limits::RETENTION_DAYS);
+        assert_eq!(days, yunbase_base::audit::limits::RETENTION_DAYS);
         for bad in ["0", "-1", "36501", "x"] {
             assert!(config(bad).is_err(), "{bad}");
         }

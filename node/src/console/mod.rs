@@ -17,10 +17,10 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
+use yunbase_base::identity::random_id;
 
 use self::assets::{Assets, HASHED};
 use crate::gateway::env_of_host;
-use crate::identity::random_id;
 use crate::surface::member_origins::MemberOrigins;
 
 const PAGE: &str = "index.html";

@@ -18,16 +18,17 @@ pub(crate) use crate::surface::status::status_of;
 pub(crate) use wire::document;
 pub use wire::with_id;
 
-use crate::call::{Call, Execute, Failure, ReadLevel, Retry};
-use crate::identity::random_id;
+use yunbase_base::call::{Call, Execute, Failure, ReadLevel, Retry};
+use yunbase_base::identity::random_id;
+use yunbase_base::roles::{Action, Place};
+
 use crate::insight::Recorder;
 use crate::multiplex::{StreamLimits, serve};
 use crate::operators::door::Door;
 use crate::operators::gate::Gate;
-use crate::operators::roles::{Action, Place};
 use crate::realtime::Realtime;
 pub use crate::router::{Leaders, OpenSessions, SessionFuture};
-use crate::transactions::Transact;
+use yunbase_base::transact::Transact;
 
 const CALL: &str = "/yunbase.v1.Data/Call";
 const EXECUTE: &str = "/yunbase.v1.Data/Execute";
@@ -158,10 +159,11 @@ impl DataService {
                 ))
             }
             wire::Asked::Op(op) => {
-                let session = (request.session != 0).then_some(crate::call::SessionSequence {
-                    session: request.session,
-                    sequence: request.sequence,
-                });
+                let session =
+                    (request.session != 0).then_some(yunbase_base::call::SessionSequence {
+                        session: request.session,
+                        sequence: request.sequence,
+                    });
                 // Stale reads are for the very time in which a node is on its own.
                 let needs_majority = !op.is_read() || read_level != ReadLevel::Stale;
                 let if_broken_off = match op.is_read() {

@@ -14,14 +14,14 @@ use futures::{Stream, StreamExt as _, stream};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
+use yunbase_base::call::Failure;
+use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto::watched_change::Kind;
 use yunbase_client::proto::{WatchEvent, WatchRequest, WatchedChange};
 
 use super::Admitted;
 use super::wire::document;
-use crate::call::Failure;
 use crate::operators::door::Door;
-use crate::operators::roles::{Action, Place};
 use crate::realtime::{Realtime, ResultChange, ResultStream, StreamQuery, Turn, interrupted};
 use crate::surface::status::status_of;
 

@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bson::doc;
 use tonic::Code;
+use yunbase_base::call::{KeyDirectory, SecretKey};
+use yunbase_base::roles::Role;
+use yunbase_base::testing::Bed as Cluster;
 use yunbase_client::status::CODE;
 
 use super::*;
-use crate::auth::test_bed::Bed as Cluster;
-use crate::call::{KeyDirectory, SecretKey};
 use crate::operators::Operators;
-use crate::operators::roles::Role;
 use crate::operators::test_bed::{grant, node, origin};
 use crate::realtime::bed::{Bed, ENV, raw};
 use crate::realtime::limits::Limits;

@@ -2,13 +2,12 @@
 
 use bson::{RawDocumentBuf, rawdoc};
 use bytes::Bytes;
+use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::identity::random_id;
 use yunbase_client::proto;
 use yunbase_docdb::op::{
     FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel,
 };
-
-use crate::call::{Failure, ReadLevel, Retry};
-use crate::identity::random_id;
 
 /// What a request asks for.
 pub(super) enum Asked {
@@ -292,8 +291,9 @@ pub(super) fn size_of(response: &proto::Response) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bson::RawBsonRef;
+
+    use super::*;
 
     #[test]
     fn an_id_is_made_only_where_there_is_none() {

@@ -5,13 +5,13 @@ use bincode::Options as _;
 use bson::RawDocumentBuf;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use yunbase_base::call::{
+    Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence, login_type_of,
+};
+use yunbase_base::transact::Step;
 use yunbase_docdb::change_log::Change;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 use yunbase_docdb::{Position, raw_bson};
-
-use crate::auth::records::login_type_of;
-use crate::call::{Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence};
-use crate::transactions::Step;
 
 const MAGIC: u8 = 0xf0;
 const VERSION: u8 = 1;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use futures::{Stream, StreamExt as _};
 use tonic::{Request, Response, Status, Streaming};
+use yunbase_base::call::{Failure, Retry};
 
 use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
-use crate::call::{Failure, Retry};
 use crate::multiplex::{StreamLimits, serve};
 use crate::peer_proto::forward_server::Forward;
 use crate::peer_proto::{ForwardFrame, ForwardItem};

@@ -5,10 +5,10 @@ use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
+use yunbase_base::functions::limits::ATTACKS_AFTER;
 use yunbase_functions::probes::{self, ProbeOutcome};
 use yunbase_functions::sandbox::{Isolation, Launcher, SandboxError};
 
-use super::limits::ATTACKS_AFTER;
 use crate::peer_proto::{AttacksReport, SucceededAttack};
 
 /// The attacks of a node, and what came of them. Dropping it ends them.

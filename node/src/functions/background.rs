@@ -9,12 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::task::{AbortHandle, JoinSet};
-
-use super::call::CallFunctions;
-use super::limits::{RETRY_PAUSE_MAX, RETRY_PAUSE_MIN};
-use crate::gateway::Clock;
-pub(crate) use crate::leadership::{GroupLog, Lead, Led};
-use crate::system_store::{Scope, SystemStore};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::CallFunctions;
+use yunbase_base::functions::limits::{RETRY_PAUSE_MAX, RETRY_PAUSE_MIN};
+use yunbase_base::leadership::{GroupLog, Lead, Led};
+use yunbase_base::system_store::{Scope, SystemStore};
 
 /// What everything that runs by itself is given.
 pub(crate) struct Background {
@@ -133,8 +132,9 @@ pub(super) fn check_name(name: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::testing::ENV;
+
     use super::*;
-    use crate::auth::test_bed::ENV;
     use crate::functions::record::{TIMERS, TimerRecord};
     use crate::functions::test_bed::{Bed, START_MS, scope};
 

@@ -4,12 +4,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
+use yunbase_base::functions::limits::DEPTH_MAX;
+use yunbase_base::system_store::Scope;
 use yunbase_functions::{CallError, Completion, Ended, Reason};
 
-use super::call::{CallFunctions, FunctionAnswer, FunctionCall};
 use super::engine::Engine;
 use super::identity::Identities;
-use super::limits::DEPTH_MAX;
 use super::logs::{CallLog, OK};
 use super::metrics::CallMetrics;
 use super::others::{Others, Ran};
@@ -17,11 +20,7 @@ use super::packages::Packages;
 use super::record::LogRecord;
 use super::registry::{Registry, Runnable};
 use super::runs::Runs;
-use crate::call::{Failure, Retry};
-use crate::gateway::Clock;
-use crate::insight::EndedCall;
-use crate::insight::Recorder;
-use crate::system_store::Scope;
+use crate::insight::{EndedCall, Recorder};
 
 /// Longest that a call waits for a worker before it begins.
 const START_MAX: Duration = Duration::from_secs(10);

@@ -41,16 +41,15 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use tokio::sync::watch;
+use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel};
+use yunbase_base::functions::limits::{LOOK_PAUSE, RETRIES_MAX};
+use yunbase_base::system_store::unexpected;
 use yunbase_docdb::op::{Op, OpReply};
 
 use self::log::SharedLog;
 use self::matching::{KINDS, Matcher};
 use super::background::{Background, Tasks, check_name};
-use super::limits::{LOOK_PAUSE, RETRIES_MAX};
 use super::record::{ChangeRecord, ChangeTrigger};
-use crate::call::Execute;
-use crate::call::{Call, Caller, Failure, ReadLevel};
-use crate::system_store::unexpected;
 
 /// Says what is wrong with a trigger, if anything.
 pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {

@@ -8,9 +8,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-
-use super::limits::{CLOCK_STEP_MIN_MS, CLOCK_STEPOUT};
-use crate::gateway::Clock;
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::limits::{CLOCK_STEP_MIN_MS, CLOCK_STEPOUT};
 
 /// Watches a clock for steps. It sees them only when it is read.
 pub(super) struct ClockSteps {

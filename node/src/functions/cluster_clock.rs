@@ -11,12 +11,11 @@ use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
-
-use super::limits::{
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::limits::{
     CLOCK_ANSWER_LIFE, CLOCK_ANSWER_TIME, CLOCK_POLL, CLOCK_STEP_MIN_MS, CLOCK_STEPOUT,
     CLOCK_WARNING_MS, LOOK_PAUSE,
 };
-use crate::gateway::Clock;
 
 /// The clocks of the other nodes.
 pub(super) trait Witnesses: Send + Sync + 'static {

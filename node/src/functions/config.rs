@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use yunbase_client::proto;
-
-use super::limits::{
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::functions::limits::{
     CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, TIMEOUT_S,
     TIMEOUT_S_MAX, TRIGGERS_MAX, VARIABLES_BYTES_MAX,
 };
+use yunbase_client::proto;
+
 use super::record::{ChangeTrigger, Missed, Timer, VersionConfig};
 use super::{changes, timers};
-use crate::call::{Failure, Retry};
 
 /// Longest path that calls a function, and longest name of a host.
 const TEXT_BYTES_MAX: usize = 255;
@@ -251,8 +251,9 @@ fn path_of(path: &str) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::functions::paths::paths_above;
+
     use super::*;
-    use crate::functions::paths::paths_above;
 
     fn asked() -> proto::FunctionConfig {
         proto::FunctionConfig::default()

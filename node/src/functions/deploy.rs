@@ -13,22 +13,24 @@ use std::sync::Arc;
 
 use bson::doc;
 use futures::future::BoxFuture;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::collections::VERSIONS;
+use yunbase_base::functions::limits::{DEPLOYED_MAX, FUNCTIONS_MAX, VERSIONS_MAX};
+use yunbase_base::functions::paths::{PATHS, PathRecord};
+use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore};
 
 use super::config::{check_name, check_variables, refused};
 use super::engine::Engine;
-use super::limits::{DEPLOYED_MAX, FUNCTIONS_MAX, VERSIONS_MAX};
 use super::others::Others;
 use super::packages::Packages;
 use super::record::{
-    CHANGES, ChangeRecord, FUNCTIONS, FunctionRecord, PATHS, PathRecord, TIMERS, TimerRecord,
-    VERSIONS, VersionConfig, VersionRecord,
+    CHANGES, ChangeRecord, FUNCTIONS, FunctionRecord, TIMERS, TimerRecord, VersionConfig,
+    VersionRecord,
 };
 use super::registry::{Registry, no_function, version_id};
 use super::secrets::Secrets;
 use super::{changes, timers};
-use crate::call::{Failure, Retry};
-use crate::gateway::Clock;
-use crate::system_store::{Changes, Kept, Scope, SystemStore};
 pub(crate) use code::{Code, Package};
 pub(crate) use source::SourceDeployment;
 

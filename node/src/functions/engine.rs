@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use ipnet::IpNet;
 use tokio::sync::Mutex;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::identity::DataDir;
 use yunbase_functions::egress::Policy;
 use yunbase_functions::limits::RunnerLimits;
 use yunbase_functions::sandbox::{
@@ -16,8 +18,6 @@ use yunbase_functions::sandbox::{
 use yunbase_functions::{Gateway, Runner, RunnerFacts, RunnerOptions};
 
 use super::attacks::Attacks;
-use crate::cluster::map::SharedMap;
-use crate::identity::DataDir;
 use crate::peer_proto::{FunctionsReport, ProtectionReport};
 
 /// A node that could not start its runner tries again after this.

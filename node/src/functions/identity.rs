@@ -12,14 +12,14 @@ use bytes::Bytes;
 use moka::sync::Cache;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use yunbase_base::call::{Caller, EndUser, Failure, LoginType, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::keys::{FunctionKeys, Right};
 use yunbase_functions::Invocation;
 
-use super::call::{FunctionCall, Source};
-use super::keys::{FunctionKeys, Right};
 use super::registry::{REGION, Runnable};
 use crate::auth::{Auth, KnownAs};
-use crate::call::{Caller, EndUser, Failure, LoginType, Retry};
-use crate::gateway::Clock;
 
 /// Users whose other ids are remembered, and for how long.
 const KNOWN_MAX: u64 = 10_000;

@@ -10,13 +10,15 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use bson::doc;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
+use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::limits::{
+    LOG_BATCH_BYTES, LOG_BYTES_MAX, LOG_CALLS_MAX, LOG_PAUSE, RETRY_PAUSE_MIN,
+};
+use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_docdb::op::FindOp;
 
-use super::limits::{LOG_BATCH_BYTES, LOG_BYTES_MAX, LOG_CALLS_MAX, LOG_PAUSE, RETRY_PAUSE_MIN};
 use super::record::{LOGS, LogBatch, LogRecord};
-use crate::call::{Failure, ReadLevel, Retry};
-use crate::gateway::Clock;
-use crate::system_store::{Scope, SystemStore, record};
 
 /// Bytes that a document needs for a call, and for a line of it, beyond their texts.
 const CALL_BYTES: usize = 256;
@@ -394,13 +396,14 @@ fn batches(entries: Vec<Entry>) -> Vec<Vec<Entry>> {
 mod tests {
     use std::time::Duration;
 
+    use yunbase_base::call::{Call, CallFuture, Execute};
+    use yunbase_base::clock::SystemClock;
+    use yunbase_base::functions::call::Source;
+    use yunbase_base::testing::{Bed, ENV};
     use yunbase_functions::{Level, LogLine};
 
     use super::*;
-    use crate::auth::test_bed::{Bed, ENV};
-    use crate::call::{Call, CallFuture, Execute};
-    use crate::functions::{Source, store};
-    use crate::gateway::SystemClock;
+    use crate::functions::store;
 
     fn call(number: i64, function: &str, text: &str) -> LogRecord {
         LogRecord {

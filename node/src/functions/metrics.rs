@@ -14,10 +14,10 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
+use yunbase_base::functions::call::Source;
+use yunbase_base::functions::limits::MEASURED_MAX;
 use yunbase_functions::RunnerFacts;
 
-use super::call::Source;
-use super::limits::MEASURED_MAX;
 use super::logs::OK;
 use super::record::LogRecord;
 

@@ -33,7 +33,6 @@
 
 mod attacks;
 mod background;
-pub mod call;
 mod calls;
 mod changes;
 mod clock_steps;
@@ -42,15 +41,12 @@ mod config;
 mod deploy;
 mod engine;
 mod identity;
-pub(crate) mod keys;
 #[cfg(test)]
 pub(crate) mod kit;
-pub mod limits;
 mod logs;
 mod metrics;
 mod others;
 mod packages;
-mod paths;
 pub mod record;
 mod registry;
 mod runs;
@@ -63,13 +59,18 @@ mod test_bed;
 mod timers;
 
 pub use crate::node::functions::FunctionParts;
-pub use call::{CallFunctions, FunctionAnswer, FunctionCall, Source};
 pub use engine::{EngineConfig, EngineOptions};
-pub use keys::FunctionKeys;
 pub use others::PeerFunctions;
-pub use paths::Paths;
 pub use service::FunctionService;
 pub use start::{FunctionDependencies, NodeFunctions};
 
 /// The hidden command of this program that locks a worker in.
 pub const SANDBOX_COMMAND: &str = "function-sandbox";
+
+// Paths of release 0.1.0.
+pub use yunbase_base::functions::call::{
+    self, CallFunctions, FunctionAnswer, FunctionCall, Source,
+};
+pub use yunbase_base::functions::keys::FunctionKeys;
+pub use yunbase_base::functions::limits;
+pub use yunbase_base::functions::paths::Paths;

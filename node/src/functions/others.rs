@@ -10,17 +10,17 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
+use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 
-use super::call::{FunctionAnswer, FunctionCall, Source};
 use super::calls::Calls;
 use super::cluster_clock::Witnesses;
 use super::deploy::Deployer;
-use super::limits::BACKGROUND_CALL_TIME;
 use super::record::{FunctionRecord, VersionRecord};
-use crate::call::{Caller, Failure, Retry};
-use crate::cluster::map::SharedMap;
 use crate::forward::EndpointFactory;
-use crate::gateway::Clock;
 use crate::peer_proto::functions_client::FunctionsClient;
 use crate::peer_proto::functions_server::Functions;
 use crate::peer_proto::{
@@ -418,10 +418,10 @@ mod tests {
     use tokio::net::{TcpListener, TcpSocket, TcpStream};
     use tokio::time::timeout;
     use tonic::transport::Endpoint;
+    use yunbase_base::call::{EndUser, LoginType};
+    use yunbase_base::cluster::map::ClusterMap;
 
     use super::*;
-    use crate::call::{EndUser, LoginType};
-    use crate::cluster::map::ClusterMap;
 
     fn call() -> FunctionCall {
         FunctionCall {

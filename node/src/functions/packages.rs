@@ -15,10 +15,10 @@ use std::time::{Duration, Instant};
 use futures::StreamExt as _;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
+use yunbase_base::call::{Failure, Retry};
 use yunbase_functions::package::{self, PackageError, PackageLimits, Summary};
 
 use super::record::VersionRecord;
-use crate::call::{Failure, Retry};
 use crate::storage::Files;
 use crate::storage::record::Content;
 pub(crate) use source::NewCode;

@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use yunbase_base::functions::call::Source;
 use yunbase_functions::LogLine;
 
-use super::call::Source;
-pub use super::paths::{PATHS, PathRecord};
-pub use crate::collections::VERSIONS;
 use crate::storage::record::Content;
 
 /// Functions: [`FunctionRecord`], by name.
@@ -285,3 +283,7 @@ pub struct DeadLetter {
     /// When it was given up.
     pub at: bson::DateTime,
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::collections::VERSIONS;
+pub use yunbase_base::functions::paths::{PATHS, PathRecord};

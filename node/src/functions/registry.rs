@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use bson::RawDocumentBuf;
 use moka::sync::Cache;
+use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::collections::VERSIONS;
+use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_functions::Version;
 
-use super::record::{FUNCTIONS, FunctionRecord, VERSIONS, VersionRecord};
+use super::record::{FUNCTIONS, FunctionRecord, VersionRecord};
 use super::secrets::Secrets;
-use crate::call::{Failure, ReadLevel, Retry};
-use crate::system_store::{Scope, SystemStore, record};
 
 /// Versions that are remembered.
 const KNOWN_MAX: u64 = 10_000;

@@ -14,14 +14,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bson::doc;
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::{FunctionAnswer, FunctionCall};
+use yunbase_base::functions::limits::LEASE;
+use yunbase_base::mutant;
+use yunbase_base::system_store::{Scope, SystemStore};
 
-use super::call::{FunctionAnswer, FunctionCall};
-use super::limits::LEASE;
 use super::record::{RUNS, RunOutcome, RunRecord};
-use crate::call::{Caller, Failure, Retry};
-use crate::gateway::Clock;
-use crate::mutant;
-use crate::system_store::{Scope, SystemStore};
 
 /// First pause between two looks at a call that somebody else runs; they double.
 const WAIT_MIN: Duration = Duration::from_millis(25);
@@ -250,12 +250,13 @@ fn taken_over() -> Failure {
 mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
 
+    use yunbase_base::call::{Call, CallFuture, EndUser, Execute, LoginType};
+    use yunbase_base::clock::SystemClock;
+    use yunbase_base::functions::call::Source;
+    use yunbase_base::testing::{Bed, ENV};
+
     use super::*;
-    use crate::auth::test_bed::{Bed, ENV};
-    use crate::call::{Call, CallFuture, EndUser, Execute, LoginType};
-    use crate::functions::call::Source;
     use crate::functions::store;
-    use crate::gateway::SystemClock;
 
     /// A database that counts what is written.
     struct Counted {

@@ -4,10 +4,9 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
-
-use crate::call::{Failure, Retry};
-use crate::cluster::map::SharedMap;
-use crate::seal::{Kind, Seal};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::seal::{Kind, Seal};
 
 /// Encrypts and decrypts.
 #[derive(Clone)]

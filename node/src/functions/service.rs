@@ -12,22 +12,22 @@ use std::time::{Duration, Instant};
 use futures::Stream;
 use futures::stream::{self, StreamExt as _};
 use tonic::{Request, Response, Status};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Caller, Failure};
+use yunbase_base::functions::call::{CallFunctions as _, FunctionCall, Source};
+use yunbase_base::functions::limits::TIMEOUT_S_MAX;
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::Scope;
 use yunbase_client::proto;
 use yunbase_client::proto::functions_server::{Functions, FunctionsServer};
 
-use super::call::{CallFunctions as _, FunctionCall, Source};
 use super::calls::{Calls, Parts};
 use super::config::refused;
 use super::deploy::{Deployer, Live};
-use super::limits::TIMEOUT_S_MAX;
 use super::logs::{Followed, LogQuery};
 use super::record::LogRecord;
 use crate::audit::OK;
-use crate::audit::record::{Act, Origin};
-use crate::call::{Caller, Failure};
 use crate::operators::door::{Door, address_of};
-use crate::operators::roles::{Action, Place};
-use crate::system_store::Scope;
 use wire::{shown_call, shown_version, status_of};
 
 /// Largest message: an event or a result, or a function as a zip file, and some.

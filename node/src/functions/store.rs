@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::limits::{LOG_LIFE, RUN_LIFE};
-use super::record::{DEAD_LETTERS, LOGS, RUNS, TIMERS, VERSIONS};
-use crate::call::Execute;
-use crate::system_store::{Index, Layout, SystemStore};
+use yunbase_base::call::Execute;
+use yunbase_base::collections::VERSIONS;
+use yunbase_base::functions::limits::{LOG_LIFE, RUN_LIFE};
+use yunbase_base::system_store::{Index, Layout, SystemStore};
+
+use super::record::{DEAD_LETTERS, LOGS, RUNS, TIMERS};
 
 /// How long changes that a function could not take are kept.
 const DEAD_LETTER_LIFE: Duration = Duration::from_secs(30 * 86_400);

@@ -15,15 +15,16 @@ use serde_json::Value;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
+use yunbase_base::call::{Call, CallFuture, Execute, Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
+use yunbase_base::leadership::{GroupLog, Lead, Led};
+use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_base::testing::{Bed as Documents, ENV, OTHER_ENV};
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::{Changes, ChangesError};
 
-use super::background::{Background, GroupLog, Lead, Led};
-use super::call::{CallFunctions, FunctionAnswer, FunctionCall};
-use crate::auth::test_bed::{Bed as Documents, ENV, OTHER_ENV};
-use crate::call::{Call, CallFuture, Execute, Failure, Retry};
-use crate::gateway::Clock;
-use crate::system_store::{Scope, SystemStore};
+use super::background::Background;
 
 /// What time it is when a test begins: 2026-01-01T00:00:00Z.
 pub(super) const START_MS: i64 = 1_767_225_600_000;
@@ -291,7 +292,7 @@ impl Functions {
 
     /// Runs a call, unless that was done; `None` where nobody can.
     fn begin(&self, call: &FunctionCall) -> Result<watch::Receiver<Option<Outcome>>, Failure> {
-        assert!(call.once && call.caller == crate::call::Caller::System);
+        assert!(call.once && call.caller == yunbase_base::call::Caller::System);
         let key = format!("{}/{}/{}", call.env, call.function, call.request_id);
         let mut outcomes = self.outcomes.lock();
         if let Some(outcome) = outcomes.get(&key) {

@@ -28,9 +28,10 @@ use bson::DateTime;
 use tokio::sync::watch;
 
 pub(super) use self::schedule::DEFAULT_ZONE;
+use yunbase_base::functions::limits::{LOOK_PAUSE, TIMER_MESSAGE_BYTES_MAX};
+
 use self::schedule::Schedule;
 use super::background::{Background, Tasks, check_name};
-use super::limits::{LOOK_PAUSE, TIMER_MESSAGE_BYTES_MAX};
 use super::record::{Timer, TimerRecord};
 
 /// Says what is wrong with a timer, if anything.

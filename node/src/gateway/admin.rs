@@ -3,6 +3,8 @@
 use std::time::Instant;
 
 use axum::http::request::Parts;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::roles::{Action, Place};
 
 use super::actions::{self, CallContext};
 use super::bearer::Identity;
@@ -13,8 +15,6 @@ use super::environment::Named;
 use super::params::Params;
 use super::signature::{self, SignedRequest};
 use super::{GatewayState, codes, functions, head, operator, storage, ws_sign};
-use crate::call::{Failure, Retry};
-use crate::operators::roles::{Action, Place};
 
 /// Authenticates the request, settles its environment and carries out its action.
 pub(super) async fn answer(

@@ -2,15 +2,15 @@
 //!
 //! The two differ in shape: an API key is `<id>.<secret>`, an access token a JSON Web Token, three parts of which the
 //! first is the base64 of a JSON object. Which environment a token is for, it says itself; that is taken as a hint
-//! only, and whether it is true is for the [`TokenVerifier`](crate::call::TokenVerifier) to say.
+//! only, and whether it is true is for the [`TokenVerifier`](yunbase_base::call::TokenVerifier) to say.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use yunbase_base::call::{Caller, Failure, Retry};
 
 use super::environment::{self, Named};
 use super::signature::{Proven, authenticate_api_key};
 use super::{GatewayState, codes};
-use crate::call::{Caller, Failure, Retry};
 use crate::operators::access::Access;
 
 /// Who asks, and of which environment.

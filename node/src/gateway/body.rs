@@ -14,11 +14,11 @@ use serde::Deserializer as _;
 use serde::de::{Error as _, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::depth::check_depth;
 
 use super::codes;
-pub(crate) use super::ejson::depth::check_depth;
 use super::limits::Limits;
-use crate::call::{Failure, Retry};
 
 /// A whole body and its share of the memory for bodies, given back when dropped.
 #[derive(Debug)]

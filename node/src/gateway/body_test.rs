@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use axum::body::Body;
 use tokio::sync::Semaphore;
+use yunbase_base::ejson::depth::check_depth;
 
-use super::{Members, check_depth, read, string_of};
+use super::{Members, read, string_of};
 use crate::gateway::limits::Limits;
 
 #[test]

@@ -14,13 +14,13 @@ use axum::http::request::Parts;
 use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
+use yunbase_base::call::{Failure, Retry};
 
-use super::body::HeldBody;
+use super::body::{self, HeldBody};
 use super::envelope::{self, Answer};
 use super::large::LARGE_BODY_BYTES;
 use super::outgoing::Outgoing;
-use super::{GatewayState, admin, body, codes, functions, head, rest, storage, web};
-use crate::call::{Failure, Retry};
+use super::{GatewayState, admin, codes, functions, head, rest, storage, web};
 use crate::insight::Recorder;
 
 /// How a request is read and answered.

@@ -4,9 +4,8 @@
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, header};
-
-use super::ejson::write_json_string;
-use crate::call::Failure;
+use yunbase_base::call::Failure;
+use yunbase_base::ejson::write_json_string;
 
 const TRACE: HeaderName = HeaderName::from_static("x-tcb-trace");
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -104,8 +103,9 @@ pub(crate) fn respond(
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::call::{Failure, Retry};
+
     use super::{Answer, body_of};
-    use crate::call::{Failure, Retry};
 
     #[test]
     fn success_never_carries_a_code_and_failure_always_does() {

@@ -5,10 +5,10 @@
 //! existing or not.
 
 use axum::http::request::Parts;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::records::CLUSTER_ENV;
 
 use super::{GatewayState, codes, head};
-use crate::call::{Failure, Retry};
-use crate::cluster::records::CLUSTER_ENV;
 
 /// What a request says about its environment apart from its credentials.
 #[derive(Debug, Default)]

@@ -2,9 +2,10 @@
 
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, header};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ids;
 
-use super::{codes, ids};
-use crate::call::{Failure, Retry};
+use super::codes;
 use crate::surface::inside::PublicHost;
 
 /// The id under which the request is answered: the client's own where it is fit, else a new one.

@@ -8,10 +8,10 @@ use std::panic::resume_unwind;
 
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::priority::Thread;
 
 use super::codes;
-use crate::call::{Failure, Retry};
-use crate::priority::Thread;
 
 /// From here on a body is large; reading it as JSON takes about a millisecond.
 pub(super) const LARGE_BODY_BYTES: usize = 64 << 10;

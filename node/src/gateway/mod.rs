@@ -1,12 +1,12 @@
 //! The doors for the official CloudBase packages: actions on `POST /admin` and `POST /web`, and the REST of apps below
 //! `/v1/database` and `/v1/storages`.
 //!
-//! Owns everything between a raw HTTP request and an authenticated [`Call`](crate::call::Call):
+//! Owns everything between a raw HTTP request and an authenticated [`Call`](yunbase_base::call::Call):
 //! bounds, signatures, tokens, EJSON, the shapes of actions and answers. It promises that each action is answered with
 //! HTTP 200 and one JSON object that carries a request id, and each REST call with its own status and the same, whatever
 //! the body was. It must never touch chunks or consensus: all work goes through
-//! [`Execute`](crate::call::Execute) and [`FileDoor`], all keys come from [`KeyDirectory`](crate::call::KeyDirectory), all judgement on
-//! access tokens from [`TokenVerifier`](crate::call::TokenVerifier).
+//! [`Execute`](yunbase_base::call::Execute) and [`FileDoor`], all keys come from [`KeyDirectory`](yunbase_base::call::KeyDirectory), all judgement on
+//! access tokens from [`TokenVerifier`](yunbase_base::call::TokenVerifier).
 //!
 //! | file | idea |
 //! |---|---|
@@ -28,18 +28,15 @@
 
 mod actions;
 mod admin;
-mod aside;
+pub(crate) mod aside;
 mod bearer;
 mod body;
-pub(crate) mod clock;
 mod codes;
 mod door;
-pub mod ejson;
 mod envelope;
 mod environment;
 mod functions;
 mod head;
-mod ids;
 mod large;
 mod limits;
 mod operator;
@@ -58,22 +55,23 @@ use axum::Router;
 use axum::routing::{any, post};
 
 pub(crate) use aside::aside;
-pub(crate) use body::{HeldBody, check_depth, read as read_body, string_of};
-pub use clock::{Clock, SystemClock};
-pub use functions::FunctionDoor;
+pub(crate) use body::{HeldBody, read as read_body, string_of};
 pub(crate) use head::env_of_host;
-pub(crate) use ids::{adopt_request_id, document_id, request_id};
 pub use large::LargeRequests;
 pub use limits::Limits;
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::FunctionDoor;
+use yunbase_base::ids::request_id;
+
+use yunbase_base::call::{Caller, Execute, Failure, KeyDirectory, TokenVerifier};
+use yunbase_base::transact::Transact;
 
 use crate::auth::Auth;
-use crate::call::{Caller, Execute, Failure, KeyDirectory, TokenVerifier};
 use crate::insight::Recorder;
 use crate::operators::Operators;
 use crate::realtime::Tickets;
 use crate::storage::FileDoor;
 use crate::storage::transfer::TransferState;
-use crate::transactions::Transact;
 
 /// What the gateway needs from the node around it.
 #[derive(Clone)]
@@ -153,3 +151,8 @@ mod router_test;
 mod stand_in;
 #[cfg(test)]
 mod web_test;
+
+// Paths of release 0.1.0.
+pub use yunbase_base::clock::{Clock, SystemClock};
+pub use yunbase_base::ejson;
+pub use yunbase_base::functions::call::FunctionDoor;

@@ -1,11 +1,11 @@
 //! Requests of operators at the doors: an access token of one as bearer, in the place of a signature or a key.
 
 use axum::http::request::Parts;
+use yunbase_base::call::{Caller, Failure};
 
 use super::bearer::Identity;
 use super::environment::{self, Named};
 use super::{GatewayState, head};
-use crate::call::{Caller, Failure};
 use crate::operators::access::Access;
 use crate::operators::gate::Gate;
 use crate::operators::is_access_token;

@@ -12,9 +12,9 @@ use axum::http::Response;
 use hyper::body::{Frame, SizeHint};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use yunbase_base::call::{Failure, Retry};
 
 use super::codes;
-use crate::call::{Failure, Retry};
 
 /// Shorter answers go out as they are: what a connection buffers has room for them.
 const SHORT_BYTES: u64 = 16 << 10;

@@ -5,13 +5,13 @@
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use serde_json::value::RawValue;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::{self, Context, Root};
 use yunbase_docdb::limits::AGGREGATE_STAGES_MAX;
 
 use super::body::{Members, string_of};
 use super::codes;
-use super::ejson::{self, Context, Root};
 use super::limits::Limits;
-use crate::call::{Failure, Retry};
 
 /// The members of one request, and what reading them depends on.
 pub(crate) struct Params<'a> {

@@ -9,11 +9,11 @@ use bson::{Bson, doc, rawdoc};
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use tower::ServiceExt;
+use yunbase_base::call::Caller;
 use yunbase_docdb::op::{FindOp, Op, UpdateOp};
 
 use super::stand_in::{StandIn, access_token};
 use super::{Limits, router};
-use crate::call::Caller;
 
 const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 const KEY: &str = "Bearer AKIDLIMITED.SKLIMITED";

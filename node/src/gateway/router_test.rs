@@ -9,11 +9,11 @@ use bson::rawdoc;
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use tower::ServiceExt;
+use yunbase_base::call::{Caller, ReadLevel};
 use yunbase_docdb::op::Op;
 
 use super::stand_in::{Frozen, SESSION_TOKEN, StandIn};
 use super::{GatewayState, Limits, router};
-use crate::call::{Caller, ReadLevel};
 
 pub(super) const KEY: &str = "Bearer AKIDEXAMPLE.SKEXAMPLE";
 

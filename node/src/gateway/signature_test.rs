@@ -1,9 +1,9 @@
 //! Signatures: published vectors, recorded requests of the official packages, and tampering.
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
+use yunbase_base::call::Failure;
 
 use super::{Proven, SignedRequest, authenticate};
-use crate::call::Failure;
 use crate::gateway::body::Members;
 use crate::gateway::limits::Limits;
 use crate::gateway::stand_in::Keys;

@@ -8,18 +8,18 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bson::{RawDocumentBuf, rawdoc};
 use parking_lot::Mutex;
-use yunbase_docdb::op::{Op, OpReply};
-
-use super::{Clock, GatewayState, LargeRequests, Limits};
-use crate::call::{
+use yunbase_base::call::{
     Call, CallFuture, EndUser, Execute, Failure, KeyDirectory, LoginType, Retry, SecretKey,
     TokenVerifier,
 };
+use yunbase_base::clock::Clock;
+use yunbase_base::seal::Seal;
+use yunbase_base::transact::{Step, Transact, TransactionCall};
+use yunbase_docdb::op::{Op, OpReply};
+
+use super::{GatewayState, LargeRequests, Limits};
 use crate::insight::Recorder;
 use crate::realtime::Tickets;
-use crate::router::TransactionCall;
-use crate::seal::Seal;
-use crate::transactions::{Step, Transact};
 
 /// The time at which all tests happen.
 pub(super) const NOW_UNIX_MS: i64 = 1_700_000_000_500;
@@ -233,7 +233,7 @@ impl Clock for Frozen {
 
 /// Knows one transaction, `t`, whose operations are carried out at once.
 impl Transact for StandIn {
-    fn begin(&self, _env: &str, _caller: &crate::call::Caller) -> Result<String, Failure> {
+    fn begin(&self, _env: &str, _caller: &yunbase_base::call::Caller) -> Result<String, Failure> {
         Ok("t".to_owned())
     }
 

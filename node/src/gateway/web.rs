@@ -6,6 +6,7 @@
 use std::time::Instant;
 
 use axum::http::request::Parts;
+use yunbase_base::call::{Caller, EndUser, Failure, Retry};
 
 use super::actions::{self, CallContext};
 use super::body::Members;
@@ -15,7 +16,6 @@ use super::environment::Named;
 use super::params::Params;
 use super::{GatewayState, bearer, codes, functions, head, operator, storage, ws_sign};
 use crate::auth::{Auth, Scope, is_login_action, web_login_action};
-use crate::call::{Caller, EndUser, Failure, Retry};
 use crate::surface::client_address::ClientAddress;
 
 /// Finds out who asks, and carries out the action.

@@ -8,11 +8,11 @@ use bson::rawdoc;
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use tower::ServiceExt;
+use yunbase_base::call::Caller;
 use yunbase_docdb::op::Op;
 
 use super::stand_in::{StandIn, access_token};
 use super::{Limits, router};
-use crate::call::Caller;
 
 async fn send(node: &Arc<StandIn>, uri: &str, body: &Value) -> Value {
     let request = Request::post(uri)

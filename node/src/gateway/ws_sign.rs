@@ -4,12 +4,12 @@
 //! whatever proxy; every node takes every node's tickets.
 
 use axum::http::request::Parts;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::write_json_string;
 
 use super::bearer::Identity;
-use super::ejson::write_json_string;
 use super::envelope::Answer;
 use super::{GatewayState, codes, head};
-use crate::call::{Failure, Retry};
 use crate::realtime;
 
 /// Name of the action.

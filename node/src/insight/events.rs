@@ -4,10 +4,10 @@
 use std::collections::{HashSet, VecDeque};
 
 use parking_lot::Mutex;
+use yunbase_base::cluster::map::ClusterMap;
 use yunbase_client::proto::ClusterEvent;
 
 use super::limits::EVENTS_KEPT;
-use crate::cluster::map::ClusterMap;
 
 /// The kinds of events, as the protocol spells them.
 pub(crate) mod kind {

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use yunbase_base::cluster::map::ClusterMap;
 
 use super::limits::ENVIRONMENTS_MAX;
 use super::times::Times;
-use crate::cluster::map::ClusterMap;
 use crate::peer_proto::Figures;
 
 /// Counts of one environment since they were taken last.

@@ -8,14 +8,14 @@ use parking_lot::Mutex;
 use prost::Message as _;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_client::proto::{EventsResponse, SlowQueriesResponse};
 
 use super::limits::{ASK_TIMEOUT, MESSAGE_BYTES_MAX};
 use super::recorder::Recorder;
 use super::series::Grid;
-use crate::cluster::map::SharedMap;
 use crate::forward::EndpointFactory;
-use crate::node::now_ms;
 use crate::peer_proto::insight_client::InsightClient;
 use crate::peer_proto::insight_server::{Insight, InsightServer};
 use crate::peer_proto::{

@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use bson::{RawDocument, RawDocumentBuf};
 use parking_lot::Mutex;
+use yunbase_base::audit::record::bounded;
+use yunbase_base::call::is_system;
+use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_client::proto::SlowQuery;
 use yunbase_docdb::op::{Op, OpReply};
 use yunbase_docdb::{Database, Error, Examined, WritePlan};
@@ -13,9 +16,6 @@ use super::form;
 use super::limits::{
     QUERIES_MAX, QUERY_LIFE_MS, REQUEST_ID_BYTES_MAX, SLOW_QUERY, WASTE_FACTOR, WASTED_MIN,
 };
-use crate::audit::record::bounded;
-use crate::call::is_system;
-use crate::cluster::records::CLUSTER_ENV;
 
 /// A query that this node has carried out.
 pub(crate) struct Ran<'a> {

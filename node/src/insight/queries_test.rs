@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bson::rawdoc;
+use yunbase_base::call::{Call, Caller, Execute as _, ReadLevel};
+use yunbase_base::testing::{Bed, ENV, OTHER_ENV, START_MS};
 use yunbase_docdb::Budget;
 use yunbase_docdb::op::{FindOp, IndexField, IndexSpec, UpdateOp};
 
 use super::*;
-use crate::auth::test_bed::{Bed, ENV, OTHER_ENV, START_MS};
-use crate::call::{Call, Caller, Execute as _, ReadLevel};
 
 fn find(collection: &str, filter: RawDocumentBuf) -> Op {
     Op::Find {

@@ -5,6 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use yunbase_base::audit::record::bounded;
+use yunbase_base::call::is_housekeeping;
+use yunbase_base::cluster::map::ClusterMap;
 use yunbase_client::proto::ClusterEvent;
 use yunbase_docdb::op::Op;
 
@@ -15,9 +18,6 @@ use super::limits::{DETAIL_BYTES_MAX, TIERS};
 use super::meters::{Meter, Meters, measured};
 use super::queries::CostlyQueries;
 use super::series::Grid;
-use crate::audit::record::bounded;
-use crate::call::is_housekeeping;
-use crate::cluster::map::ClusterMap;
 use crate::peer_proto::{Figures, Levels};
 
 /// The memory of a node.
@@ -157,9 +157,9 @@ impl Recorder {
 
 #[cfg(test)]
 mod tests {
-    use yunbase_consensus::GroupId;
-
     use std::time::Duration;
+
+    use yunbase_consensus::GroupId;
 
     use super::*;
 

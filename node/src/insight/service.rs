@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use prost::Message as _;
 use tonic::{Request, Response, Status};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto;
 use yunbase_client::proto::insight_server::{Insight, InsightServer};
 
@@ -13,10 +15,8 @@ use super::peers::Others;
 use super::recorder::Recorder;
 use super::series::{Grid, series};
 use super::{called, events, queries};
-use crate::cluster::map::SharedMap;
 use crate::operators::access::Access;
 use crate::operators::door::Door;
-use crate::operators::roles::{Action, Place};
 use crate::peer_proto::{CalledFunctionsRequest, CostlyQueriesRequest, Figures, NoticedRequest};
 
 /// Largest request: none holds more than a name and some numbers.

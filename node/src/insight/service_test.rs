@@ -4,17 +4,17 @@ use std::time::{Duration, Instant};
 
 use tokio::net::TcpListener;
 use tonic::transport::{Endpoint, Server};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::ClusterMap;
+use yunbase_base::cluster::records::{KeyRecord, NodeRecord};
+use yunbase_base::testing::{Bed, ENV, OTHER_ENV};
 use yunbase_docdb::Examined;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 
 use super::*;
-use crate::auth::test_bed::{Bed, ENV, OTHER_ENV};
-use crate::cluster::map::ClusterMap;
-use crate::cluster::records::{KeyRecord, NodeRecord};
 use crate::insight::EndedCall;
 use crate::insight::peers::PeerInsight;
 use crate::insight::queries::Ran;
-use crate::node::now_ms;
 use crate::operators::test_bed;
 use crate::peer_proto::Levels;
 use crate::surface::lanes;

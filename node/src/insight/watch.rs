@@ -7,14 +7,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::watch;
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_client::proto::ClusterEvent;
 use yunbase_consensus::{DiskRoom, GroupId, Host};
 
 use super::events::kind;
 use super::limits::{SILENCE_MAX, TIERS};
 use super::recorder::Recorder;
-use crate::cluster::map::SharedMap;
-use crate::node::now_ms;
 use crate::peer_proto::Levels;
 use crate::realtime::metrics::Counters;
 use crate::router::Router;

@@ -10,10 +10,10 @@ use bytes::Bytes;
 use prost_reflect::{
     DynamicMessage, EnumDescriptor, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value,
 };
+use yunbase_base::ejson::{self, Root};
 
 use super::bytes_form::{BytesForm, BytesForms};
 use super::pieces::{Invalid, elements, members};
-use crate::gateway::ejson::{self, Root};
 
 /// Most values of one request, documents counted as one: a value takes many times the memory of its text.
 const VALUES_MAX: usize = 100_000;

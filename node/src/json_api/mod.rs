@@ -43,6 +43,9 @@ use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, MethodDes
 use serde_json::json;
 use tokio::sync::Semaphore;
 use tonic::Status;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson;
+use yunbase_base::ejson::depth::check_depth;
 use yunbase_client::proto::FILE_DESCRIPTOR_SET;
 
 use self::answer::Answer;
@@ -50,9 +53,8 @@ use self::bytes_form::BytesForms;
 use self::error::Problem;
 use self::from_json::Reader;
 use self::to_json::{Unwritable, Writer};
-use crate::call::{Failure, Retry};
 use crate::data_service::status_of;
-use crate::gateway::{HeldBody, Limits, aside, check_depth, ejson, read_body};
+use crate::gateway::{HeldBody, Limits, aside, read_body};
 
 const JSON: &str = "application/json";
 const JSON_STREAM: &str = "application/connect+json";
@@ -158,7 +160,7 @@ impl JsonApi {
         check_depth(text, self.limits.json_depth_max)
             .map_err(|error| invalid(error.to_string()))?;
         let documents = ejson::Context {
-            now_unix_ms: crate::node::now_ms(),
+            now_unix_ms: yunbase_base::clock::now_ms(),
             depth_max: self.limits.json_depth_max,
             bytes_max: self.limits.bson_bytes_max,
         };

@@ -5,9 +5,9 @@ use base64::engine::general_purpose::STANDARD;
 use bson::RawDocument;
 use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MapKey, ReflectMessage as _, Value};
 use serde_json::value::RawValue;
+use yunbase_base::ejson::{Dialect, write_document, write_json_string};
 
 use super::bytes_form::{BytesForm, BytesForms};
-use crate::gateway::ejson::{Dialect, write_document, write_json_string};
 
 /// Why a message cannot be told in JSON.
 #[derive(Debug, thiserror::Error)]

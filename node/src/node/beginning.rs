@@ -6,6 +6,13 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::refresh;
+use yunbase_base::identity::{DataDir, Identity, random_id};
+use yunbase_base::scan_threads::ScanThreads;
+use yunbase_base::spill::SpillFolder;
+use yunbase_base::{durable_file, threads};
 use yunbase_consensus::{
     ClusterId, GroupId, GrpcNetwork, Host, HostOptions, LogEngine, Peer, RaftOptions, RaftRuntime,
 };
@@ -13,19 +20,12 @@ use yunbase_docdb::rocks::RocksStore;
 use yunbase_docdb::rocks_options::RocksShared;
 use yunbase_docdb::{Database, Options as DatabaseOptions};
 
-use super::now_ms;
-use crate::cluster::map::SharedMap;
-use crate::cluster::refresh;
 use crate::config::Config;
 use crate::group_runtime::GroupRuntime;
-use crate::identity::{DataDir, Identity, random_id};
 use crate::router::Router;
-use crate::scan_threads::ScanThreads;
-use crate::spill::SpillFolder;
 use crate::state_bridge::DatabaseState;
 use crate::surface::peer::PeerAddresses;
 use crate::tls::{Authority, NewKey, NodeCertificates};
-use crate::{durable_file, threads};
 
 /// Makes the first node of a new cluster: identity, authority and certificate, durable in an order in which a
 /// crash leaves either nothing that matters or all of it.

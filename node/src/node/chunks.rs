@@ -7,14 +7,14 @@ use std::time::Duration;
 use anyhow::Context as _;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
+use yunbase_base::call::Execute;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::identity::{DataDir, Identity};
 use yunbase_chunkstore::background::{self, Pace};
 use yunbase_chunkstore::{Store, StoreOptions, initialize_disk};
 
-use crate::call::Execute;
-use crate::cluster::map::SharedMap;
 use crate::config::Config;
 use crate::gateway;
-use crate::identity::{DataDir, Identity};
 use crate::router::Router;
 use crate::storage::blobs::layout::SharedLayout;
 use crate::storage::blobs::peers::ChunkPeers;
@@ -114,7 +114,7 @@ pub(super) fn files(
         retention: config.file_retention,
         ..StorageLimits::default()
     };
-    let clock = Arc::new(gateway::SystemClock);
+    let clock = Arc::new(yunbase_base::clock::SystemClock);
     Files::new(
         execute,
         blobs,

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use yunbase_base::call::Execute;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::identity::DataDir;
 use yunbase_functions::Gateway;
 use yunbase_functions::limits::RunnerLimits;
 
 use crate::auth::Auth;
-use crate::call::Execute;
-use crate::cluster::map::SharedMap;
 use crate::config::Config;
 use crate::forward::EndpointFactory;
 use crate::functions::{EngineConfig, EngineOptions, FunctionDependencies};
-use crate::gateway::Clock;
-use crate::identity::DataDir;
 use crate::router::Router;
 use crate::storage::Files;
 

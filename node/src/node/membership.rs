@@ -4,15 +4,15 @@ use std::time::{Duration, Instant};
 
 use tonic::transport::Endpoint;
 use tonic::{Response, Status};
-
-use crate::call::{Failure, Retry};
-use crate::cluster::join::JoinRefused;
-use crate::cluster::records::{
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::records::{
     ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
 };
-use crate::cluster::store::ClusterStore;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::identity::{DataDir, Identity, LogLost, random_id};
+
+use crate::cluster::join::JoinRefused;
 use crate::config::Config;
-use crate::identity::{DataDir, Identity, LogLost, random_id};
 use crate::peer_proto::membership_client::MembershipClient;
 use crate::peer_proto::{JoinRequest, JoinResponse};
 use crate::tls::{Authority, JoinToken, NewKey, NodeCertificates};
@@ -159,10 +159,10 @@ fn settle(
 /// log, which the marker is left in first.
 fn disk_id(data: &DataDir) -> Result<String, LogLost> {
     let path = data.path().join("disk");
-    let known: Option<String> = crate::durable_file::read(&path, "disk", 1)?;
+    let known: Option<String> = yunbase_base::durable_file::read(&path, "disk", 1)?;
     let id = data.claim_log(known.as_deref())?;
     if known.is_none() {
-        crate::durable_file::write(&path, "disk", 1, &id)?;
+        yunbase_base::durable_file::write(&path, "disk", 1, &id)?;
     }
     Ok(id)
 }

@@ -5,15 +5,15 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use yunbase_base::identity::DirLock;
+use yunbase_base::scan_threads::ScanThreads;
 use yunbase_chunkstore::Store;
 use yunbase_consensus::{Host, LogEngine};
 use yunbase_docdb::rocks_options::RocksShared;
 
 use super::chunks::CLOSE_TIMEOUT;
 use crate::functions::NodeFunctions;
-use crate::identity::DirLock;
 use crate::router::Router;
-use crate::scan_threads::ScanThreads;
 use crate::surface::inside::Inside;
 
 /// Longest wait for groups to stop as they are: a disk that does not answer must not keep the node.

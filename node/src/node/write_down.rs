@@ -3,17 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use yunbase_base::audit::record::Origin;
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::{NODES, NodeRecord};
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::durable_file;
+use yunbase_base::identity::{DataDir, Identity};
+
 use super::chunks::{self, ChunkDisks};
-use super::{membership, now_ms};
-use crate::audit::record::Origin;
+use super::membership;
 use crate::auth::Auth;
 use crate::cluster::founding;
-use crate::cluster::map::SharedMap;
-use crate::cluster::records::{NODES, NodeRecord};
-use crate::cluster::store::ClusterStore;
 use crate::config::Config;
-use crate::durable_file;
-use crate::identity::{DataDir, Identity};
 use crate::operators::Operators;
 use crate::tls::Authority;
 

@@ -3,9 +3,9 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use super::roles::{Action, Grant, Place, permits};
-use crate::audit::record::Origin;
-use crate::call::{Failure, Retry};
+use yunbase_base::audit::record::Origin;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::roles::{Action, Grant, Place, permits};
 
 /// An operator as one of its sign-ins proves it.
 #[derive(Debug, Clone, PartialEq, Eq)]

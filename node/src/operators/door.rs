@@ -6,16 +6,16 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Status};
+use yunbase_base::audit::record::Origin;
+use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::roles::{Action, Place};
 use yunbase_client::auth::Authorization;
 
 use super::access::Access;
-use super::roles::{Action, Place};
 use super::{Operators, is_access_token};
-use crate::audit::record::Origin;
 use crate::auth::{AuthError, Reason};
-use crate::call::{Caller, Failure, KeyDirectory, Retry};
-use crate::cluster::records::CLUSTER_ENV;
-use crate::node::now_ms;
 use crate::surface::client_address::ClientAddress;
 
 /// Longest that a call waits for this node to catch up with the cluster.
@@ -166,7 +166,7 @@ impl Door {
         place: Place<'_>,
     ) -> Result<(Admitted, Origin), Status> {
         let admitted = self.admit(request, method).await?;
-        let origin = admitted.origin(&crate::gateway::request_id());
+        let origin = admitted.origin(&yunbase_base::ids::request_id());
         if let Err(failure) = admitted.access.check(action, place) {
             if let Access::Operator(operator) = &admitted.access {
                 let env = match place {

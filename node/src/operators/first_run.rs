@@ -13,6 +13,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::watch;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::cluster::changes::{Changes, Kept};
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::durable_file;
 
 use super::access::by_operator;
 use super::manage::{OWNER, check_name, check_password};
@@ -21,11 +25,7 @@ use super::records::{
 };
 use super::sessions::signed_in;
 use super::{Operators, SignedIn};
-use crate::audit::record::{Act, Origin};
 use crate::auth::{AuthError, AuthResult, Counted, Reason, equal, hash, random_bytes};
-use crate::cluster::changes::{Changes, Kept};
-use crate::cluster::records::CLUSTER_ENV;
-use crate::durable_file;
 
 /// Pause between two looks of the node that holds the code whether there is an operator.
 const LOOK_INTERVAL: Duration = Duration::from_secs(10);

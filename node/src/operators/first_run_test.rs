@@ -2,9 +2,10 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
+use yunbase_base::roles::Role;
+use yunbase_base::testing::Bed;
+
 use super::*;
-use crate::auth::test_bed::Bed;
-use crate::operators::roles::Role;
 use crate::operators::test_bed::{PASSWORD, grant, node, origin};
 
 async fn add(operators: &Operators, code: &str, name: &str) -> Result<SignedIn, Reason> {

@@ -5,16 +5,15 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bson::RawBsonRef;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure};
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::Operators;
 use super::access::Access;
-use super::roles::{Action, Place};
 use crate::audit::OK;
-use crate::audit::record::{Act, Origin};
-use crate::call::{Call, CallFuture, Caller, Execute, Failure};
-use crate::router::TransactionCall;
-use crate::transactions::{Step, Transact};
 
 /// The code of creating a collection that exists.
 const ALREADY_THERE: &str = "DATABASE_COLLECTION_ALREADY_EXIST";
@@ -123,7 +122,7 @@ impl Gate {
                 Err(Failure::new(
                     "SYS_ERR",
                     format!("the operation was interrupted: {error}"),
-                    crate::call::Retry::SameSequence,
+                    yunbase_base::call::Retry::SameSequence,
                 ))
             })
         })

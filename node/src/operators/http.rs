@@ -16,11 +16,11 @@ use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
+use yunbase_base::audit::record::Origin;
+use yunbase_base::roles::Grant;
 
 use super::access::{Access, Operator};
-use super::roles::Grant;
 use super::{Operators, SignedIn};
-use crate::audit::record::Origin;
 use crate::auth::{AuthError, AuthResult, Reason};
 use crate::surface::client_address::ClientAddress;
 
@@ -135,7 +135,7 @@ impl Door {
         origin: Origin,
         work: impl AsyncFnOnce(&Origin) -> AuthResult<Value>,
     ) -> Response {
-        let request_id = crate::gateway::request_id();
+        let request_id = yunbase_base::ids::request_id();
         let origin = Origin {
             request_id: request_id.clone(),
             ..origin
@@ -194,10 +194,10 @@ mod tests {
     use axum::http::Request;
     use http_body_util::BodyExt as _;
     use tower::ServiceExt as _;
+    use yunbase_base::roles::Role;
+    use yunbase_base::testing::Bed;
 
     use super::*;
-    use crate::auth::test_bed::Bed;
-    use crate::operators::roles::Role;
     use crate::operators::test_bed::{PASSWORD, grant, node};
 
     async fn call(

@@ -1,10 +1,11 @@
 //! How long the audit logs keep what operators have done, and how it is found there.
 
+use yunbase_base::audit::limits::days_ms;
+use yunbase_base::audit::record::Act;
+use yunbase_base::testing::{Bed, ENV, OTHER_ENV};
+
 use super::test_bed::{node, origin};
-use crate::audit::limits::days_ms;
 use crate::audit::read::AuditQuery;
-use crate::audit::record::Act;
-use crate::auth::test_bed::{Bed, ENV, OTHER_ENV};
 
 #[tokio::test]
 async fn only_age_takes_entries_out() {

@@ -3,16 +3,15 @@
 //! owners at the same moment.
 
 use bson::doc;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::KeyDirectory;
+use yunbase_base::cluster::changes::{Changes, Kept};
+use yunbase_base::roles::{Grant, LAST_OWNER, Role};
 
 use super::limits::OperatorLimits;
 use super::records::{OPERATOR_SETUP, OPERATORS, OperatorRecord, SETUP_ID};
-pub use super::roles::LAST_OWNER;
-use super::roles::{Grant, Role};
 use super::{Operators, busy};
-use crate::audit::record::{Act, Origin};
 use crate::auth::{AuthError, AuthResult, Counted, Reason};
-use crate::call::KeyDirectory;
-use crate::cluster::changes::{Changes, Kept};
 
 /// What the first operator is.
 pub(super) const OWNER: Grant = Grant {
@@ -333,3 +332,6 @@ mod tests {
         }
     }
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::roles::LAST_OWNER;

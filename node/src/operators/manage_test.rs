@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use yunbase_base::roles::Role;
+use yunbase_base::testing::{Bed, ENV};
+
 use super::Operators;
 use super::records::{OPERATORS, OperatorRecord};
-use super::roles::Role;
 use super::test_bed::{PASSWORD, grant, node, origin};
 use crate::auth::Reason;
-use crate::auth::test_bed::{Bed, ENV};
 
 async fn bed() -> (Arc<Bed>, Arc<Operators>) {
     let bed = Bed::new();
@@ -102,7 +103,7 @@ async fn the_last_owner_stays_whoever_else_tries_at_the_same_time() {
     ] {
         let refused = refused.unwrap_err();
         assert_eq!(refused.reason, Reason::FailedPrecondition);
-        assert!(refused.message.starts_with(super::manage::LAST_OWNER));
+        assert!(refused.message.starts_with(yunbase_base::roles::LAST_OWNER));
     }
     operators
         .newcomer(&bed, "second", vec![grant(Role::Owner, None)])
@@ -115,7 +116,7 @@ async fn the_last_owner_stays_whoever_else_tries_at_the_same_time() {
         .await
         .unwrap();
     two.remove(&origin(), "second").await.unwrap();
-    let mut changes = crate::cluster::changes::Changes::default();
+    let mut changes = yunbase_base::cluster::changes::Changes::default();
     for owner in first.iter().filter(|known| known.record.is_owner()) {
         changes.expect(OPERATORS, owner).unwrap();
     }

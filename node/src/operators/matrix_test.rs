@@ -6,32 +6,30 @@ use std::time::{Duration, Instant};
 
 use bson::{RawDocumentBuf, rawdoc};
 use tonic::{Code, Request};
-use yunbase_client::proto::TryRulesRequest;
+use yunbase_base::audit::record::{collection_of, index_by_time};
+use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, ReadLevel};
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::roles::{Action, Place, Role, permits};
+use yunbase_base::scan_threads::ScanThreads;
+use yunbase_base::testing::{Bed, ENV, OTHER_ENV};
+use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_client::proto::functions_server::Functions as _;
 use yunbase_client::proto::insight_server::Insight as _;
 use yunbase_client::proto::rules_server::Rules as _;
-use yunbase_client::proto::{DeploySourceRequest, FunctionSourceRequest, SourceFile};
 use yunbase_client::proto::{
-    EventsRequest, FunctionFiguresRequest, SeriesRequest, SlowQueriesRequest,
+    DeploySourceRequest, EventsRequest, FunctionFiguresRequest, FunctionSourceRequest,
+    SeriesRequest, SlowQueriesRequest, SourceFile, TryRulesRequest,
 };
 use yunbase_docdb::op::{FindOp, IndexField, IndexSpec, Op, OpReply, UpdateOp};
 
 use super::access::{Access, Operator};
 use super::door::Door;
 use super::gate::Gate;
-use super::roles::{Action, Place, Role, permits};
 use super::test_bed::{grant, node};
 use crate::audit::read::AuditQuery;
-use crate::audit::record::{collection_of, index_by_time};
-use crate::auth::test_bed::{Bed, ENV, OTHER_ENV};
-use crate::call::{Call, CallFuture, Caller, Execute, Failure, ReadLevel};
-use crate::cluster::records::CLUSTER_ENV;
 use crate::functions::kit::Kit;
 use crate::insight::{InsightService, Others, Recorder};
-use crate::router::TransactionCall;
 use crate::rules::service::RulesService;
-use crate::scan_threads::ScanThreads;
-use crate::transactions::{Step, Transact};
 
 /// Action, owner, developer, viewer: written down once more, so that a slip in the code's table is found.
 const EXPECTED: &[(&str, bool, bool, bool)] = &[

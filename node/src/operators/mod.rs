@@ -26,7 +26,6 @@ pub mod http;
 pub mod limits;
 pub mod manage;
 pub mod records;
-pub mod roles;
 pub mod scans;
 pub mod service;
 mod sessions;
@@ -43,15 +42,16 @@ use tokio::sync::Semaphore;
 pub use limits::OperatorLimits;
 pub use sessions::{SignedIn, is_access_token};
 
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::Failure;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::roles::Action;
+
 use crate::audit::Audit;
-use crate::audit::record::{Act, Origin};
 use crate::auth::{Auth, AuthError, AuthResult, Reason, Scope};
-use crate::call::Failure;
-use crate::cluster::records::CLUSTER_ENV;
-use crate::cluster::store::ClusterStore;
-use crate::gateway::Clock;
 use access::Operator;
-use roles::Action;
 
 /// The operators of a cluster, as one node knows them.
 pub struct Operators {
@@ -160,3 +160,6 @@ mod scans_test;
 mod sessions_test;
 #[cfg(test)]
 pub(crate) mod test_bed;
+
+// Paths of release 0.1.0.
+pub use yunbase_base::roles;

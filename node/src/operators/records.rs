@@ -1,8 +1,7 @@
 //! The documents of operators, in the cluster's own environment.
 
 use serde::{Deserialize, Serialize};
-
-use super::roles::{Grant, Role};
+use yunbase_base::roles::{Grant, Role};
 
 /// Operators: [`OperatorRecord`].
 pub const OPERATORS: &str = "operators";

@@ -12,14 +12,14 @@ use std::net::IpAddr;
 
 use bson::doc;
 use tokio::time::{Instant, sleep, timeout_at};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::cluster::changes::{Changes, Kept};
 
 use super::access::{Operator, by_operator};
 use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS, OPERATORS, ScanAnswer, ScanRecord};
 use super::sessions::signed_in;
 use super::{Operators, SignedIn, busy};
-use crate::audit::record::{Act, Origin};
 use crate::auth::{AuthError, AuthResult, Counted, Reason, equal, hash, random_bytes};
-use crate::cluster::changes::{Changes, Kept};
 
 /// What the browser gets that begins a scan.
 pub struct Begun {

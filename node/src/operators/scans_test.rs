@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use yunbase_base::audit::record::Origin;
+use yunbase_base::roles::Role;
+use yunbase_base::testing::Bed;
+
 use super::limits::OperatorLimits;
-use super::roles::Role;
 use super::scans::{Begun, Taken};
 use super::test_bed::{grant, node, origin};
 use super::{Operators, SignedIn};
-use crate::audit::record::Origin;
-use crate::auth::test_bed::Bed;
 use crate::auth::{AuthResult, Reason};
 
 /// Two nodes, and `root` who holds a phone that is signed in.

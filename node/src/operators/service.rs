@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use tonic::{Code, Request, Response, Status};
+use yunbase_base::audit::record::Origin;
+use yunbase_base::roles::{Action, Grant, Place, Role};
 use yunbase_client::proto;
 use yunbase_client::proto::operators_server::{Operators as OperatorsRpc, OperatorsServer};
 
 use super::access::{Access, Operator};
 use super::door::{Door, address_of};
 use super::records::{OperatorRecord, OperatorSession};
-use super::roles::{Action, Grant, Place, Role};
 use super::scans::Taken;
 use super::{Operators, SignedIn};
-use crate::audit::record::Origin;
 use crate::auth::{AuthError, AuthResult, Reason};
 
 /// Largest request: none holds more than a name, a password and some roles.
@@ -65,7 +65,7 @@ impl OperatorsService {
                 "this method requires a signed-in operator and cannot be called with a key",
             )
         })?;
-        Ok((operator, admitted.origin(&crate::gateway::request_id())))
+        Ok((operator, admitted.origin(&yunbase_base::ids::request_id())))
     }
 
     /// Lets in an operator about itself, and who may do `action` to operators about everybody. Answers with whom the
@@ -81,7 +81,7 @@ impl OperatorsService {
         if let Access::Operator(own) = &admitted.access
             && (name.is_empty() || own.name == name.to_lowercase())
         {
-            let origin = admitted.origin(&crate::gateway::request_id());
+            let origin = admitted.origin(&yunbase_base::ids::request_id());
             return Ok((own.name.clone(), origin, Some((**own).clone())));
         }
         let origin = self.manage(request, method, action).await?;
@@ -100,7 +100,7 @@ fn full(method: &str) -> String {
 
 /// Somebody who has not proved anything yet.
 fn stranger<T>(request: &Request<T>) -> Origin {
-    Access::User.origin(address_of(request), &crate::gateway::request_id())
+    Access::User.origin(address_of(request), &yunbase_base::ids::request_id())
 }
 
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.

@@ -9,16 +9,16 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bson::doc;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::cluster::changes::{Changes, Kept};
+use yunbase_base::cluster::records::CLUSTER_ENV;
 
 use super::access::{Operator, by_operator};
 use super::records::{OPERATOR_SESSIONS, OPERATORS, OperatorRecord, OperatorSession};
 use super::{Operators, busy};
-use crate::audit::record::{Act, Origin};
 use crate::auth::{
     AuthError, AuthResult, Counted, Reason, RefreshToken, equal, hash, keyed, random_bytes,
 };
-use crate::cluster::changes::{Changes, Kept};
-use crate::cluster::records::CLUSTER_ENV;
 
 /// What every access token begins with, so that the doors tell it from other credentials.
 const ACCESS_PREFIX: &str = "yop_";

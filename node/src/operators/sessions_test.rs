@@ -3,12 +3,13 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use yunbase_base::roles::Role;
+use yunbase_base::testing::Bed;
+
 use super::limits::OperatorLimits;
-use super::roles::Role;
 use super::test_bed::{PASSWORD, grant, node, origin};
 use super::{Operators, SignedIn};
 use crate::auth::Reason;
-use crate::auth::test_bed::Bed;
 
 async fn bed() -> (Arc<Bed>, Arc<Operators>, Arc<Operators>) {
     let bed = Bed::new();

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use bson::{Document, doc};
 use tokio::sync::watch;
+use yunbase_base::cluster::changes::Kept;
+use yunbase_base::leadership::Lead;
 use yunbase_consensus::GroupId;
 
 use super::Operators;
 use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS};
 use crate::auth::AuthResult;
-use crate::cluster::changes::Kept;
-use crate::leadership::Lead;
 
 /// How often.
 const INTERVAL: Duration = Duration::from_secs(600);

@@ -3,16 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::roles::{Grant, Role};
+use yunbase_base::audit::record::{AuditRecord, Origin};
+use yunbase_base::call::Execute;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::roles::{Grant, Role};
+use yunbase_base::testing::Bed;
+
 use super::{OperatorLimits, Operators, SignedIn};
 use crate::audit::Audit;
 use crate::audit::read::AuditQuery;
-use crate::audit::record::{AuditRecord, Origin};
-use crate::auth::test_bed::Bed;
 use crate::auth::testing::auth_node;
-use crate::call::Execute;
-use crate::cluster::records::CLUSTER_ENV;
-use crate::cluster::store::ClusterStore;
 
 pub(crate) const PASSWORD: &str = "correct horse battery";
 

@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use bson::{RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
-
-use crate::call::{Caller, Failure, KeyDirectory, Retry};
-use crate::node::now_ms;
+use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
+use yunbase_base::clock::now_ms;
 
 /// Collections whose names begin so belong to the system.
 const SYSTEM_PREFIXES: [&str; 2] = ["_sys.", "_cluster."];

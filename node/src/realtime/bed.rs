@@ -9,6 +9,10 @@ use bson::{Document, RawDocumentBuf};
 use futures::future::BoxFuture;
 use serde_json::{Map, Value};
 use tokio::sync::watch;
+use yunbase_base::call::{Failure, KeyDirectory, Retry};
+use yunbase_base::ejson::{Dialect, write_document};
+use yunbase_base::scan_threads::ScanThreads;
+use yunbase_base::seal::Seal;
 use yunbase_docdb::change_log::{Changes, ChangesError, Retention};
 use yunbase_docdb::memory::MemoryStore;
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
@@ -20,10 +24,6 @@ use super::hub::Hub;
 use super::limits::Limits;
 use super::query::WatchQuery;
 use super::source::{ChangeSource, Sources, find_in};
-use crate::call::{Failure, KeyDirectory, Retry};
-use crate::gateway::ejson::{Dialect, write_document};
-use crate::scan_threads::ScanThreads;
-use crate::seal::Seal;
 
 pub(crate) const ENV: &str = "env-1";
 /// Key of the seal.

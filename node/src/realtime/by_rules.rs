@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use bson::{RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
+use yunbase_base::call::{Caller, Failure};
 
 use super::access::{Access, Grant, KeysOnly, Standing};
 use crate::auth::Auth;
-use crate::call::{Caller, Failure};
 use crate::router::Router;
 use crate::rules::fill_in;
 use crate::rules::refusal::DENIED;

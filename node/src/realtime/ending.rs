@@ -1,11 +1,11 @@
 //! What ends the watches of end users: the change log tells of new access rules and of sign-ins that were ended, and a
 //! watch gets nothing from there on.
 
+use yunbase_base::call::{EndUser, Failure, Retry};
+use yunbase_base::collections::SESSIONS;
 use yunbase_docdb::change_log::{Change, ChangeKind};
 
 use super::query::WatchQuery;
-use crate::auth::records::SESSIONS;
-use crate::call::{EndUser, Failure, Retry};
 
 /// A change that ends watches.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -8,11 +8,11 @@ use std::fmt::Write as _;
 use std::sync::{Arc, OnceLock};
 
 use bson::{RawBson, RawBsonRef, RawDocumentBuf};
+use yunbase_base::ejson::{self, Dialect, write_document, write_json_string, write_value};
 use yunbase_docdb::Error;
 use yunbase_docdb::change_log::{Change, ChangeKind};
 
 use super::fields::FieldChanges;
-use crate::gateway::ejson::{self, Dialect, write_document, write_json_string, write_value};
 
 /// What happened to the document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,8 +7,7 @@
 use std::collections::HashMap;
 
 use bson::{RawBsonRef, RawDocument};
-
-use crate::gateway::ejson::{self, Dialect, write_json_string, write_value};
+use yunbase_base::ejson::{self, Dialect, write_json_string, write_value};
 
 /// More changed paths than this are told as changes of the top-level fields.
 const PATHS_MAX: usize = 256;

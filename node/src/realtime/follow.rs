@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use yunbase_base::call::{EndUser, Failure, Retry};
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::{Change, ChangeKind, ChangesError};
 
@@ -18,7 +19,6 @@ use super::outbox::{Subscriber, Texts};
 use super::query::{QueryKey, WatchQuery};
 use super::registry::Registry;
 use super::source::ChangeSource;
-use crate::call::{EndUser, Failure, Retry};
 
 /// Longest that a limited result may take to be read anew: all other watches of the group wait meanwhile.
 const REFILL_TIMEOUT: Duration = Duration::from_secs(2);

@@ -8,6 +8,8 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use serde_json::Value;
 use tokio::sync::oneshot;
+use yunbase_base::call::{EndUser, LoginType};
+use yunbase_base::collections::SESSIONS;
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::Retention;
 use yunbase_docdb::op::Op;
@@ -21,8 +23,6 @@ use super::outbox::{Next, Outbox, Subscriber, Watch};
 use super::query::{Compiled, WatchQuery};
 use super::replay::{self, Replay, Replayed};
 use super::source::ChangeSource as _;
-use crate::auth::records::SESSIONS;
-use crate::call::{EndUser, LoginType};
 
 fn limits() -> Arc<Limits> {
     Arc::new(Limits {

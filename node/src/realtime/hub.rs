@@ -9,6 +9,10 @@ use std::time::Instant;
 use bson::RawDocumentBuf;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot, watch};
+use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::scan_threads::ScanThreads;
+use yunbase_base::seal::Seal;
 use yunbase_docdb::Position;
 
 use super::access::{Access, Grant, Standing};
@@ -24,10 +28,6 @@ use super::query_id::{QueryId, fingerprint};
 use super::replay::{Replay, Replayed};
 use super::source::{ChangeSource, Sources};
 use super::tasks::GroupTasks;
-use crate::call::{Caller, Failure, KeyDirectory, Retry};
-use crate::node::now_ms;
-use crate::scan_threads::ScanThreads;
-use crate::seal::Seal;
 
 /// Number of the first result. Events are numbered from the next one.
 const FIRST_NUMBER: u64 = 1;

@@ -3,10 +3,10 @@
 use bson::{RawDocumentBuf, rawdoc};
 use serde::Deserialize;
 use serde_json::value::RawValue;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::{self, Root, write_json_string};
 
 use super::limits::Limits;
-use crate::call::{Failure, Retry};
-use crate::gateway::ejson::{self, Root, write_json_string};
 
 /// Nesting of queries.
 const DEPTH_MAX: usize = 100;

@@ -65,9 +65,8 @@ use std::sync::Arc;
 
 use axum::routing::get;
 use tokio::sync::watch;
-
-use crate::call::{Caller, Failure, KeyDirectory};
-use crate::scan_threads::ScanThreads;
+use yunbase_base::call::{Caller, Failure, KeyDirectory};
+use yunbase_base::scan_threads::ScanThreads;
 
 pub(crate) use stream::{ResultChange, ResultStream, StreamQuery, Turn, interrupted};
 
@@ -84,7 +83,7 @@ impl Realtime {
         sources: impl source::Sources,
         access: Arc<dyn access::Access>,
         keys: Arc<dyn KeyDirectory>,
-        seal: crate::seal::Seal,
+        seal: yunbase_base::seal::Seal,
         limits: limits::Limits,
         scan_threads: ScanThreads,
         stop: watch::Receiver<bool>,
@@ -125,13 +124,13 @@ impl Realtime {
 /// Gives out tickets for sockets.
 #[derive(Clone)]
 pub struct Tickets {
-    seal: crate::seal::Seal,
+    seal: yunbase_base::seal::Seal,
     life_ms: i64,
 }
 
 impl Tickets {
     /// Tickets under `seal`, in force for as long as `limits` say.
-    pub fn new(seal: crate::seal::Seal, limits: &limits::Limits) -> Self {
+    pub fn new(seal: yunbase_base::seal::Seal, limits: &limits::Limits) -> Self {
         Self {
             seal,
             life_ms: i64::try_from(limits.ticket_life.as_millis()).unwrap_or(i64::MAX),

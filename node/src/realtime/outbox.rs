@@ -10,12 +10,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use yunbase_base::call::EndUser;
 
-use super::event;
 use super::limits::Limits;
-use super::message;
 use super::metrics::Counters;
-use crate::call::EndUser;
+use super::{event, message};
 
 /// A watch of a socket, as the socket and whoever feeds it share it.
 #[derive(Debug)]

@@ -3,10 +3,10 @@
 use bincode::Options as _;
 use bson::RawDocumentBuf;
 use serde::{Deserialize, Serialize};
+use yunbase_base::seal::{Kind, Seal};
 use yunbase_docdb::{Position, raw_bson};
 
 use super::query::WatchQuery;
-use crate::seal::{Kind, Seal};
 
 const VERSION: u8 = 1;
 

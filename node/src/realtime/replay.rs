@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
+use yunbase_base::call::{Failure, Retry};
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::{Change, ChangesError};
 
@@ -17,7 +18,6 @@ use super::limits::Limits;
 use super::outbox::Texts;
 use super::registry::Registry;
 use super::source::ChangeSource;
-use crate::call::{Failure, Retry};
 
 /// Longest pass: the clients that wait for it give up soon after.
 const PASS_TIMEOUT: Duration = Duration::from_secs(8);

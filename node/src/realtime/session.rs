@@ -7,6 +7,8 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::clock::now_ms;
 
 use super::access::Standing;
 use super::hub::{Hub, Opening};
@@ -14,8 +16,6 @@ use super::message::{self, Inbound, InitWatch, LoginProof, Resume};
 use super::metrics::Counted;
 use super::outbox::{Outbox, Watch};
 use super::ticket;
-use crate::call::{Caller, Failure, Retry};
-use crate::node::now_ms;
 
 /// Longest name that a client may give to a watch or a request.
 const NAME_BYTES_MAX: usize = 256;

@@ -11,13 +11,13 @@ use tokio::sync::watch;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+use yunbase_base::call::{Caller, EndUser, KeyDirectory, LoginType, SecretKey};
+use yunbase_base::clock::now_ms;
+use yunbase_base::seal::Seal;
 
 use super::bed::{Bed, ENV, SEAL, Subscriber};
 use super::limits::Limits;
 use super::{PATH, Realtime, Tickets};
-use crate::call::{Caller, EndUser, KeyDirectory, LoginType, SecretKey};
-use crate::node::now_ms;
-use crate::seal::Seal;
 
 /// One key and one environment.
 struct Keys;

@@ -8,13 +8,13 @@ use std::time::Instant;
 use bson::RawDocumentBuf;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
+use yunbase_base::call::{Failure, Retry};
 use yunbase_docdb::change_log::{Changes, ChangesError};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 use yunbase_docdb::{Budget, Database, Position};
 
 use super::limits::Limits;
 use super::query::WatchQuery;
-use crate::call::{Failure, Retry};
 
 /// A replica of a group, as watches need it.
 pub trait ChangeSource: Send + Sync + 'static {

@@ -10,6 +10,9 @@ use std::time::{Duration, Instant};
 
 use bson::{RawBson, RawDocumentBuf};
 use tokio::sync::{Semaphore, mpsc, watch};
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::scan_threads::ScanThreads;
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::ChangesError;
 
@@ -22,9 +25,6 @@ use super::message::invalid;
 use super::metrics::Counted;
 use super::query::WatchQuery;
 use super::source::ChangeSource;
-use crate::call::{Caller, Failure, Retry};
-use crate::node::now_ms;
-use crate::scan_threads::ScanThreads;
 
 /// Pause behind a read of the log: what comes meanwhile is read at once.
 const READ_PAUSE: Duration = Duration::from_millis(20);

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, VecDeque};
 use bson::{Document, doc};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
+use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_docdb::change_log::Retention;
 use yunbase_docdb::op::Op;
 
 use super::*;
-use crate::call::{KeyDirectory, SecretKey};
 use crate::realtime::Realtime;
 use crate::realtime::bed::{Bed, ENV, raw};
 

@@ -1,9 +1,8 @@
 //! Tickets: what `auth.wsWebSign` gives out and a socket's `LOGIN` presents, on this node or another.
 
 use serde::{Deserialize, Serialize};
-
-use crate::call::{Caller, EndUser, Failure, Retry};
-use crate::seal::{Kind, Seal};
+use yunbase_base::call::{Caller, EndUser, Failure, Retry};
+use yunbase_base::seal::{Kind, Seal};
 
 /// Longest ticket that is looked at.
 const TICKET_BYTES_MAX: usize = 4096;
@@ -75,7 +74,7 @@ pub(crate) fn check(seal: &Seal, env: &str, text: &str, now_ms: i64) -> Result<C
 
 #[cfg(test)]
 mod tests {
-    use crate::call::LoginType;
+    use yunbase_base::call::LoginType;
 
     use super::*;
 

@@ -1,14 +1,14 @@
 //! The router's answers to background jobs: which groups this node leads, and their change logs.
 
 use tokio::sync::watch;
+use yunbase_base::leadership::{GroupLog, Lead, Led};
+use yunbase_base::mutant;
 use yunbase_consensus::GroupId;
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::{Changes, ChangesError};
 
 use super::Router;
 use crate::group_runtime::GroupRuntime;
-use crate::leadership::{GroupLog, Lead, Led};
-use crate::mutant;
 
 impl Lead for Router {
     fn led(&self) -> Vec<Led> {

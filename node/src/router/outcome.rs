@@ -1,7 +1,8 @@
 //! What the failure of an attempt says about the call as a whole.
 
+use yunbase_base::call::{Failure, Retry};
+
 use super::user::CHANGED;
-use crate::call::{Failure, Retry};
 use crate::group_runtime::Attempt;
 
 /// Something may have happened, and nobody knows.

@@ -8,19 +8,19 @@ mod inside;
 use std::time::Instant;
 
 use bson::{RawDocumentBuf, doc};
+use yunbase_base::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, check_collection};
+use yunbase_base::clock::now_ms;
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb::op::{Op, OpReply};
 use yunbase_docdb::transaction::RequiredDocument;
 
 use super::Router;
-use crate::auth::records::SESSIONS;
-use crate::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, check_collection};
 use crate::forward::ForwardError;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure};
-use crate::node::now_ms;
 use crate::rules::refusal::DENIED;
 use crate::rules::{Denial, subject_of};
-pub use crate::transact::TransactionCall;
-use crate::transactions::{CONFLICT, FAIL, Registry, Step, conflict};
+use crate::transactions::{CONFLICT, FAIL, Registry, conflict};
 use inside::InTransaction;
 
 impl Router {

@@ -4,17 +4,17 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
+use yunbase_base::call::{Caller, Failure};
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 
-use crate::auth::records::SESSIONS;
-use crate::call::{Caller, Failure};
-use crate::router::transaction::TransactionCall;
 use crate::router::user::tests::{Pair, Side, as_admin, call, pair};
 use crate::rules::refusal::DENIED;
 use crate::rules::testing::{
     ENV, count, find, found, insert, raw, remove, set, update, update_all, upsert, user,
 };
-use crate::transactions::{CONFLICT, NOT_EXIST, Step};
+use crate::transactions::{CONFLICT, NOT_EXIST};
 
 fn administrator() -> Caller {
     Caller::Administrator {

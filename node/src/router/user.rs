@@ -6,12 +6,12 @@ use std::time::Instant;
 
 use bson::{Bson, Document, RawDocument, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
+use yunbase_base::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence};
+use yunbase_base::clock::now_ms;
 use yunbase_consensus::GroupId;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 
 use super::Router;
-use crate::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence};
-use crate::node::now_ms;
 use crate::rules::limits::RECOMPILATIONS_MAX;
 use crate::rules::refusal::DENIED;
 use crate::rules::{Asker, Collections, Denial, Documents, InForce, Rules, enforce, subject_of};
@@ -305,4 +305,4 @@ impl Documents for GroupDocuments<'_> {
 
 #[cfg(test)]
 #[path = "user_test.rs"]
-pub(super) mod tests;
+pub(crate) mod tests;

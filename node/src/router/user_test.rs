@@ -8,6 +8,10 @@ use std::time::{Duration, Instant};
 use bson::doc;
 use tokio::net::TcpListener;
 use tonic::transport::server::TcpIncoming;
+use yunbase_base::call::Execute as _;
+use yunbase_base::cluster::map::{ClusterMap, SharedMap};
+use yunbase_base::scan_threads::ScanThreads;
+use yunbase_base::spill::SpillFolder;
 use yunbase_consensus::{
     ClusterId, GrpcNetwork, Host, HostOptions, LogEngine, LogOptions, Peer, RaftOptions,
     plain_endpoints,
@@ -16,15 +20,11 @@ use yunbase_docdb::memory::MemoryStore;
 use yunbase_docdb::{Database, Options};
 
 use super::*;
-use crate::call::Execute as _;
-use crate::cluster::map::{ClusterMap, SharedMap};
 use crate::forward::{ForwardPool, ForwardServer};
 use crate::group_runtime::GroupRuntime;
 use crate::peer_proto::forward_server;
 use crate::router::RouterHandle;
 use crate::rules::testing::{ENV, find, found, insert, raw, remove, update_all, user};
-use crate::scan_threads::ScanThreads;
-use crate::spill::SpillFolder;
 use crate::state_bridge::DatabaseState;
 
 const GROUP: GroupId = GroupId(1);

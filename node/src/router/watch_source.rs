@@ -9,13 +9,13 @@ use bson::RawDocumentBuf;
 use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
+use yunbase_base::call::{Failure, Retry};
 use yunbase_consensus::GroupId;
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::{Changes, ChangesError};
 use yunbase_docdb::kv::StorageError;
 use yunbase_docdb::op::FindOp;
 
-use crate::call::{Failure, Retry};
 use crate::forward::codec::{ForwardBody, ForwardResponse};
 use crate::group_runtime::GroupRuntime;
 use crate::realtime::limits::Limits;

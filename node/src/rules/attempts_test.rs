@@ -23,7 +23,7 @@ fn mine_and_yours(access: &Document) -> World {
     )
 }
 
-pub(super) fn code(result: Result<OpReply, crate::call::Failure>) -> String {
+pub(super) fn code(result: Result<OpReply, yunbase_base::call::Failure>) -> String {
     match result {
         Ok(reply) => format!("{reply:?}"),
         Err(failure) => failure.code.into_owned(),

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use bson::RawDocument;
 use moka::sync::Cache;
+use yunbase_base::call::Failure;
 
 use super::access::Rules;
 use super::limits::CACHED_RULES_MAX;
 use super::refusal::denied;
-use crate::call::Failure;
 
 /// Environment, collection, version.
 type Key = (Box<str>, Box<str>, u64);

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use bson::{Bson, Document, RawBsonRef, RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
+use yunbase_base::call::{EndUser, Failure, malformed};
 use yunbase_docdb::filter::{Filter, FilterContext};
 use yunbase_docdb::op::{FindOp, Op, UpdateOp};
 use yunbase_docdb::update::{Update, UpdateContext, replace};
@@ -24,8 +25,7 @@ use super::implies::Facts;
 use super::limits::REQUEST_GETS_MAX;
 use super::owner::{OWNER, check_update, fill_in, owned};
 use super::pipeline;
-use super::refusal::{denied, malformed};
-use crate::call::{EndUser, Failure};
+use super::refusal::denied;
 
 /// Reads documents for `get()` in rules: in the same environment, linearizably, with the node's own rights.
 pub trait Documents: Send + Sync {

@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, HashMap};
 
 use bson::{Bson, RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
+use yunbase_base::call::EndUser;
 use yunbase_docdb::value;
 
 use super::ast::{AuthField, Comparison, Expr, Expression, Kind, Piece, Span};
 use super::condition::{Check, Condition, Test};
 use super::parse::key_of;
-use crate::call::EndUser;
 
 /// Names a document that a rule reads.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

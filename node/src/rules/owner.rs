@@ -1,11 +1,11 @@
 //! `_openid`, the field that says whose a document is, and `{openid}`, its placeholder in queries.
 
 use bson::{Bson, Document, RawDocument, RawDocumentBuf};
+use yunbase_base::call::{EndUser, Failure, malformed};
 use yunbase_docdb::update::{Update, UpdateContext};
 use yunbase_docdb::value::check_document;
 
-use super::refusal::{denied, malformed};
-use crate::call::{EndUser, Failure};
+use super::refusal::denied;
 
 /// The field that the server sets on the documents of end users.
 pub const OWNER: &str = "_openid";

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use bson::{Bson, Document, RawDocumentBuf};
+use yunbase_base::call::{EndUser, Failure, malformed};
+use yunbase_base::joins::joined_by;
 
 use super::limits::JOINED_COLLECTIONS_MAX;
 use super::owner::{fill_in, fill_in_document, mentions_owner};
-use super::refusal::{denied, malformed};
-use crate::call::{EndUser, Failure};
-use crate::joins::joined_by;
+use super::refusal::denied;
 
 /// A pipeline as an end user may send it.
 pub(super) struct Pipeline {

@@ -2,10 +2,10 @@
 //! rules follow from such queries as from others.
 
 use bson::{Document, doc};
+use yunbase_base::call::Failure;
 use yunbase_docdb::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
 
 use super::testing::{ENV, World, count, find, found, raw, remove, update_all, user};
-use crate::call::Failure;
 
 fn point(x: f64) -> Document {
     doc! { "type": "Point", "coordinates": [x, 0.0] }

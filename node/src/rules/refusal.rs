@@ -1,7 +1,6 @@
 //! The refusals of rules. None holds anything of a document.
 
-pub(crate) use crate::call::malformed;
-use crate::call::{Failure, Retry};
+use yunbase_base::call::{Failure, Retry};
 
 /// The code of everything that rules do not allow.
 pub const DENIED: &str = "DATABASE_PERMISSION_DENIED";

@@ -11,6 +11,11 @@ use tokio::runtime::Handle;
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::timeout_at;
 use tonic::{Request, Response, Status};
+use yunbase_base::call::{Call, Caller, EndUser, Execute, Failure, LoginType, ReadLevel, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::collections::FILES;
+use yunbase_base::roles::{self, Place};
+use yunbase_base::scan_threads::ScanThreads;
 use yunbase_client::proto::rules_server::{Rules as RulesRpc, RulesServer};
 use yunbase_client::proto::{RulePart, TrialUser, TryRulesRequest, TryRulesResponse};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
@@ -21,13 +26,8 @@ use super::limits::{TRIALS_MAX, TRIED_DOCUMENT_BYTES_MAX};
 use super::refusal::DENIED;
 use super::trial::{Part, Trial, Verdict, explain, test};
 use super::{Action, Asker, Documents};
-use crate::call::{Call, Caller, EndUser, Execute, Failure, LoginType, ReadLevel, Retry};
 use crate::data_service::{document, status_of};
-use crate::node::now_ms;
 use crate::operators::door::Door;
-use crate::operators::roles::{self, Place};
-use crate::scan_threads::ScanThreads;
-use crate::storage::record::FILES;
 
 const TRY: &str = "/yunbase.v1.Rules/Try";
 /// Largest request: some documents of the size that is tried.

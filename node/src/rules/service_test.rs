@@ -1,7 +1,8 @@
 //! Trials of rules as the service carries them out, over real documents.
 
+use yunbase_base::testing::{Bed, ENV};
+
 use super::*;
-use crate::auth::test_bed::{Bed, ENV};
 use crate::operators::test_bed::node;
 
 struct Stage {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bson::{Document, doc};
+use yunbase_base::call::{EndUser, Failure, LoginType};
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::refusal::DENIED;
@@ -10,7 +11,6 @@ use super::testing::{
     World, count, find, found, insert, remove, set, update, update_all, upsert, user,
 };
 use super::{Action, Rules};
-use crate::call::{EndUser, Failure, LoginType};
 
 const C: &str = "things";
 

@@ -6,12 +6,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bson::{Bson, Document, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
+use yunbase_base::call::{EndUser, Failure, LoginType};
 use yunbase_docdb::memory::MemoryStore;
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_docdb::{Budget, Database, Entry, Options, Step, WritePlan};
 
 use super::{Asker, Collections, Documents, InForce, Rules, enforce};
-use crate::call::{EndUser, Failure, LoginType};
 
 pub(crate) const ENV: &str = "demo";
 pub(crate) const NOW_MS: i64 = 1_700_000_000_000;

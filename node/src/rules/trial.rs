@@ -4,6 +4,7 @@
 //! would have to say is left out of account.
 
 use bson::{Bson, RawDocument, RawDocumentBuf, doc};
+use yunbase_base::call::Failure;
 
 use super::access::{Action, Permission, Rules};
 use super::ast::{Expr, Expression};
@@ -13,7 +14,6 @@ use super::fold::{Data, Fetched, Folder, Scope, Stop, Subject, Value};
 use super::limits::{EXPLAINED_VALUE_BYTES_MAX, REQUEST_GETS_MAX};
 use super::owner::OWNER;
 use super::refusal::denied;
-use crate::call::Failure;
 
 /// A request as far as rules look at it.
 #[derive(Clone, Copy)]
@@ -55,7 +55,7 @@ impl<'a> Trial<'a> {
             Failure::new(
                 "INVALID_PARAM",
                 format!("`{}` requires the `{what}` document", self.action.as_str()),
-                crate::call::Retry::Never,
+                yunbase_base::call::Retry::Never,
             )
         };
         let before = || self.before.ok_or_else(|| missing("before"));

@@ -16,14 +16,15 @@ use std::time::{Duration, Instant};
 
 use bson::{Bson, Document, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
+use yunbase_base::call::{Call, Caller, EndUser, Execute, Failure, ReadLevel, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::collections::FILES;
+use yunbase_base::system_store::Scope;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 
 use super::error::{StorageError, StorageResult};
-use super::files::Scope;
 use super::path::FilePath;
-use super::record::{FILES, FileRecord};
-use crate::call::{Call, Caller, EndUser, Execute, Failure, ReadLevel, Retry};
-use crate::node::now_ms;
+use super::record::FileRecord;
 use crate::rules::access::Permission;
 use crate::rules::refusal::DENIED;
 use crate::rules::trial::{Trial, test};

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bson::{Document, doc};
+use yunbase_base::call::CallFuture;
 
 use super::*;
-use crate::call::CallFuture;
 use crate::rules::testing::{ENV, World, user};
 
 /// The database as the node's own calls reach it.

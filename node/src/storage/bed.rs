@@ -20,19 +20,20 @@ use tonic::Status;
 use tonic::service::Routes;
 use tonic::transport::Endpoint;
 use tonic::transport::server::TcpIncoming;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::ClusterMap;
+use yunbase_base::cluster::records::{NodeRecord, SettingsRecord};
+use yunbase_base::system_store::Scope;
+use yunbase_base::testing::{Bed as Documents, ENV};
 use yunbase_chunkstore::{Edges, Store, StoreOptions, initialize_disk};
 
 use super::blobs::layout::SharedLayout;
 use super::blobs::peers::ChunkPeers;
 use super::blobs::server::ChunkService;
 use super::blobs::{BlobLimits, Blobs};
-use super::files::{Condition, Files, NewFile, Scope};
+use super::files::{Condition, Files, NewFile};
 use super::path::FilePath;
 use super::{FileRecord, StorageLimits, StorageResult};
-use crate::auth::test_bed::{Bed as Documents, ENV};
-use crate::cluster::map::ClusterMap;
-use crate::cluster::records::{NodeRecord, SettingsRecord};
-use crate::gateway::Clock;
 use crate::peer_proto::chunks_server::ChunksServer;
 
 /// As the nodes of the test have it.

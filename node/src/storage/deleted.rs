@@ -1,10 +1,12 @@
 //! Deleted files: kept for a while, listed, and brought back.
 
+use yunbase_base::collections::FILES;
+use yunbase_base::system_store::{Changes, Scope};
+
 use super::error::{StorageError, StorageResult};
-use super::files::{Files, Scope};
+use super::files::Files;
 use super::limits::LIST_FILES_MAX;
-use super::record::{DELETED_FILES, DeletedRecord, FILES, FileRecord};
-use crate::system_store::Changes;
+use super::record::{DELETED_FILES, DeletedRecord, FileRecord};
 
 /// A page of deleted files.
 #[derive(Debug, Clone, Default, PartialEq)]

@@ -5,14 +5,15 @@ use std::time::{Duration, Instant};
 
 use bson::spec::BinarySubtype;
 use bson::{Binary, doc};
+use yunbase_base::call::Failure;
+use yunbase_base::collections::FILES;
+use yunbase_base::system_store::{Scope, raw, unexpected};
 use yunbase_chunkstore::ChunkHash;
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::error::{StorageError, StorageResult};
-use super::files::{Files, PIN_STEP, Scope};
-use super::record::{FILES, FileRecord};
-use crate::call::Failure;
-use crate::system_store::{raw, unexpected};
+use super::files::{Files, PIN_STEP};
+use super::record::FileRecord;
 
 /// Longest that files with the same content are counted: only those of the same size are looked at, but these may be many.
 const COUNT_TIME_MAX: Duration = Duration::from_millis(500);

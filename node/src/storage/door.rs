@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
+use yunbase_base::call::Caller;
+use yunbase_base::system_store::Scope;
+
 use super::access::StorageAccess;
 use super::error::{StorageError, StorageResult};
 use super::file_id::FileId;
-use super::files::{Condition, Files, Scope};
+use super::files::{Condition, Files};
 use super::links::{Links, TicketCondition};
 use super::path::FilePath;
 use super::record::FileRecord;
-use crate::call::Caller;
 use crate::rules::Action;
 
 /// Files, the addresses that open them, and who may do what.

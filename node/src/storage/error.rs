@@ -1,8 +1,7 @@
 //! What callers of files are told, by what they can do about it. Each surface spells it in its own way.
 
+use yunbase_base::call::{Failure, Retry};
 use yunbase_chunkstore::ChunkHash;
-
-use crate::call::{Failure, Retry};
 
 /// Outcome of everything that has to do with files.
 pub type StorageResult<T> = Result<T, StorageError>;

@@ -10,6 +10,12 @@ use bytes::Bytes;
 use futures::Stream;
 use tokio::io::AsyncRead;
 use tokio::sync::Semaphore;
+use yunbase_base::call::Execute;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::collections::FILES;
+use yunbase_base::seal::Seal;
+use yunbase_base::system_store::{Changes, Scope, SystemStore};
 use yunbase_chunkstore::{ChunkHash, UploadId};
 
 use super::blobs::audit::{Auditor, VerifyReport};
@@ -21,14 +27,8 @@ use super::limits::{
 };
 use super::manifests::Manifests;
 use super::path::FilePath;
-use super::record::{Content, DELETED_FILES, DeletedRecord, FILES, FileRecord};
+use super::record::{Content, DELETED_FILES, DeletedRecord, FileRecord};
 use super::store;
-use crate::call::Execute;
-use crate::cluster::map::SharedMap;
-use crate::gateway::Clock;
-use crate::seal::Seal;
-pub use crate::system_store::Scope;
-use crate::system_store::{Changes, SystemStore};
 
 /// What must be so for a change to take place, in the instant in which it does.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -425,9 +425,10 @@ fn media_type(path: &FilePath) -> String {
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::testing::OTHER_ENV;
+
     use super::super::bed::{self, Bed, new_file};
     use super::*;
-    use crate::auth::test_bed::OTHER_ENV;
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_copy_onto_itself_undoes_nothing() {
@@ -476,3 +477,6 @@ mod tests {
         assert_eq!(kind("a"), "application/octet-stream");
     }
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::system_store::Scope;

@@ -1,10 +1,10 @@
 //! Addresses that open one file for a while, to read or to write it. Any node checks what any other gave out.
 
 use serde::{Deserialize, Serialize};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::seal::{Kind, Seal};
 
 use super::path::FilePath;
-use crate::cluster::map::SharedMap;
-use crate::seal::{Kind, Seal};
 
 /// Gives out addresses and checks them.
 #[derive(Clone)]

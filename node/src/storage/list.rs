@@ -1,9 +1,12 @@
 //! Files by the beginning of their paths, page by page, with what they have in common up to a delimiter told once.
 
+use yunbase_base::collections::FILES;
+use yunbase_base::system_store::Scope;
+
 use super::error::StorageResult;
-use super::files::{Files, Scope};
+use super::files::Files;
 use super::limits::LIST_FILES_MAX;
-use super::record::{FILES, FileRecord};
+use super::record::FileRecord;
 
 /// Files of one page of a listing that skips what has a common prefix.
 const LIST_PAGE: usize = 256;

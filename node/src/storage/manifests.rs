@@ -1,11 +1,11 @@
 //! Every content that an environment names, page by page: for those who look after chunks.
 
+use yunbase_base::collections::{FILES, VERSIONS};
+use yunbase_base::system_store::{Scope, SystemStore};
+
 use super::error::StorageResult;
-use super::files::Scope;
-use super::record::{Content, DELETED_FILES, DeletedRecord, FILES, FileRecord, PARTS, PartRecord};
+use super::record::{Content, DELETED_FILES, DeletedRecord, FileRecord, PARTS, PartRecord};
 use super::store::NAMING_CHUNKS;
-use crate::collections::VERSIONS;
-use crate::system_store::SystemStore;
 
 /// Manifests of a page: up to 150 kB each.
 const PAGE: usize = 64;

@@ -61,7 +61,7 @@ pub use detail::FileDetail;
 pub use door::FileDoor;
 pub use error::{StorageError, StorageResult};
 pub use file_id::FileId;
-pub use files::{Condition, FileBody, Files, NewFile, Scope};
+pub use files::{Condition, FileBody, Files, NewFile};
 pub use limits::StorageLimits;
 pub use list::{ListQuery, Listing};
 pub use once::ChunkUpload;
@@ -77,3 +77,6 @@ mod departures_test;
 mod files_test;
 #[cfg(test)]
 pub(crate) mod testing;
+
+// Paths of release 0.1.0.
+pub use yunbase_base::system_store::Scope;

@@ -5,10 +5,11 @@
 
 use futures::stream::{self, StreamExt as _};
 use tokio::time::{Instant, timeout_at};
+use yunbase_base::system_store::Scope;
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 
 use super::error::{StorageError, StorageResult};
-use super::files::{Files, NewFile, PIN_STEP, Scope, check};
+use super::files::{Files, NewFile, PIN_STEP, check};
 use super::limits::{PROOF_READ_BYTES_MAX, PROOF_RUN_BYTES, PROOF_RUNS_MAX, PROOF_TIME_MAX};
 use super::possession::{Claim, Ticket, Tickets};
 use super::record::{FileRecord, Piece};

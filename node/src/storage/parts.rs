@@ -10,16 +10,16 @@ use std::ops::Range;
 use md5::{Digest as _, Md5};
 use tokio::io::AsyncRead;
 use tokio_util::io::StreamReader;
+use yunbase_base::system_store::{Changes, Scope};
 use yunbase_chunkstore::UploadId;
 
 use super::blobs::WriteOptions;
 use super::blobs::content::Built;
 use super::error::{StorageError, StorageResult};
-use super::files::{ATTEMPTS_MAX, Condition, Files, NewFile, Scope, busy, check};
+use super::files::{ATTEMPTS_MAX, Condition, Files, NewFile, busy, check};
 use super::limits::PARTS_MAX;
 use super::path::FilePath;
 use super::record::{Content, FileRecord, PARTS, PartRecord, UPLOADS, UploadRecord};
-use crate::system_store::Changes;
 
 /// Parts whose contents are in memory at once, each of up to 150 kB; an upload may have ten thousand.
 const PAGE: usize = 16;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use yunbase_base::call::{Call, CallFuture, Execute, Failure, Retry};
+use yunbase_base::testing::Bed as Documents;
 use yunbase_docdb::op::Op;
 
 use super::*;
-use crate::auth::test_bed::Bed as Documents;
-use crate::call::{Call, CallFuture, Execute, Failure, Retry};
 use crate::storage::StorageLimits;
 use crate::storage::bed::{Bed, GRACE, new_file, read, scope};
 

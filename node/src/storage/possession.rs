@@ -11,10 +11,9 @@
 //! as good as the content that it was made of, for as long as that is stored.
 
 use subtle::ConstantTimeEq as _;
+use yunbase_base::seal::{Kind, Seal};
 use yunbase_chunkstore::{ChunkHash, UploadId};
 use yunbase_client::storage::proof::{PROOF_BYTES, proof_of};
-
-use crate::seal::{Kind, Seal};
 
 /// Size of a ticket: 128 bits cannot be guessed.
 pub const TICKET_BYTES: usize = 16;

@@ -7,7 +7,6 @@ use yunbase_chunkstore::ChunkHash;
 
 use super::error::StorageError;
 use super::path::FilePath;
-pub use crate::collections::FILES;
 
 /// Manifests of deleted files: [`DeletedRecord`].
 pub const DELETED_FILES: &str = "_sys.files_deleted";
@@ -192,3 +191,6 @@ pub struct PartRecord {
     #[serde(default)]
     pub content: Content,
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::collections::FILES;

@@ -14,11 +14,12 @@ use futures::stream::{self, Stream, StreamExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError, mpsc};
 use tokio::task::JoinSet;
 use tonic::{Code, Request, Response, Status, Streaming};
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::Scope;
 use yunbase_client::proto;
 use yunbase_client::proto::storage_server::{Storage, StorageServer};
 use yunbase_client::status::advised;
 
-use super::address;
 use super::blobs::SPLIT;
 use super::blobs::audit::VerifyReport;
 use super::files::{ATTEMPTS_MAX, busy};
@@ -26,10 +27,9 @@ use super::limits::{INLINE_CHUNKS_MAX, LIST_CHUNKS_MAX, LIST_FILES_MAX};
 use super::links::Links;
 use super::record::DeletedRecord;
 use super::{
-    ChunkUpload, Condition, FilePath, FileRecord, Files, ListQuery, NewFile, Scope, StorageError,
+    ChunkUpload, Condition, FilePath, FileRecord, Files, ListQuery, NewFile, StorageError, address,
 };
 use crate::operators::door::Door;
-use crate::operators::roles::{Action, Place};
 use limits::{
     CATCH_UP_TIMEOUT, COMMIT_PAUSE_MAX, COMMIT_UNIT_PIECES, COMMIT_UNITS_MAX, MESSAGE_BYTES_MAX,
     REPORT_INTERVAL, SMALL_FILE_BYTES_MAX, VERIFICATIONS_MAX, WRITE_WAIT, WRITES_MAX,

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bson::rawdoc;
+use yunbase_base::call::Execute;
+use yunbase_base::collections::{FILES, VERSIONS};
+use yunbase_base::system_store::{Index, Layout, SystemStore};
 use yunbase_docdb::op::IndexOptions;
 
-use super::record::{DELETED_FILES, FILES, PARTS, UPLOADS};
-use crate::call::Execute;
-use crate::functions::record::VERSIONS;
-use crate::system_store::{Index, Layout, SystemStore};
+use super::record::{DELETED_FILES, PARTS, UPLOADS};
 
 /// Collections whose records name chunks. Read in this order: what leaves one for another is found in the second.
 pub(super) const NAMING_CHUNKS: [&str; 4] = [PARTS, FILES, DELETED_FILES, VERSIONS];
@@ -63,11 +63,11 @@ pub(super) fn size_path(collection: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::system_store::Scope;
+    use yunbase_base::testing::{Bed, ENV};
     use yunbase_docdb::op::{Op, OpReply};
 
     use super::*;
-    use crate::auth::test_bed::{Bed, ENV};
-    use crate::system_store::Scope;
 
     #[tokio::test]
     async fn files_are_found_by_owner_where_their_rules_came_before_them() {

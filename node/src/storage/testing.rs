@@ -4,14 +4,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bson::{Document, RawDocumentBuf};
+use yunbase_base::call::{Call, Caller, Execute as _, ReadLevel};
+use yunbase_base::clock::Clock;
+use yunbase_base::collections::FILES;
+use yunbase_base::system_store::Scope;
+use yunbase_base::testing::Bed as Documents;
 use yunbase_docdb::op::Op;
 
 use super::bed::Bed;
-use super::record::FILES;
-use super::{FileDoor, Scope, StorageAccess};
-use crate::auth::test_bed::Bed as Documents;
-use crate::call::{Call, Caller, Execute as _, ReadLevel};
-use crate::gateway::Clock;
+use super::{FileDoor, StorageAccess};
 use crate::storage::links::Links;
 
 /// A node with files.

@@ -3,14 +3,15 @@
 //! them counted, and is told to come again while that lasts.
 
 use bson::Document;
+use yunbase_base::call::Failure;
+use yunbase_base::collections::FILES;
+use yunbase_base::system_store::{Scope, SystemStore, record, unexpected};
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::error::{StorageError, StorageResult};
-use super::files::{Files, Scope};
-use super::record::{DELETED_FILES, FILES, PARTS};
+use super::files::Files;
+use super::record::{DELETED_FILES, PARTS};
 use super::store::size_path;
-use crate::call::Failure;
-use crate::system_store::{SystemStore, record, unexpected};
 
 /// Records of one kind.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

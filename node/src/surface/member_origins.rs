@@ -2,8 +2,7 @@
 //! so its pages may call every member.
 
 use axum::http::HeaderValue;
-
-use crate::cluster::map::SharedMap;
+use yunbase_base::cluster::map::SharedMap;
 
 /// Knows them by the cluster map.
 #[derive(Clone)]
@@ -51,8 +50,8 @@ fn origin_of(address: &str) -> Option<String> {
 impl MemberOrigins {
     /// Those of nodes at `addresses`.
     pub(crate) fn of(addresses: &[&str]) -> Self {
-        use crate::cluster::map::ClusterMap;
-        use crate::cluster::records::NodeRecord;
+        use yunbase_base::cluster::map::ClusterMap;
+        use yunbase_base::cluster::records::NodeRecord;
 
         let mut map = ClusterMap::default();
         for (id, address) in (1_u64..).zip(addresses) {

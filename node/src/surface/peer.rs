@@ -7,9 +7,10 @@ use tonic::transport::Channel;
 use yunbase_consensus::{GroupId, NodeId};
 
 pub use super::peers::{MemberDoor, PeerAddresses};
+use yunbase_base::cluster::map::SharedMap;
+
 use crate::cluster::digest::{DIGEST_TIMEOUT, DigestError, Digests, ReplicaState};
 use crate::cluster::inspect::{Inspect, Statements};
-use crate::cluster::map::SharedMap;
 use crate::functions::NodeFunctions;
 use crate::peer_proto::membership_client::MembershipClient;
 use crate::peer_proto::{DigestRequest, DigestResponse, InspectRequest, InspectResponse, Replica};

@@ -6,9 +6,9 @@ use tonic::Status;
 use tonic::service::Interceptor;
 use tonic::transport::Endpoint;
 use tonic::transport::server::{TcpConnectInfo, TlsConnectInfo};
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::NodeId;
 
-use crate::cluster::map::SharedMap;
 use crate::tls::{NodeCertificates, node_of};
 
 /// Makes the endpoint (address, TLS) of a peer. A seam for tests.
@@ -98,8 +98,9 @@ impl PeerAddresses {
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::cluster::map::ClusterMap;
+
     use super::*;
-    use crate::cluster::map::ClusterMap;
 
     #[test]
     fn a_removed_node_is_not_let_in_and_a_stranger_is_neither() {

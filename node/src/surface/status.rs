@@ -1,10 +1,9 @@
 //! Failures behind the doors as gRPC statuses.
 
 use tonic::{Code, Status};
+use yunbase_base::call::{Failure, Retry};
 use yunbase_client::proto;
 use yunbase_client::status::failed;
-
-use crate::call::{Failure, Retry};
 
 /// A failure as a status of the class that it belongs to, with its code and what may be done about it.
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::call::{Failure, Retry};
+use yunbase_base::call::{Failure, Retry};
 
 /// Most bytes of documents that the open transactions of a node have written and not committed.
 const BYTES_MAX: usize = 256 << 20;

@@ -21,8 +21,7 @@ mod working_set;
 pub use registry::{Open, Registry};
 pub use working_set::{Named, WorkingSet, Write};
 
-use crate::call::{Failure, Retry};
-pub use crate::transact::{Step, Transact};
+use yunbase_base::call::{Failure, Retry};
 
 /// A document that the transaction had read has been changed since: the clients run it again.
 pub const CONFLICT: &str = "DATABASE_TRANSACTION_CONFLICT";
@@ -46,3 +45,6 @@ pub(crate) fn conflict() -> Failure {
         Retry::Never,
     )
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_base::transact::{Step, Transact};

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use yunbase_base::call::{Caller, EndUser, Failure, Retry};
+use yunbase_base::identity::random_id;
 use yunbase_consensus::NodeId;
 
 use super::memory::Memory;
 use super::{WorkingSet, unknown};
-use crate::call::{Caller, EndUser, Failure, Retry};
-use crate::identity::random_id;
 
 /// Most open transactions of a node. With the bound of each, this bounds their memory.
 const OPEN_MAX: usize = 1000;

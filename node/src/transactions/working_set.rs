@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
+use yunbase_base::call::{Failure, Retry};
 use yunbase_docdb::Error;
 use yunbase_docdb::filter::{Filter, FilterContext, within_write_budget};
 use yunbase_docdb::limits::{
@@ -20,7 +21,6 @@ use yunbase_docdb::transaction::{
 
 use super::conflict;
 use super::memory::Share;
-use crate::call::{Failure, Retry};
 use crate::rules::Rules;
 
 /// Most collections that an end user's transaction may be in; one condition is left for the sign-in.

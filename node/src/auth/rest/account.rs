@@ -1,6 +1,7 @@
 //! What users see and change of themselves.
 
 use serde_json::{Map, Value, json};
+use yunbase_base::call::EndUser;
 
 use super::request::Request;
 use crate::auth::access_token::ANONYMOUS;
@@ -9,7 +10,6 @@ use crate::auth::records::{IdentityRecord, Profile, SessionRecord, UserRecord};
 use crate::auth::store::Scope;
 use crate::auth::users::Identity;
 use crate::auth::{Auth, Reason};
-use crate::call::EndUser;
 
 /// Most users that one question names.
 const QUERY_USERS_MAX: usize = 50;
@@ -222,7 +222,7 @@ pub(super) async fn exists(auth: &Auth, request: &Request) -> AuthResult<Value> 
 pub(super) async fn query(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let scope = &request.scope;
     let caller = request.caller(auth).await?;
-    if caller.login_type == crate::call::LoginType::Anonymous {
+    if caller.login_type == yunbase_base::call::LoginType::Anonymous {
         return Err(AuthError::new(
             Reason::PermissionDenied,
             "anonymous users may not look up users",

@@ -21,11 +21,11 @@ use axum::routing::any;
 use futures::FutureExt as _;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
+use yunbase_base::ids::adopt_request_id;
 
 use self::request::Request;
 use super::error::{AuthError, AuthResult, Reason};
 use super::{Auth, AuthLimits};
-use crate::gateway::adopt_request_id;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 /// Longest request id taken over from a client.

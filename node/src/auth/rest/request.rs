@@ -9,12 +9,12 @@ use http_body_util::{BodyExt as _, Limited};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
+use yunbase_base::call::EndUser;
 
 use crate::auth::access_token::claimed_env;
 use crate::auth::error::{AuthError, AuthResult};
 use crate::auth::store::Scope;
 use crate::auth::{Auth, Reason};
-use crate::call::EndUser;
 use crate::surface::client_address::ClientAddress;
 
 /// A request that has been read whole.

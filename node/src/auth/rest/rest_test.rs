@@ -9,11 +9,12 @@ use http_body_util::BodyExt as _;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::testing::{Bed, ENV};
 
 use super::router;
 use crate::auth::Auth;
-use crate::auth::records::{GRANTS, SESSIONS};
-use crate::auth::test_bed::{Bed, ENV};
+use crate::auth::records::GRANTS;
 use crate::auth::testing::{PASSWORD, auth_node};
 
 struct Client {

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use yunbase_base::functions::limits::{MEMORY_MIB, TIMEOUT_S};
 use yunbase_client::functions::{ChangeTrigger, FunctionConfig, FunctionInfo, TimerTrigger};
-
-use crate::functions::limits::{MEMORY_MIB, TIMEOUT_S};
 
 /// What a deploy does with a function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,9 +4,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-
-use crate::durable_file;
-use crate::identity::random_id;
+use yunbase_base::durable_file;
+use yunbase_base::identity::random_id;
 
 const KIND: &str = "dev";
 const VERSION: u32 = 1;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::signal::unix::{SignalKind, signal};
+use yunbase_base::durable_file;
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::JoinTokenRequest;
 
@@ -17,7 +18,6 @@ use crate::cli::functions::RUNTIME_FOLDER;
 use crate::cli::management::Management;
 use crate::cli::output::line;
 use crate::cli::target::Target;
-use crate::durable_file;
 
 const DEFAULT_PORT: u16 = 7600;
 /// Name of the first operator, an owner.

@@ -2,10 +2,10 @@
 
 use clap::Parser;
 use serde_json::{Value, json};
+use yunbase_base::testing::zip;
 use yunbase_client::testing::fake::{FAILING_EVENT, Fake, SECRET_ID, SECRET_KEY};
 
 use super::*;
-use crate::functions::kit::zip;
 
 #[derive(Parser)]
 struct Cli {

@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio_stream::wrappers::TcpListenerStream;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::roles::Role;
+use yunbase_base::testing::{Bed, ENV};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::ReadAuditRequest;
 
@@ -13,16 +16,13 @@ use super::credentials::CredentialsFile;
 use super::login::{login, logout, renewed, whoami};
 use super::operator::run_words;
 use crate::audit::service::AuditService;
-use crate::auth::test_bed::{Bed, ENV};
 use crate::cli::exit::Exit;
 use crate::cli::failure::CliError;
 use crate::cli::output::Printed;
 use crate::cli::target::Target;
 use crate::cluster::keys;
-use crate::cluster::store::ClusterStore;
 use crate::operators::Operators;
 use crate::operators::door::Door;
-use crate::operators::roles::Role;
 use crate::operators::service::OperatorsService;
 use crate::operators::test_bed::{PASSWORD, grant, node, origin};
 

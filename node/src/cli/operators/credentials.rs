@@ -8,9 +8,9 @@ use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt 
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use yunbase_base::durable_file;
 
 use crate::cli::failure::CliError;
-use crate::durable_file;
 
 /// Format of the file.
 const VERSION: u32 = 1;

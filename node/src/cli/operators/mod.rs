@@ -4,7 +4,7 @@ mod audit;
 mod connection;
 mod credentials;
 mod login;
-mod note;
+pub(crate) mod note;
 mod operator;
 
 pub use audit::AuditCommand;
@@ -12,7 +12,8 @@ pub use login::{LoginCommand, LogoutCommand, WhoAmICommand};
 pub use operator::OperatorCommand;
 
 pub(super) use login::stored;
-pub(super) use note::{Movement, note};
+pub(super) use note::note;
+pub(super) use yunbase_client::proto::note_movement_request::Movement;
 
 #[cfg(test)]
 mod cli_test;

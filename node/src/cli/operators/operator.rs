@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use yunbase_base::roles::{self, LAST_OWNER};
 use yunbase_client::proto::{
     AddOperatorRequest, ListOperatorSessionsRequest, ListOperatorsRequest, Operator,
     RemoveOperatorRequest, RevokeOperatorSessionsRequest, Role, SetOperatorPasswordRequest,
@@ -17,8 +18,6 @@ use crate::cli::failure::{CliError, conclude};
 use crate::cli::output::{ChangeArgs, OutputArgs, Printed, would};
 use crate::cli::target::TargetArgs;
 use crate::cli::users::secret;
-use crate::operators::manage::LAST_OWNER;
-use crate::operators::roles;
 
 /// Manage operators, the accounts of cluster administrators and developers.
 #[derive(Debug, Args)]

@@ -5,7 +5,7 @@
 
 mod auth;
 mod connection;
-pub(super) mod secret;
+pub(crate) mod secret;
 mod user;
 
 pub use auth::AuthCommand;

@@ -9,11 +9,11 @@ use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 use tokio::time::sleep;
+use yunbase_base::testing::ENV;
 use yunbase_docdb::Position;
 use yunbase_docdb::op::UpdateOp;
 
 use super::*;
-use crate::auth::test_bed::ENV;
 use crate::functions::record::{CHANGES, DEAD_LETTERS};
 use crate::functions::test_bed::{Bed, Behaviour, Functions, Node, Run, move_leadership};
 

@@ -6,6 +6,11 @@ use serde_json::json;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
+use yunbase_base::call::Failure;
+use yunbase_base::functions::limits::{
+    CHANGES_READ_PAUSE, DRAIN_TIME, POSITION_BYTES, POSITION_IDLE, POSITION_PAUSE, RETRY_PAUSE_MIN,
+};
+use yunbase_base::system_store::{Kept, Scope};
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::ChangesError;
 use yunbase_docdb::kv::StorageError;
@@ -16,13 +21,8 @@ use super::ledger::{Ledger, Told};
 use super::log::{Read, SharedLog};
 use super::matching::Matcher;
 use super::place;
-use crate::call::Failure;
 use crate::functions::background::Background;
-use crate::functions::limits::{
-    CHANGES_READ_PAUSE, DRAIN_TIME, POSITION_BYTES, POSITION_IDLE, POSITION_PAUSE, RETRY_PAUSE_MIN,
-};
 use crate::functions::record::{CHANGES, ChangeRecord};
-use crate::system_store::{Kept, Scope};
 
 /// Follows the trigger with this `id` until `ending` is cancelled, and returns once what it has begun has ended.
 pub(super) async fn follow(

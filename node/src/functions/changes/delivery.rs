@@ -7,14 +7,14 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, CHANGES_AT_ONCE, CHANGES_PER_SECOND};
 
 use super::flow::Flow;
 use super::ledger::Told;
 use super::place;
-use crate::call::{Caller, Failure, Retry};
 use crate::functions::background::{Background, Pauses};
-use crate::functions::call::{FunctionCall, Source};
-use crate::functions::limits::{BACKGROUND_CALL_TIME, CHANGES_AT_ONCE, CHANGES_PER_SECOND};
 use crate::functions::record::{ChangeRecord, DEAD_LETTERS, DeadLetter};
 
 /// Gives changes to the function of one trigger.

@@ -4,15 +4,16 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
+use yunbase_base::call::{Failure, ReadLevel};
+use yunbase_base::functions::limits::LOOK_PAUSE;
+use yunbase_base::leadership::Led;
+use yunbase_base::system_store::record;
 use yunbase_docdb::op::FindOp;
 
 use super::consumer;
 use super::log::SharedLog;
-use crate::call::{Failure, ReadLevel};
-use crate::functions::background::{Background, Led, Tasks};
-use crate::functions::limits::LOOK_PAUSE;
+use crate::functions::background::{Background, Tasks};
 use crate::functions::record::{CHANGES, ChangeRecord, ChangeTrigger};
-use crate::system_store::record;
 
 /// Keeps triggers running until this node no longer leads, and what they have begun has ended.
 pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<SharedLog>) {

@@ -6,11 +6,11 @@
 use bson::{Bson, Document, RawDocumentBuf};
 use bytes::Bytes;
 use serde_json::{Map, Value};
+use yunbase_base::functions::limits::EVENT_BYTES_MAX;
 use yunbase_docdb::change_log::Change;
 
 use super::matching::kind;
 use crate::functions::background::time_text;
-use crate::functions::limits::EVENT_BYTES_MAX;
 
 /// The event of a change, as JSON. Where its documents make it too large the one before the change is left out, then the other
 /// one too, and `Truncated` says so.

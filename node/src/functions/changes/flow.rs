@@ -6,8 +6,7 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-
-use crate::functions::limits::{CHANGES_BURST, CHANGES_PER_SECOND};
+use yunbase_base::functions::limits::{CHANGES_BURST, CHANGES_PER_SECOND};
 
 /// Pause between two warnings of one trigger.
 const WARNING_PAUSE: Duration = Duration::from_secs(60);

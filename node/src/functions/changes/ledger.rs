@@ -7,10 +7,9 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use bytes::Bytes;
+use yunbase_base::functions::limits::{CHANGES_OPEN_BYTES, CHANGES_OPEN_MAX};
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::Change;
-
-use crate::functions::limits::{CHANGES_OPEN_BYTES, CHANGES_OPEN_MAX};
 
 /// A change that a function is to be told of.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,12 +7,11 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use tokio::sync::{Mutex, watch};
+use yunbase_base::functions::limits::{CHANGES_READ_BYTES, CHANGES_READ_MAX, CHANGES_READS_KEPT};
+use yunbase_base::leadership::GroupLog;
 use yunbase_docdb::Position;
 use yunbase_docdb::change_log::{Change, ChangesError};
 use yunbase_docdb::kv::StorageError;
-
-use crate::functions::background::GroupLog;
-use crate::functions::limits::{CHANGES_READ_BYTES, CHANGES_READ_MAX, CHANGES_READS_KEPT};
 
 /// The change log of a group.
 pub(super) struct SharedLog {

@@ -2,10 +2,10 @@
 
 use bson::{Document, RawDocument, RawDocumentBuf};
 use serde_json::Value;
+use yunbase_base::functions::limits::FILTER_BYTES_MAX;
 use yunbase_docdb::change_log::{Change, ChangeKind};
 use yunbase_docdb::filter::{Filter, FilterContext, within_write_budget};
 
-use crate::functions::limits::FILTER_BYTES_MAX;
 use crate::functions::record::ChangeTrigger;
 
 /// The kinds of changes, as triggers and events spell them.

@@ -1,11 +1,12 @@
 //! Where the code of a version comes from.
 
+use yunbase_base::call::Failure;
+use yunbase_base::collections::FILES;
+use yunbase_base::system_store::{Changes, Scope};
 use yunbase_functions::package::Summary;
 
 use super::{Deployer, refused};
-use crate::call::Failure;
-use crate::storage::record::{Content, FILES, FileRecord};
-use crate::system_store::{Changes, Scope};
+use crate::storage::record::{Content, FileRecord};
 
 /// The code of a version to be.
 #[derive(Debug, Clone)]

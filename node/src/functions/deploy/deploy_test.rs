@@ -1,12 +1,12 @@
 //! Deploys over real documents and packages. Workers are the runner's business; which of them a call gets shows in their ids.
 
+use yunbase_base::collections::FILES;
+use yunbase_base::testing::ENV;
 use yunbase_functions::package::{PackageLimits, pack};
 
 use super::*;
-use crate::auth::test_bed::ENV;
 use crate::functions::kit::{Kit, scope};
 use crate::functions::registry::Runnable;
-use crate::storage::record::FILES;
 use crate::storage::{Condition, FilePath, NewFile};
 
 const NAME: &str = "pay";

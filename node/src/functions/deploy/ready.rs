@@ -2,15 +2,15 @@
 
 use std::time::{Duration, Instant};
 
+use yunbase_base::call::Failure;
+use yunbase_base::system_store::Scope;
 use yunbase_functions::Reason;
 
 use super::{Deployer, Live, refused};
-use crate::call::Failure;
 use crate::functions::others::Prepared;
 use crate::functions::record::{FUNCTIONS, FunctionRecord};
 use crate::functions::registry::worker_prefix;
 use crate::peer_proto::PrepareFunctionsResponse;
-use crate::system_store::Scope;
 
 /// How long a version may take to be loaded.
 const LOAD_MAX: Duration = Duration::from_secs(20);

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use yunbase_base::call::Failure;
+use yunbase_base::collections::VERSIONS;
+use yunbase_base::system_store::Scope;
 use yunbase_client::proto;
 use yunbase_functions::package::SourceFiles;
 
 use super::{Code, Deployer, Deployment, Live, Package, about};
-use crate::call::Failure;
 use crate::functions::config::{check_name, config_of};
 use crate::functions::packages::NewCode;
-use crate::functions::record::{VERSIONS, VersionRecord};
+use crate::functions::record::VersionRecord;
 use crate::functions::registry::{no_function, no_version, version_id};
-use crate::system_store::Scope;
 
 /// Missing dependencies that are named, and characters of each name.
 const NAMED_MAX: usize = 5;

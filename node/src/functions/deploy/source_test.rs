@@ -1,11 +1,12 @@
 //! Versions that are made of edits and zip files, over real documents and packages.
 
+use yunbase_base::call::Retry;
+use yunbase_base::testing::zip;
 use yunbase_functions::package::Edits;
 
 use super::*;
-use crate::call::Retry;
 use crate::functions::deploy::CONFLICT;
-use crate::functions::kit::{Kit, scope, zip};
+use crate::functions::kit::{Kit, scope};
 
 const NAME: &str = "pay";
 const CODE: &str = "exports.main = async () => 1";

@@ -7,10 +7,10 @@ use std::io::{BufWriter, Cursor};
 
 use bytes::Bytes;
 use tokio::sync::SemaphorePermit;
+use yunbase_base::call::Failure;
 use yunbase_functions::package::{self, Edits, SourceFiles, Summary};
 
 use super::{Packages, bytes_of, failed, on_thread, refused};
-use crate::call::Failure;
 use crate::functions::record::VersionRecord;
 use crate::storage::blobs::{WriteOptions, Written};
 

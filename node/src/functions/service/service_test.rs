@@ -1,12 +1,12 @@
 //! What the door refuses before anything is done.
 
+use yunbase_base::roles::Role;
+use yunbase_base::testing::ENV;
 use yunbase_client::proto::SourceFile;
 
 use super::wire::{request_id, source_deployment};
 use super::*;
-use crate::auth::test_bed::ENV;
 use crate::functions::kit::Kit;
-use crate::operators::roles::Role;
 use crate::operators::test_bed::{grant, node};
 
 #[test]

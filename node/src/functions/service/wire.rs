@@ -1,18 +1,18 @@
 //! Functions, versions and calls between the protocol and this crate.
 
 use tonic::{Code as Class, Status};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ids::adopt_request_id;
 use yunbase_client::proto;
 use yunbase_client::status::failed;
 use yunbase_functions::Level;
 use yunbase_functions::package::{Edits, SourceFiles};
 
-use crate::call::{Failure, Retry};
 use crate::functions::config::{check_name, config_of, refused};
 use crate::functions::deploy::{CONFLICT, Code, Deployment, SourceDeployment};
 use crate::functions::packages::NewCode;
 use crate::functions::record::{LogRecord, Missed, VersionConfig, VersionRecord};
 use crate::functions::timers;
-use crate::gateway::adopt_request_id;
 
 /// Next times of a timer that are shown.
 const NEXT_TIMES: usize = 3;

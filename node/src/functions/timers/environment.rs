@@ -8,14 +8,15 @@ use std::time::Duration;
 
 use bson::rawdoc;
 use tokio::task::JoinSet;
+use yunbase_base::call::{Failure, ReadLevel};
+use yunbase_base::functions::limits::{LOOK_PAUSE, RETRY_PAUSE_MAX, TIMERS_AT_ONCE};
+use yunbase_base::leadership::Led;
+use yunbase_base::system_store::record;
 use yunbase_docdb::op::FindOp;
 
 use super::turn;
-use crate::call::{Failure, ReadLevel};
-use crate::functions::background::{Background, Led};
-use crate::functions::limits::{LOOK_PAUSE, RETRY_PAUSE_MAX, TIMERS_AT_ONCE};
+use crate::functions::background::Background;
 use crate::functions::record::{TIMERS, TimerRecord};
-use crate::system_store::record;
 
 /// Runs what is due until this node no longer leads; what runs then is waited for.
 pub(super) async fn follow(background: Arc<Background>, led: Led) {

@@ -14,8 +14,7 @@ use croner::Cron;
 use croner::parser::{CronParser, Seconds, Year};
 use jiff::Timestamp;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
-
-use crate::functions::limits::CRON_BYTES_MAX;
+use yunbase_base::functions::limits::CRON_BYTES_MAX;
 
 /// Where a timer names none: as with the original.
 pub(in crate::functions) const DEFAULT_ZONE: &str = "Asia/Shanghai";

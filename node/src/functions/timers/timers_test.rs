@@ -7,11 +7,11 @@ use std::time::Duration;
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 use tokio::time::sleep;
+use yunbase_base::functions::limits::TIMERS_AT_ONCE;
+use yunbase_base::testing::{ENV, OTHER_ENV};
 
 use super::*;
-use crate::auth::test_bed::{ENV, OTHER_ENV};
 use crate::functions::background::time_text;
-use crate::functions::limits::TIMERS_AT_ONCE;
 use crate::functions::record::{Missed, TIMERS};
 use crate::functions::test_bed::{Bed, Behaviour, Functions, Node, START_MS, move_leadership};
 

@@ -9,14 +9,14 @@ use std::time::Instant;
 use bson::DateTime;
 use bytes::Bytes;
 use serde_json::json;
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, LATE};
+use yunbase_base::system_store::{Changes, Kept};
 
 use super::schedule::Schedule;
-use crate::call::{Caller, Failure, Retry};
 use crate::functions::background::{Background, Pauses, time_text};
-use crate::functions::call::{FunctionCall, Source};
-use crate::functions::limits::{BACKGROUND_CALL_TIME, LATE};
 use crate::functions::record::{Missed, TIMERS, TimerRecord};
-use crate::system_store::{Changes, Kept};
 
 /// Takes up the due time of a timer, and returns when the timer has moved on. What fails for want of a leader or a worker is tried
 /// again while this node leads.

@@ -1,13 +1,13 @@
 //! `database.aggregateDocuments`, the older `database.aggregate` with its result encoded twice, and the REST's own.
 
 use bson::RawDocumentBuf;
+use yunbase_base::call::Failure;
+use yunbase_base::ejson::write_json_string;
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::find::too_large;
 use super::{Action, Family, unexpected_reply, write_found};
-use crate::call::Failure;
 use crate::gateway::aside::aside;
-use crate::gateway::ejson::write_json_string;
 use crate::gateway::envelope::Answer;
 
 pub(super) async fn aggregate(action: &Action<'_>) -> Result<Answer, Failure> {

@@ -1,9 +1,9 @@
 //! `database.addCollection`.
 
+use yunbase_base::call::Failure;
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::{Action, unexpected_reply};
-use crate::call::Failure;
 use crate::gateway::envelope::Answer;
 
 pub(super) async fn create(action: &Action<'_>) -> Result<Answer, Failure> {

@@ -1,11 +1,11 @@
 //! `database.getDocument` and `database.calculateDocument`, and their older forms.
 
 use bson::{Bson, rawdoc};
+use yunbase_base::call::{Failure, Retry};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 
 use super::aggregate::list_of;
 use super::{Action, Family, query, unexpected_reply, with_id_in, write_found};
-use crate::call::{Failure, Retry};
 use crate::gateway::codes;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::wrong;

@@ -1,13 +1,13 @@
 //! `database.insertDocument` and its older form `database.addDocument`.
 
 use bson::{RawBsonRef, RawDocumentBuf};
+use yunbase_base::call::Failure;
+use yunbase_base::ids;
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::{Action, Family, unexpected_reply, write_id};
-use crate::call::Failure;
 use crate::gateway::body::string_of;
 use crate::gateway::envelope::Answer;
-use crate::gateway::ids;
 use crate::gateway::params::{Params, wrong};
 
 const ID: &bson::raw::CStr = bson::raw::cstr!("_id");

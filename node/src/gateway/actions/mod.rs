@@ -6,24 +6,24 @@
 mod aggregate;
 mod collection;
 mod find;
-pub(super) mod insert;
+pub(crate) mod insert;
 mod remove;
 mod transaction;
-pub(super) mod update;
-mod user_info;
+pub(crate) mod update;
+pub(crate) mod user_info;
 
 use std::time::Instant;
 
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf};
+use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
+use yunbase_base::ejson::{self, Dialect, write_json_string};
+use yunbase_base::transact::{Step, Transact};
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::codes;
-use super::ejson::{self, Dialect, write_json_string};
 use super::envelope::Answer;
 use super::large::LARGE_BODY_BYTES;
 use super::params::{Params, wrong};
-use crate::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
-use crate::transactions::{Step, Transact};
 
 pub(super) use user_info::{ACTION as USER_INFO, user_info};
 

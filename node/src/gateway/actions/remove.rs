@@ -1,9 +1,9 @@
 //! `database.removeDocument` and its older form `database.deleteDocument`.
 
+use yunbase_base::call::Failure;
 use yunbase_docdb::op::{Op, OpReply};
 
 use super::{Action, query, unexpected_reply};
-use crate::call::Failure;
 use crate::gateway::envelope::Answer;
 
 pub(super) async fn remove(action: &Action<'_>) -> Result<Answer, Failure> {

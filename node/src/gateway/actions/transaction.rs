@@ -3,17 +3,16 @@
 
 use bson::{Bson, RawDocumentBuf};
 use serde_json::{Map, Value, json};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::{self, Dialect, write_json_string};
+use yunbase_base::ids;
+use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
 
 use super::{Action, CallContext, Family, insert, query, unexpected_reply, update, write_id};
-use crate::call::{Failure, Retry};
 use crate::gateway::codes;
-use crate::gateway::ejson::{self, Dialect, write_json_string};
 use crate::gateway::envelope::Answer;
-use crate::gateway::ids;
 use crate::gateway::params::{Params, wrong};
-use crate::router::TransactionCall;
-use crate::transactions::Step;
 
 /// What a request is part of, if it is part of a transaction.
 pub(super) fn id_of(params: &Params<'_>) -> Result<Option<String>, Failure> {

@@ -5,14 +5,14 @@
 //! `update({a: {}})`.
 
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf, rawdoc};
+use yunbase_base::call::Failure;
+use yunbase_base::ids;
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
 
 use super::{
     Action, Family, query, unexpected_reply, unreadable, with_id_in, write_found, write_id,
 };
-use crate::call::Failure;
 use crate::gateway::envelope::Answer;
-use crate::gateway::ids;
 use crate::gateway::params::wrong;
 
 const SET: &bson::raw::CStr = bson::raw::cstr!("$set");

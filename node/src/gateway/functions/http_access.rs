@@ -10,13 +10,13 @@ use axum::http::{HeaderName, HeaderValue, Response, StatusCode, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::system_store::Scope;
 
 use super::{address_of, door, wait_longer};
-use crate::call::{Caller, Failure, Retry};
-use crate::functions::{FunctionCall, Source};
 use crate::gateway::door::Trace;
 use crate::gateway::{GatewayState, codes, head};
-use crate::system_store::Scope;
 
 /// Where such paths begin.
 const ROOT: &str = "/http/";
@@ -45,7 +45,7 @@ pub(in crate::gateway) async fn serve(
     let below = parts.uri.path().strip_prefix(ROOT).unwrap_or_default();
     let (env, path) = below.split_once('/').unwrap_or((below, ""));
     let is_name = env.len() <= state.limits.name_bytes_max;
-    if !is_name || env == crate::cluster::records::CLUSTER_ENV || !state.keys.has_env(env) {
+    if !is_name || env == yunbase_base::cluster::records::CLUSTER_ENV || !state.keys.has_env(env) {
         let message =
             "the environment does not exist; function paths have the form `/http/{env}/{path}`";
         return Err(Failure::new(codes::INVALID_ENV, message, Retry::Never));

@@ -14,20 +14,21 @@ use serde_json::value::RawValue;
 
 pub(super) use http_access::serve;
 
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::ejson::depth::check_depth;
+use yunbase_base::ejson::write_json_string;
+use yunbase_base::functions::call::{FunctionCall, FunctionDoor, Source};
+use yunbase_base::functions::limits::TIMEOUT_S_MAX;
+use yunbase_base::roles::Action;
+
 use super::actions::{self, CallContext};
-use super::body::{Members, check_depth};
+use super::body::Members;
 use super::door::{Patience, Trace};
-use super::ejson::write_json_string;
 use super::envelope::Answer;
 use super::params::{Params, wrong};
 use super::rest::{Proving, credentials, method};
 use super::{GatewayState, codes, head, operator};
-use crate::call::{Caller, Failure, Retry};
-pub use crate::functions::call::FunctionDoor;
-use crate::functions::limits::TIMEOUT_S_MAX;
-use crate::functions::{FunctionCall, Source};
 use crate::operators::gate::Gate;
-use crate::operators::roles::Action;
 use crate::surface::client_address::ClientAddress;
 
 /// The one action.
@@ -184,7 +185,7 @@ impl Calling<'_> {
 /// call run again.
 fn request_id_of(key: &HeaderValue, bytes_max: usize) -> String {
     let text = key.to_str().ok();
-    let adopted = super::adopt_request_id(text, bytes_max);
+    let adopted = yunbase_base::ids::adopt_request_id(text, bytes_max);
     match text == Some(adopted.as_str()) {
         true => adopted,
         false => blake3::hash(key.as_bytes()).to_hex().to_string(),

@@ -4,15 +4,16 @@
 //! not a transaction all the same. A member that would change what a command does and is not known is refused by name.
 
 use bson::{RawArray, RawBsonRef, RawDocument, RawDocumentBuf};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ids;
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
 
-use crate::call::{Failure, Retry};
 use crate::gateway::actions::insert::with_id;
 use crate::gateway::actions::update::{operators, replacement};
 use crate::gateway::actions::{self, CallContext, Family, unexpected_reply, unreadable};
+use crate::gateway::codes;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::{Params, wrong};
-use crate::gateway::{codes, ids};
 
 /// A command, as the operations that it takes.
 enum Command {

@@ -5,7 +5,7 @@
 //! form. Members that no call of this table has are left alone, since the clients send some of their own.
 
 mod commands;
-mod respond;
+pub(crate) mod respond;
 mod route;
 
 use std::borrow::Cow;
@@ -17,18 +17,19 @@ use bson::Bson;
 
 pub(super) use respond::respond;
 
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::write_json_string;
+
 use self::route::{Address, Route};
 use super::actions::{self, CallContext, Family};
 use super::bearer::{self, Identity};
 use super::body::Members;
 use super::door::Trace;
-use super::ejson::write_json_string;
 use super::envelope::Answer;
 use super::environment::Named;
 use super::params::{Params, wrong};
 use super::signature::{self, SignedRequest};
 use super::{GatewayState, codes, head, operator};
-use crate::call::{Failure, Retry};
 
 /// Finds out who asks, and carries out the call.
 pub(super) async fn answer(

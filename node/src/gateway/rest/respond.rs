@@ -2,11 +2,10 @@
 
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Response, StatusCode, header};
+use yunbase_base::call::{Failure, RESOURCE_INSUFFICIENT};
 
-use crate::call::Failure;
 use crate::gateway::codes;
 use crate::gateway::envelope::{Answer, body_of_failure};
-use crate::group_runtime::RESOURCE_INSUFFICIENT;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 

@@ -6,8 +6,8 @@
 use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
+use yunbase_base::call::{Failure, Retry};
 
-use crate::call::{Failure, Retry};
 use crate::gateway::codes;
 
 const PREFIX: &str = "/v1/database/instances/";

@@ -2,9 +2,9 @@
 
 use hmac::{Hmac, Mac};
 use sha1::{Digest, Sha1};
+use yunbase_base::call::Failure;
 
 use super::{SignedRequest, check_signed, refusal, same};
-use crate::call::Failure;
 use crate::gateway::body::string_of;
 
 /// What the request says about its own signature.

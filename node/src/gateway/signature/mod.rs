@@ -11,11 +11,11 @@ use std::borrow::Cow;
 use axum::http::{HeaderMap, header};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
+use yunbase_base::call::{Failure, KeyDirectory, Retry, SecretKey};
 
 use super::body::Members;
 use super::codes;
 use super::limits::Limits;
-use crate::call::{Failure, KeyDirectory, Retry, SecretKey};
 
 /// A request as its signature covers it.
 #[derive(Clone, Copy)]

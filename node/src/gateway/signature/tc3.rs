@@ -3,11 +3,11 @@
 
 use hmac::{Hmac, Mac};
 use sha2::{Digest, Sha256};
+use yunbase_base::call::Failure;
+use yunbase_base::clock::utc_date;
 
 use super::{SignedRequest, check_signed, refusal, same};
-use crate::call::Failure;
 use crate::gateway::body::string_of;
-use crate::gateway::clock::utc_date;
 
 /// The scheme's name in the `Authorization` header.
 pub(super) const ALGORITHM: &str = "TC3-HMAC-SHA256";

@@ -7,15 +7,15 @@ use futures::future::join_all;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
+use yunbase_base::call::Failure;
+use yunbase_base::roles::Action;
 
 use super::{Copying, FILES_MAX, FileCalls, authority, outage};
-use crate::call::Failure;
 use crate::gateway::GatewayState;
 use crate::gateway::actions::{self, CallContext};
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::{Params, wrong};
 use crate::operators::gate::Gate;
-use crate::operators::roles::Action;
 use crate::storage::{StorageError, StorageResult};
 
 const UPLOAD: &str = "storage.getUploadMetadata";

@@ -4,10 +4,10 @@
 
 use serde::Deserialize;
 use serde_json::{Value, json};
+use yunbase_base::call::{Caller, EndUser, Failure, LoginType};
 
 use super::FileCalls;
 use super::actions::{failed, list, succeeded};
-use crate::call::{Caller, EndUser, Failure, LoginType};
 use crate::gateway::params::{Params, wrong};
 use crate::rules::{Action, Rules};
 use crate::storage::{FilePath, FileRecord, StorageError, StorageResult};

@@ -24,13 +24,15 @@ pub(super) use actions::{dispatch, is_action};
 pub(super) use bucket::{admit, is_content};
 pub(super) use rest::answer;
 
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::system_store::Scope;
+
 use super::{GatewayState, codes, head};
-use crate::call::{Caller, Failure, Retry};
 use crate::rules::Action;
 use crate::storage::files::{ATTEMPTS_MAX, busy};
 use crate::storage::links::{TicketCondition, UploadTicket};
 use crate::storage::{
-    Condition, FileDoor, FileId, FilePath, FileRecord, NewFile, Scope, StorageError, StorageResult,
+    Condition, FileDoor, FileId, FilePath, FileRecord, NewFile, StorageError, StorageResult,
     address,
 };
 

@@ -9,17 +9,18 @@ use futures::future::join_all;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::depth::check_depth;
+use yunbase_base::roles::Action;
 
 use super::actions::{CopyMember, content_type_of, life_of};
 use super::{Copying, FILES_MAX, FileCalls, bucket, outage};
-use crate::call::{Failure, Retry};
-use crate::gateway::body::{Members, check_depth};
+use crate::gateway::body::Members;
 use crate::gateway::door::Trace;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::wrong;
 use crate::gateway::rest::{Proving, credentials, method};
 use crate::gateway::{GatewayState, codes, head, operator};
-use crate::operators::roles::Action;
 use crate::storage::StorageError;
 
 /// What all paths begin with.

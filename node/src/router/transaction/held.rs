@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
+use yunbase_base::call::{Failure, malformed};
 use yunbase_docdb::op::Op;
 use yunbase_docdb::{Checks, Guard};
 
 use super::inside::InTransaction;
 use super::own;
-use crate::call::Failure;
-use crate::rules::refusal::{DENIED, malformed};
+use crate::rules::refusal::DENIED;
 use crate::rules::{Asker, Collections, Documents, InForce, Rules, enforce, subject_of};
 use crate::transactions::conflict;
 

@@ -2,6 +2,9 @@
 //! transaction alone. Each takes effect there as a whole or not at all.
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::transact::TransactionCall;
 use yunbase_docdb::filter::within_write_budget;
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_docdb::projection::Projection;
@@ -10,10 +13,7 @@ use yunbase_docdb::transaction::ReadQuery;
 use yunbase_docdb::update::{Update, UpdateContext, replace};
 use yunbase_docdb::{Error, ErrorCode, WritePlan};
 
-use super::TransactionCall;
 use super::held::Held;
-use crate::call::{Failure, Retry};
-use crate::node::now_ms;
 use crate::router::Router;
 use crate::router::user::CHANGED;
 use crate::transactions::{Open, Write, conflict};

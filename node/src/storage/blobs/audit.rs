@@ -11,13 +11,14 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::leadership::Lead;
 use yunbase_chunkstore::ChunkHash;
 use yunbase_consensus::GroupId;
 
+use super::Blobs;
+use super::collect::Collector;
 use super::departures::{Answers, Departures, Due, older_uploads};
-use super::{Blobs, collect::Collector};
-use crate::cluster::map::SharedMap;
-use crate::leadership::Lead;
 use crate::peer_proto::{ChunkState, GroupFiles};
 use crate::storage::error::StorageResult;
 use crate::storage::manifests::Manifests;

@@ -23,15 +23,15 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::mutant;
 use yunbase_chunkstore::placement::Layout;
 use yunbase_chunkstore::{ChunkHash, Listed};
 
 use super::Blobs;
 use super::found::Found;
 use super::surplus::Surplus;
-use crate::cluster::map::SharedMap;
-use crate::gateway::Clock;
-use crate::mutant;
 use crate::storage::error::{StorageError, StorageResult};
 use crate::storage::manifests::Manifests;
 

@@ -1,11 +1,12 @@
 //! What a collection deletes and what it leaves, on several nodes in one process.
 
+use yunbase_base::collections::FILES;
+
 use super::*;
 use crate::storage::FileRecord;
 use crate::storage::bed::{Bed, GRACE, LEASE, new_file, noise, read, scope};
 use crate::storage::blobs::BlobLimits;
 use crate::storage::limits::INLINE_CHUNKS_MAX;
-use crate::storage::record::FILES;
 
 const HOUR: Duration = Duration::from_secs(3600);
 

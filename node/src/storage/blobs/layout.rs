@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_chunkstore::placement::{Layout, StorageHost};
-
-use crate::cluster::map::{ClusterMap, SharedMap};
 
 /// Weight of all nodes while one has not told its room yet: it would seem tiny beside the others.
 const WEIGHT_UNKNOWN: u32 = 1;
@@ -94,10 +93,10 @@ fn hosts_of(map: &ClusterMap) -> (usize, Vec<StorageHost>) {
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::cluster::records::{NodeRecord, SettingsRecord};
     use yunbase_chunkstore::ChunkHash;
 
     use super::*;
-    use crate::cluster::records::{NodeRecord, SettingsRecord};
 
     fn map(nodes: &[(i64, Option<i64>)]) -> ClusterMap {
         ClusterMap {

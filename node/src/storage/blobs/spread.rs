@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
+use yunbase_base::mutant;
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 
 use super::peers::HolderError;
 use super::{Blobs, SPLIT, here};
-use crate::mutant;
 use crate::storage::error::{StorageError, StorageResult};
 
 /// Nodes on which a chunk must be durable before its file is acknowledged, where there are as many.

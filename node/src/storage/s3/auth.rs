@@ -15,14 +15,14 @@ use s3s::validation::NameValidation;
 use s3s::{S3Error, S3Response, S3Result, s3_error};
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
+use yunbase_base::call::{KeyDirectory, SecretKey};
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::collections::check_env_name;
+use yunbase_base::identity::random_id;
+use yunbase_base::system_store::Scope;
 
 use super::limits::{CATCH_UP_TIMEOUT, PRESIGNED_LIFE_MAX};
-use crate::call::{KeyDirectory, SecretKey};
-use crate::cluster::founding::check_env_name;
-use crate::cluster::records::CLUSTER_ENV;
-use crate::gateway::Clock;
-use crate::identity::random_id;
-use crate::storage::files::Scope;
 
 /// The id of a request, put into its extensions where it comes in.
 #[derive(Debug, Clone)]

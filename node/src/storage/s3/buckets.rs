@@ -4,11 +4,11 @@ use s3s::dto::{
     Bucket, GetBucketLocationOutput, HeadBucketOutput, ListBucketsInput, ListBucketsOutput, Owner,
 };
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
+use yunbase_base::cluster::map::ClusterMap;
 
 use super::auth::Asked;
 use super::door::{REGION, S3Door};
 use super::moment;
-use crate::cluster::map::ClusterMap;
 
 /// Most buckets of one page of their list, as in S3.
 const BUCKETS_MAX: usize = 10_000;

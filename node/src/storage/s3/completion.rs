@@ -8,13 +8,14 @@ use s3s::dto::{
     CompleteMultipartUploadInput, CompleteMultipartUploadOutput, CompletedMultipartUpload,
 };
 use s3s::{S3Error, S3Result, s3_error};
+use yunbase_base::system_store::Scope;
 
 use super::auth::Asked;
 use super::conditions::{etag, of_write};
 use super::door::S3Door;
 use super::error;
 use super::limits::PART_BYTES_MIN;
-use crate::storage::files::{Condition, Scope};
+use crate::storage::files::Condition;
 use crate::storage::limits::{LIST_FILES_MAX, PARTS_MAX};
 use crate::storage::path::FilePath;
 use crate::storage::record::{FileRecord, PartRecord};

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use s3s::{S3Result, s3_error};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use yunbase_base::call::KeyDirectory;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
 
 use super::auth::{Asked, Keyring};
 use super::error;
-use crate::call::KeyDirectory;
-use crate::cluster::map::SharedMap;
-use crate::gateway::Clock;
 use crate::storage::files::Files;
 use crate::storage::record::FileRecord;
 

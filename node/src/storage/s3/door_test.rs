@@ -14,11 +14,11 @@ use s3s::dto::{
     GetObjectInput, HeadObjectInput, ListObjectsInput, ListObjectsV2Input, Metadata,
     MetadataDirective, ObjectIdentifier, PutObjectInput, Range, StreamingBlob, UploadPartInput,
 };
+use yunbase_base::cluster::map::ClusterMap;
+use yunbase_base::testing::ENV;
 use yunbase_consensus::GroupId;
 
 use super::*;
-use crate::auth::test_bed::ENV;
-use crate::cluster::map::ClusterMap;
 use crate::storage::bed::{Bed, noise};
 use crate::storage::s3::limits::MD5_ETAG_BYTES_MAX;
 use crate::storage::s3::uploads::Surroundings;

@@ -2,8 +2,8 @@
 
 use axum::http::StatusCode;
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
+use yunbase_base::call::{Failure, Retry};
 
-use crate::call::{Failure, Retry};
 use crate::storage::error::StorageError;
 use crate::storage::limits::PATH_BYTES_MAX;
 use crate::storage::path::FilePath;

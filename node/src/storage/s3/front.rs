@@ -16,6 +16,7 @@ use futures::{FutureExt as _, StreamExt as _};
 use s3s::service::S3Service;
 use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
 use tokio::sync::Semaphore;
+use yunbase_base::identity::random_id;
 
 use super::arrival::{Arrival, ArrivingBody, Patience};
 use super::auth::RequestId;
@@ -23,7 +24,6 @@ use super::chunks::Chunks;
 use super::limits::{DRAIN_TIME_MAX, DRAINED_BYTES_MAX, REQUESTS_MAX, XML_BODY_TIME_MAX};
 use super::upload_body::Fault;
 use super::{signed, xml};
-use crate::identity::random_id;
 
 /// What S3 clients show when something went wrong.
 const REQUEST_ID: &str = "x-amz-request-id";

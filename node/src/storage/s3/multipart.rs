@@ -1,11 +1,12 @@
 //! Uploads in parts.
 
 use s3s::dto::{
-    AbortMultipartUploadInput, AbortMultipartUploadOutput, CopyPartResult,
+    self, AbortMultipartUploadInput, AbortMultipartUploadOutput, CopyPartResult,
     CreateMultipartUploadInput, CreateMultipartUploadOutput, ETag, UploadPartCopyInput,
     UploadPartCopyOutput, UploadPartInput, UploadPartOutput,
 };
-use s3s::{S3Result, dto, s3_error};
+use s3s::{S3Result, s3_error};
+use yunbase_base::system_store::Scope;
 
 use super::auth::Asked;
 use super::checksums::{Checksums, sent_checksums};
@@ -17,7 +18,7 @@ use super::upload_body::UploadBody;
 use super::uploads::{Surroundings, check_size, md5, refused};
 use super::wishes::{check_customer_key, wishes};
 use super::{error, moment};
-use crate::storage::files::{Condition, NewFile, Scope};
+use crate::storage::files::{Condition, NewFile};
 use crate::storage::limits::PARTS_MAX;
 use crate::storage::record::UploadRecord;
 

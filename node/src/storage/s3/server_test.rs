@@ -9,11 +9,11 @@ use bytes::Bytes;
 use hmac::{Hmac, Mac as _};
 use sha2::{Digest as _, Sha256};
 use tower::ServiceExt as _;
+use yunbase_base::call::{KeyDirectory, SecretKey};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::testing::ENV;
 
 use super::*;
-use crate::auth::test_bed::ENV;
-use crate::call::{KeyDirectory, SecretKey};
-use crate::cluster::map::SharedMap;
 use crate::storage::bed::Bed;
 use crate::storage::s3::limits::XML_REQUESTS_MAX;
 

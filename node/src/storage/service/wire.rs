@@ -4,13 +4,14 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use tonic::{Code, Status};
+use yunbase_base::call::{Failure, Retry};
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
-use yunbase_client::proto::{self, file_condition::Is};
+use yunbase_client::proto;
+use yunbase_client::proto::file_condition::Is;
 use yunbase_client::status::failed;
 use yunbase_client::storage::proof::PROOF_BYTES;
 
 use super::limits::{CONTENT_BYTES_MAX, MESSAGE_CHUNKS_MAX};
-use crate::call::{Failure, Retry};
 use crate::storage::error::{StorageError, StorageResult};
 use crate::storage::files::{Condition, NewFile};
 use crate::storage::path::FilePath;

@@ -12,6 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::Stream;
+use yunbase_base::system_store::Scope;
 
 use super::arrival::Arrival;
 use super::form::Form;
@@ -19,7 +20,6 @@ use super::part_head::boundary_of;
 use super::upload::{self, Fields, Said, check_length, store, turn_away};
 use super::{Place, TransferState, download, permit, text};
 use crate::storage::error::{StorageError, StorageResult};
-use crate::storage::files::Scope;
 use crate::storage::links::UploadTicket;
 use crate::storage::path::FilePath;
 use crate::storage::record::{CACHE_CONTROL, FileRecord};

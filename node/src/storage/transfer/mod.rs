@@ -40,14 +40,15 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Response};
 use axum::routing::any;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use yunbase_base::call::KeyDirectory;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::ids::adopt_request_id;
+use yunbase_base::system_store::Scope;
 
 use super::address;
 use super::door::FileDoor;
 use super::error::{StorageError, StorageResult};
-use super::files::Scope;
-use crate::call::KeyDirectory;
-use crate::cluster::records::CLUSTER_ENV;
-use crate::gateway::{Clock, adopt_request_id};
 
 pub use known::user_metadata;
 

@@ -10,9 +10,9 @@ use bytes::Bytes;
 use futures::stream;
 use http_body_util::BodyExt;
 use tower::ServiceExt;
+use yunbase_base::call::{KeyDirectory, SecretKey};
 
 use super::{TransferState, router};
-use crate::call::{KeyDirectory, SecretKey};
 use crate::storage::links::{TicketCondition, UploadTicket};
 use crate::storage::testing::Stage;
 use crate::storage::{FilePath, address};

@@ -19,6 +19,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::Stream;
 use tokio::sync::OwnedSemaphorePermit;
+use yunbase_base::system_store::Scope;
 
 use super::arrival::{Arrival, PieceReader};
 use super::form::Form;
@@ -27,7 +28,7 @@ use super::{Place, TransferState, permit, text};
 use crate::storage::address;
 use crate::storage::door::FileDoor;
 use crate::storage::error::{StorageError, StorageResult};
-use crate::storage::files::{NewFile, Scope};
+use crate::storage::files::NewFile;
 use crate::storage::links::UploadTicket;
 use crate::storage::path::FilePath;
 use crate::storage::record::FileRecord;

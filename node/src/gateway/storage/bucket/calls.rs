@@ -6,6 +6,8 @@ use futures::future::join_all;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::roles::Action;
 
 use super::super::actions::life_of;
 use super::super::rest::PREFIX;
@@ -13,13 +15,11 @@ use super::super::{Copying, FILES_MAX, FileCalls, outage};
 use super::listing::{self, Asked};
 use super::route::{Place, Route, wrong_method};
 use super::{check_bucket, failure_of, may_replace, rows};
-use crate::call::{Failure, Retry};
 use crate::gateway::bearer::Identity;
 use crate::gateway::door::Trace;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::wrong;
 use crate::gateway::{GatewayState, codes, operator};
-use crate::operators::roles::Action;
 use crate::storage::transfer::user_metadata;
 use crate::storage::{FilePath, StorageError, StorageResult, address};
 

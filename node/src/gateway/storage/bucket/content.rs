@@ -10,20 +10,21 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, Response};
 use serde_json::json;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::roles::Action;
+use yunbase_base::system_store::Scope;
 
 use super::super::FileCalls;
 use super::route::{Content, Place, Route, wrong_method};
 use super::{check_bucket, failure_of, may_replace};
-use crate::call::{Failure, Retry};
 use crate::gateway::body::Members;
 use crate::gateway::door::Trace;
 use crate::gateway::envelope::Answer;
 use crate::gateway::rest::{Proving, credentials, respond};
 use crate::gateway::{GatewayState, codes, head, operator};
-use crate::operators::roles::Action;
 use crate::storage::links::UploadTicket;
 use crate::storage::transfer::TransferState;
-use crate::storage::{FileId, FilePath, FileRecord, Scope, StorageResult};
+use crate::storage::{FileId, FilePath, FileRecord, StorageResult};
 
 /// The parameter with the token of an upload that carries no credentials.
 const TOKEN: &str = "token";

@@ -6,10 +6,10 @@
 use futures::future::join_all;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use yunbase_base::call::{Caller, EndUser, Failure};
 
 use super::super::{FILES_MAX, FileCalls};
 use super::{failure_of, rows};
-use crate::call::{Caller, EndUser, Failure};
 use crate::gateway::params::wrong;
 use crate::rules::Action;
 use crate::rules::access::Permission;

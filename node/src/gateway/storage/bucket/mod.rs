@@ -26,8 +26,9 @@ pub(super) use calls::answer;
 pub(in crate::gateway) use content::{admit, is_content};
 pub(super) use route::is_part;
 
+use yunbase_base::call::{Failure, Retry};
+
 use super::FileCalls;
-use crate::call::{Failure, Retry};
 use crate::gateway::codes;
 use crate::storage::StorageError;
 

@@ -4,10 +4,10 @@
 //! both, and here as there the fixed word wins.
 
 use percent_encoding::percent_decode_str;
+use yunbase_base::call::{Failure, Retry};
 
 use super::super::rest::PREFIX;
 use super::failure_of;
-use crate::call::{Failure, Retry};
 use crate::gateway::codes;
 use crate::gateway::params::wrong;
 use crate::storage::FilePath;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use yunbase_base::call::Caller;
 
 use super::super::FileCalls;
-use crate::call::Caller;
 use crate::storage::record::CACHE_CONTROL;
 use crate::storage::{FileRecord, StorageResult};
 

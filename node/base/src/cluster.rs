@@ -1,0 +1,8 @@
+//! The cluster map and the documents that it is built from.
+
+pub mod changes;
+pub mod map;
+pub mod placement;
+pub mod records;
+pub mod refresh;
+pub mod store;

@@ -1,0 +1,6 @@
+//! The interface between the protocol handlers and the function tier.
+
+pub mod call;
+pub mod keys;
+pub mod limits;
+pub mod paths;

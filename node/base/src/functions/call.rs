@@ -1,0 +1,129 @@
+//! A call of a function as every door makes it: `callFunction`, HTTP, a timer, a change, the command line.
+
+use std::net::IpAddr;
+use std::time::Instant;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+
+use super::keys::FunctionKeys;
+use super::paths::Paths;
+use crate::call::{Caller, Failure};
+
+/// What made a call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Source {
+    /// `callFunction` of a client, or of another function.
+    Call,
+    /// A request for a path of the function.
+    Http,
+    /// A due time.
+    Timer,
+    /// A changed document.
+    Change,
+    /// An administrator, by the management protocol.
+    Invoke,
+}
+
+impl Source {
+    /// All sources.
+    pub const ALL: [Self; 5] = [
+        Self::Call,
+        Self::Http,
+        Self::Timer,
+        Self::Change,
+        Self::Invoke,
+    ];
+
+    /// Its name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Call => "call",
+            Self::Http => "http",
+            Self::Timer => "timer",
+            Self::Change => "change",
+            Self::Invoke => "invoke",
+        }
+    }
+
+    /// The source of this name.
+    pub fn of(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|source| source.as_str() == name)
+    }
+}
+
+/// A call of a function.
+#[derive(Debug, Clone)]
+pub struct FunctionCall {
+    /// The environment.
+    pub env: String,
+    /// The function's name, as the caller gives it.
+    pub function: String,
+    /// A version's number; `None` or `$LATEST` = the live one.
+    pub qualifier: Option<String>,
+    /// JSON; empty = `{}`.
+    pub event: Bytes,
+    /// What makes the call.
+    pub source: Source,
+    /// Who asks, as the door has established. What a function calls runs for the user that the function runs for.
+    pub caller: Caller,
+    /// Functions that called one another to get here; 0 = none.
+    pub depth: u8,
+    /// Where from.
+    pub address: Option<IpAddr>,
+    /// Travels through logs and into every error.
+    pub request_id: String,
+    /// The caller may ask again with the same request id: the call runs once, and its outcome is durable before it is answered.
+    pub once: bool,
+    /// When the caller stops waiting.
+    pub deadline: Instant,
+}
+
+/// What a function answered.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FunctionAnswer {
+    /// JSON.
+    pub result: Bytes,
+    /// Number of the version that ran.
+    pub version: i64,
+}
+
+/// Whoever runs functions: this node, or a stand-in in a test.
+pub trait CallFunctions: Send + Sync + 'static {
+    /// Runs a function and answers by the deadline. Failures have the codes of the gateway's functions, for example
+    /// `FUNCTION_NOT_FOUND`, `FUNCTION_INVOCATION_FAILED`, `FUNCTION_TIME_LIMIT_EXCEEDED`; doors spell them for their clients.
+    fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>>;
+}
+
+/// What the doors need to have functions called.
+#[derive(Clone)]
+pub struct FunctionDoor {
+    /// Runs them.
+    pub calls: std::sync::Arc<dyn CallFunctions>,
+    /// Knows who a function runs for that calls another.
+    pub keys: FunctionKeys,
+    /// Finds the function of a path.
+    pub paths: Paths,
+}
+
+impl FunctionDoor {
+    /// What a function calls runs for the user that the function runs for, and counts as one step deeper.
+    pub fn on_behalf(&self, call: FunctionCall) -> FunctionCall {
+        let right = match &call.caller {
+            Caller::Administrator { key_id } => self.keys.right_of(key_id),
+            Caller::User(_) | Caller::System => None,
+        };
+        let Some(right) = right else {
+            return call;
+        };
+        FunctionCall {
+            depth: right.depth,
+            caller: right
+                .user
+                .map_or(call.caller, |user| Caller::User(std::sync::Arc::new(user))),
+            ..call
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Keys for the SDK inside of functions: each call has one of its own, which opens its environment for as long as the call may
+//! take.
+//!
+//! Nothing is stored. The public half is a sealed text that says what the key opens and for whom the function runs, the secret half
+//! is derived from it; so every node checks what any other gave out, and a function that calls another takes its user along.
+
+use serde::{Deserialize, Serialize};
+
+use crate::call::{EndUser, SecretKey};
+use crate::cluster::map::SharedMap;
+use crate::seal::{Kind, Seal};
+
+/// Tells these keys from all others.
+const PREFIX: &str = "fn-";
+/// Longest public half that is looked at.
+const ID_BYTES_MAX: usize = 2048;
+
+/// What a key opens, and for whom.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Right {
+    /// The environment.
+    #[serde(rename = "e")]
+    pub env: String,
+    /// Until when, in milliseconds since 1970.
+    #[serde(rename = "t")]
+    pub until_ms: i64,
+    /// Functions that called one another to get here, this one included.
+    #[serde(rename = "d")]
+    pub depth: u8,
+    /// The user that the function runs for, if one.
+    #[serde(rename = "u", default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<EndUser>,
+}
+
+/// A key as a function gets it.
+pub struct IssuedKey {
+    /// The key id.
+    pub id: String,
+    /// The secret key.
+    pub secret: String,
+}
+
+/// Gives out keys and knows them again.
+#[derive(Clone)]
+pub struct FunctionKeys {
+    seal: Seal,
+}
+
+impl FunctionKeys {
+    /// Keys of the cluster whose map this is.
+    pub fn of_cluster(map: SharedMap) -> Self {
+        Self {
+            seal: Seal::of_cluster(map),
+        }
+    }
+
+    /// Signs with `key` instead of the cluster's key.
+    #[cfg(any(test, feature = "testing"))]
+    pub fn fixed(key: [u8; 32]) -> Self {
+        Self {
+            seal: Seal::fixed(key),
+        }
+    }
+
+    /// A key with this right; `None` until the node knows its cluster.
+    pub fn issue(&self, right: &Right) -> Option<IssuedKey> {
+        let payload = serde_json::to_vec(right).ok()?;
+        let sealed = self.seal.seal(Kind::FunctionKey, "", &payload)?;
+        Some(IssuedKey {
+            id: format!("{PREFIX}{sealed}"),
+            secret: self.secret(&payload)?,
+        })
+    }
+
+    /// Of another environment's name than the seal: one does not give the other away.
+    fn secret(&self, payload: &[u8]) -> Option<String> {
+        self.seal
+            .key(Kind::FunctionKey, "secret", payload)
+            .map(hex::encode)
+    }
+
+    /// What a key's public half says, if it was given out here or on another node; whether its time has come is for the caller
+    /// to look.
+    pub fn right_of(&self, id: &str) -> Option<Right> {
+        serde_json::from_slice(&self.payload(id)?).ok()
+    }
+
+    fn payload(&self, id: &str) -> Option<Vec<u8>> {
+        if id.len() > ID_BYTES_MAX {
+            return None;
+        }
+        let sealed = id.strip_prefix(PREFIX)?;
+        self.seal.open(Kind::FunctionKey, "", sealed)
+    }
+
+    /// The key with this public half.
+    pub fn find(&self, id: &str) -> Option<SecretKey> {
+        let payload = self.payload(id)?;
+        let right: Right = serde_json::from_slice(&payload).ok()?;
+        Some(SecretKey {
+            id: id.to_owned(),
+            secret: self.secret(&payload)?,
+            env: Some(right.env),
+            session_token: None,
+            expires_at_ms: Some(right.until_ms),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::call::LoginType;
+
+    fn right(uid: &str) -> Right {
+        Right {
+            env: "demo".into(),
+            until_ms: 5_000,
+            depth: 1,
+            user: Some(EndUser {
+                uid: uid.into(),
+                openid: "o".into(),
+                login_type: LoginType::Wechat,
+                session: "s".into(),
+            }),
+        }
+    }
+
+    #[test]
+    fn a_key_is_known_again_with_its_user_until_its_end() {
+        let keys = FunctionKeys::fixed([1; 32]);
+        let issued = keys.issue(&right("ann")).expect("issued");
+        assert!(!issued.id.contains(['.', '/']), "{}", issued.id);
+        assert_eq!(keys.right_of(&issued.id), Some(right("ann")));
+        let found = keys.find(&issued.id).expect("known");
+        assert!(found.secret == issued.secret && found.env.as_deref() == Some("demo"));
+        assert!(found.in_force(4_999) && !found.in_force(5_000));
+        let other = keys.issue(&right("bob")).expect("issued");
+        assert_ne!(other.secret, issued.secret);
+    }
+
+    #[test]
+    fn nobody_else_makes_such_keys() {
+        let keys = FunctionKeys::fixed([1; 32]);
+        let foreign = FunctionKeys::fixed([2; 32]).issue(&right("ann"));
+        let foreign = foreign.expect("issued").id;
+        for id in [
+            foreign.as_str(),
+            "fn-",
+            "fn-AAAA",
+            "AKID",
+            &"fn-A".repeat(2000),
+        ] {
+            assert!(
+                keys.find(id).is_none() && keys.right_of(id).is_none(),
+                "{id}"
+            );
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! Which Raft groups this node leads. Background jobs use it to run on one node per group without depending on the router.
+
+use std::sync::Arc;
+
+use tokio::sync::watch;
+use yunbase_consensus_types::GroupId;
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::{Changes, ChangesError};
+
+/// Reports the groups that this node leads. Two nodes may briefly both report that they lead a group.
+pub trait Lead: Send + Sync + 'static {
+    /// The environments of the groups that this node leads.
+    fn led(&self) -> Vec<Led>;
+    /// Whether this node leads the group of `env`.
+    fn leads(&self, env: &str) -> bool;
+    /// Whether this node leads `group`.
+    fn leads_group(&self, group: GroupId) -> bool;
+    /// Whether this node has an up-to-date replica of the group of `env`.
+    fn has_replica_of(&self, env: &str) -> bool;
+}
+
+/// An environment whose group this node leads.
+#[derive(Clone)]
+pub struct Led {
+    /// The environment.
+    pub env: String,
+    /// Number of its group.
+    pub group: u32,
+    /// The group's replica here.
+    pub log: Arc<dyn GroupLog>,
+}
+
+/// The change log of a group, as its replica on this node has it.
+pub trait GroupLog: Send + Sync + 'static {
+    /// Changes whenever the replica has applied something.
+    fn news(&self) -> watch::Receiver<u64>;
+    /// Blocking. Changes behind `after`: at most `count_max`, and but for the first at most `bytes_max` bytes.
+    fn changes(
+        &self,
+        after: Position,
+        count_max: usize,
+        bytes_max: usize,
+    ) -> Result<Changes, ChangesError>;
+}

@@ -1,0 +1,31 @@
+//! Types and interfaces that all server crates share: the request ([`call`]), error codes, the cluster map, system
+//! documents, clocks and ids, and small durable files.
+//!
+//! This crate must never depend on RocksDB, Raft or the network, and never holds a request handler. Keep it small: an
+//! edit here rebuilds the whole server.
+
+pub mod audit;
+pub mod call;
+pub mod clock;
+pub mod cluster;
+pub mod collections;
+pub mod direct_io;
+pub mod durable_file;
+pub mod ejson;
+pub mod functions;
+pub mod identity;
+pub mod ids;
+pub mod joins;
+pub mod leadership;
+pub mod mutant;
+pub mod priority;
+pub mod roles;
+pub mod scan_threads;
+pub mod seal;
+pub mod spill;
+pub mod system_store;
+pub mod threads;
+pub mod transact;
+
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;

@@ -1,0 +1,374 @@
+//! Documents of the system, typed: read and written through the same router as everybody's.
+//!
+//! Every read is linearizable, so what one node has committed every node sees. Collections come to be when the first document is
+//! written, with the indexes that whoever owns them wants (`layout`); reading one that is not there finds nothing.
+
+mod layout;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bson::{Document, RawDocumentBuf, rawdoc};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_docdb_core::transaction::{ReadDocument, Transaction, WrittenDocument, fingerprint};
+
+use crate::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
+pub use layout::{Index, Layout};
+use layout::{LaidOut, Layouts};
+
+/// Which environment, and under which request id.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scope {
+    /// The environment.
+    pub env: String,
+    /// Travels through logs and into every error.
+    pub request_id: String,
+}
+
+/// Typed access to collections of the system.
+#[derive(Clone)]
+pub struct SystemStore {
+    execute: Arc<dyn Execute>,
+    /// What each call may take, unless all of them end at one `deadline`.
+    timeout: Duration,
+    deadline: Option<Instant>,
+    layouts: Layouts,
+    laid_out: LaidOut,
+}
+
+/// A page of records, and where the next one begins.
+pub struct Page<T> {
+    /// The records of this page.
+    pub records: Vec<T>,
+    /// Empty = this is the last.
+    pub next: Vec<u8>,
+}
+
+/// A record, and its bytes for a commit to check that it is still so.
+#[derive(Debug, Clone)]
+pub struct Kept<T> {
+    /// The decoded record.
+    pub record: T,
+    bytes: RawDocumentBuf,
+}
+
+/// Changes that take place together, or not at all.
+#[derive(Default)]
+pub struct Changes(Transaction);
+
+impl Changes {
+    /// The record must still be as it was read.
+    pub fn expect<T>(&mut self, collection: &str, id: &str, kept: &Kept<T>) {
+        self.0.reads.push(ReadDocument {
+            collection: collection.to_owned(),
+            id: rawdoc! { "": id },
+            fingerprint: Some(fingerprint(&kept.bytes)),
+        });
+    }
+
+    /// There must be no such record.
+    pub fn expect_none(&mut self, collection: &str, id: &str) {
+        self.0.reads.push(ReadDocument {
+            collection: collection.to_owned(),
+            id: rawdoc! { "": id },
+            fingerprint: None,
+        });
+    }
+
+    /// Puts a record in the place of the one with this `_id`, or adds it.
+    pub fn put<T: Serialize>(
+        &mut self,
+        collection: &str,
+        id: &str,
+        record: &T,
+    ) -> Result<(), Failure> {
+        self.write(collection, id, Some(raw(record)?));
+        Ok(())
+    }
+
+    /// Removes the record with this `_id`.
+    pub fn remove(&mut self, collection: &str, id: &str) {
+        self.write(collection, id, None);
+    }
+
+    fn write(&mut self, collection: &str, id: &str, document: Option<RawDocumentBuf>) {
+        self.0.writes.push(WrittenDocument {
+            collection: collection.to_owned(),
+            id: rawdoc! { "": id },
+            document,
+            is_replacement: true,
+        });
+    }
+}
+
+impl SystemStore {
+    /// A store over `execute`; each call waits at most `timeout`.
+    pub fn new(execute: Arc<dyn Execute>, timeout: Duration, layouts: Layouts) -> Self {
+        Self {
+            execute,
+            timeout,
+            deadline: None,
+            layouts,
+            laid_out: LaidOut::new(),
+        }
+    }
+
+    /// The same store for somebody who waits until `deadline`.
+    pub fn until(&self, deadline: Instant) -> Self {
+        Self {
+            deadline: Some(deadline),
+            ..self.clone()
+        }
+    }
+
+    /// Executes `op` as the node itself.
+    pub async fn run(&self, scope: &Scope, op: Op) -> Result<OpReply, Failure> {
+        self.run_at(scope, op, ReadLevel::Linearizable).await
+    }
+
+    async fn run_at(
+        &self,
+        scope: &Scope,
+        op: Op,
+        read_level: ReadLevel,
+    ) -> Result<OpReply, Failure> {
+        self.execute
+            .execute(Call {
+                caller: Caller::System,
+                env: scope.env.clone(),
+                op,
+                session: None,
+                read_level,
+                deadline: (self.deadline).unwrap_or_else(|| Instant::now() + self.timeout),
+                request_id: scope.request_id.clone(),
+            })
+            .await
+    }
+
+    /// The record with `id`.
+    pub async fn get<T: DeserializeOwned>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        id: &str,
+    ) -> Result<Option<Kept<T>>, Failure> {
+        let document = self.document(scope, collection, id, ReadLevel::Linearizable);
+        let Some(bytes) = document.await? else {
+            return Ok(None);
+        };
+        Ok(Some(Kept {
+            record: record(&bytes)?,
+            bytes,
+        }))
+    }
+
+    /// The record with `id` as it is stored, as fresh as `level` says: for who can tell from the bytes that nothing is new.
+    pub async fn document(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        id: &str,
+        level: ReadLevel,
+    ) -> Result<Option<RawDocumentBuf>, Failure> {
+        let find = FindOp {
+            filter: rawdoc! { "_id": id },
+            limit: Some(1),
+            ..FindOp::default()
+        };
+        let (documents, _) = self.find(scope, collection, find, level).await?;
+        Ok(documents.into_iter().next())
+    }
+
+    /// A page of the records that match `filter`, by `_id`.
+    pub async fn page<T: DeserializeOwned>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        filter: Document,
+        without: &[&str],
+        after: Vec<u8>,
+        limit: usize,
+    ) -> Result<Page<T>, Failure> {
+        let projection: Document = without
+            .iter()
+            .map(|field| ((*field).to_owned(), bson::Bson::Int32(0)))
+            .collect();
+        let find = FindOp {
+            filter: raw(&filter)?,
+            projection: raw(&projection)?,
+            limit: Some(limit as u64),
+            after,
+            ..FindOp::default()
+        };
+        let found = self.find(scope, collection, find, ReadLevel::Linearizable);
+        let (documents, next) = found.await?;
+        Ok(Page {
+            records: documents.iter().map(record).collect::<Result<_, _>>()?,
+            next,
+        })
+    }
+
+    /// The documents that `find` asks for, and where the next ones begin.
+    pub async fn find(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        find: FindOp,
+        level: ReadLevel,
+    ) -> Result<(Vec<RawDocumentBuf>, Vec<u8>), Failure> {
+        let op = Op::Find {
+            collection: collection.to_owned(),
+            find,
+        };
+        match self.run_at(scope, op, level).await {
+            Ok(OpReply::Found { documents, next }) => Ok((documents, next)),
+            Ok(_) => Err(unexpected()),
+            Err(failure) if is_missing(&failure) => Ok((Vec::new(), Vec::new())),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Inserts a record; `false` when one with its `_id` exists already.
+    pub async fn insert<T: Serialize>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        record: &T,
+    ) -> Result<bool, Failure> {
+        let op = Op::Insert {
+            collection: collection.to_owned(),
+            documents: vec![raw(record)?],
+        };
+        match self.run_creating(scope, &[collection], op).await {
+            Ok(_) => Ok(true),
+            Err(failure) if failure.code == "DATABASE_DUPLICATE_WRITE" => Ok(false),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Puts a record in the place of the one that matches; `false` when none does, unless it may be added.
+    pub async fn replace<T: Serialize>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        id: &str,
+        filter: Document,
+        record: &T,
+        or_add: bool,
+    ) -> Result<bool, Failure> {
+        let op = Op::Update {
+            collection: collection.to_owned(),
+            update: UpdateOp {
+                filter: raw(&filter)?,
+                update: raw(record)?,
+                replace: true,
+                upsert: or_add,
+                upsert_id: id.to_owned(),
+                ..UpdateOp::default()
+            },
+        };
+        match self.run_creating(scope, &[collection], op).await? {
+            OpReply::Updated { matched, .. } => Ok(or_add || matched > 0),
+            _ => Err(unexpected()),
+        }
+    }
+
+    /// Removes all records that match.
+    pub async fn remove_all(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        filter: Document,
+    ) -> Result<(), Failure> {
+        let op = Op::Remove {
+            collection: collection.to_owned(),
+            filter: raw(&filter)?,
+            multi: true,
+        };
+        match self.run(scope, op).await {
+            Err(failure) if !is_missing(&failure) => Err(failure),
+            _ => Ok(()),
+        }
+    }
+
+    /// Carries out all of `changes`; `false`, and nothing has happened, when something is not as they expect it to be.
+    pub async fn commit(&self, scope: &Scope, changes: Changes) -> Result<bool, Failure> {
+        let mut collections: Vec<String> = changes.0.collections().map(str::to_owned).collect();
+        collections.sort();
+        collections.dedup();
+        let names: Vec<&str> = collections.iter().map(String::as_str).collect();
+        let op = Op::Commit(Box::new(changes.0));
+        match self.run_creating(scope, &names, op).await {
+            Ok(_) => Ok(true),
+            Err(failure) if failure.code == "DATABASE_TRANSACTION_CONFLICT" => Ok(false),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Puts `record` in the place of `kept`; `None`, and nothing has happened, when that is no longer as it was read.
+    pub async fn swap<T: Serialize>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        id: &str,
+        kept: &Kept<T>,
+        record: T,
+    ) -> Result<Option<Kept<T>>, Failure> {
+        let bytes = raw(&record)?;
+        let mut changes = Changes::default();
+        changes.expect(collection, id, kept);
+        changes.write(collection, id, Some(bytes.clone()));
+        let is_put = self.commit(scope, changes).await?;
+        Ok(is_put.then_some(Kept { record, bytes }))
+    }
+
+    /// Carries out a write to `collections`, which come to be with it.
+    async fn run_creating(
+        &self,
+        scope: &Scope,
+        collections: &[&str],
+        op: Op,
+    ) -> Result<OpReply, Failure> {
+        self.lay_out_once(scope, collections).await?;
+        match self.run(scope, op.clone()).await {
+            // One that was there has gone with its environment, whose name is in use again.
+            Err(failure) if is_missing(&failure) => {
+                self.lay_out(scope, collections).await?;
+                self.run(scope, op).await
+            }
+            outcome => outcome,
+        }
+    }
+}
+
+/// Writes a record.
+pub fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
+    bson::serialize_to_raw_document_buf(record).map_err(|error| {
+        let message = format!("failed to encode a system record: {error}");
+        Failure::new("SYS_ERR", message, Retry::Never)
+    })
+}
+
+/// Reads a record.
+pub fn record<T: DeserializeOwned>(document: &RawDocumentBuf) -> Result<T, Failure> {
+    bson::deserialize_from_slice(document.as_bytes()).map_err(|error| {
+        let message = format!("failed to decode a system record: {error}");
+        Failure::new("SYS_ERR", message, Retry::Never)
+    })
+}
+
+/// Whether a collection does not exist.
+pub fn is_missing(failure: &Failure) -> bool {
+    failure.code == "DATABASE_COLLECTION_NOT_EXIST"
+}
+
+/// What to answer where the database's reply makes no sense.
+pub fn unexpected() -> Failure {
+    Failure::new(
+        "SYS_ERR",
+        "unexpected reply type from the database",
+        Retry::SameSequence,
+    )
+}

@@ -1,0 +1,7 @@
+//! The public module paths of release 0.1.0, re-exported from the crates that now contain the code.
+
+#![allow(missing_docs, reason = "each item is documented where it is defined")]
+
+pub use yunbase_base::{
+    call, direct_io, durable_file, identity, scan_threads, seal, spill, threads,
+};
