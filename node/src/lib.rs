@@ -39,6 +39,7 @@
 //!   `router`; the database checks that they are still in force when it acts.
 //! * A retry of the node's own, and a client's under its session, takes effect once.
 
+pub mod api;
 pub mod audit;
 pub mod auth;
 pub mod cli;
@@ -63,7 +64,6 @@ pub mod operators;
 pub mod peer_proto;
 pub mod realtime;
 pub mod router;
-pub mod rules;
 pub mod sessions;
 pub mod state_bridge;
 pub mod storage;

@@ -5,3 +5,8 @@
 pub use yunbase_base::{
     call, direct_io, durable_file, identity, scan_threads, seal, spill, threads,
 };
+
+pub mod rules {
+    pub use crate::api::rules as service;
+    pub use yunbase_rules::*;
+}

@@ -13,6 +13,9 @@ use yunbase_base::call::{EndUser, Failure, LoginType, Retry};
 use yunbase_base::collections::FILES;
 use yunbase_client::proto::RecentDenialsRequest;
 use yunbase_client::{Client, Collection};
+use yunbase_rules::access::Permission;
+use yunbase_rules::trial::{Part, Trial, explain, test};
+use yunbase_rules::{Action, Asker, Documents, Rules};
 
 use super::ejson;
 use super::environment::{Environment, EnvironmentArgs};
@@ -20,9 +23,6 @@ use super::exit::Exit;
 use super::failure::{CliError, conclude};
 use super::management::Management;
 use super::output::OutputArgs;
-use crate::rules::access::Permission;
-use crate::rules::trial::{Part, Trial, explain, test};
-use crate::rules::{Action, Asker, Documents, Rules};
 
 /// Manage security rules for end-user access
 #[derive(Debug, Args)]

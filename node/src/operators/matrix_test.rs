@@ -26,10 +26,10 @@ use super::access::{Access, Operator};
 use super::door::Door;
 use super::gate::Gate;
 use super::test_bed::{grant, node};
+use crate::api::rules::RulesService;
 use crate::audit::read::AuditQuery;
 use crate::functions::kit::Kit;
 use crate::insight::{InsightService, Others, Recorder};
-use crate::rules::service::RulesService;
 
 /// Action, owner, developer, viewer: written down once more, so that a slip in the code's table is found.
 const EXPECTED: &[(&str, bool, bool, bool)] = &[

@@ -10,12 +10,12 @@ use std::time::{Duration, Instant};
 use bson::{RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Caller, Failure};
+use yunbase_rules::fill_in;
+use yunbase_rules::refusal::DENIED;
 
 use super::access::{Access, Grant, KeysOnly, Standing};
 use crate::auth::Auth;
 use crate::router::Router;
-use crate::rules::fill_in;
-use crate::rules::refusal::DENIED;
 
 /// Longest that a decision may take.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(5);

@@ -14,12 +14,12 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb::op::{Op, OpReply};
 use yunbase_docdb::transaction::RequiredDocument;
+use yunbase_rules::refusal::DENIED;
+use yunbase_rules::{Denial, subject_of};
 
 use super::Router;
 use crate::forward::ForwardError;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure};
-use crate::rules::refusal::DENIED;
-use crate::rules::{Denial, subject_of};
 use crate::transactions::{CONFLICT, FAIL, Registry, conflict};
 use inside::InTransaction;
 

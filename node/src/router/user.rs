@@ -10,11 +10,11 @@ use yunbase_base::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, Sessi
 use yunbase_base::clock::now_ms;
 use yunbase_consensus::GroupId;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
+use yunbase_rules::limits::RECOMPILATIONS_MAX;
+use yunbase_rules::refusal::DENIED;
+use yunbase_rules::{Asker, Collections, Denial, Documents, InForce, Rules, enforce, subject_of};
 
 use super::Router;
-use crate::rules::limits::RECOMPILATIONS_MAX;
-use crate::rules::refusal::DENIED;
-use crate::rules::{Asker, Collections, Denial, Documents, InForce, Rules, enforce, subject_of};
 
 /// How the database says that rules have changed since they were compiled.
 pub(super) const CHANGED: &str = "ACCESS_CHANGED";

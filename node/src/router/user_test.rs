@@ -18,13 +18,13 @@ use yunbase_consensus::{
 };
 use yunbase_docdb::memory::MemoryStore;
 use yunbase_docdb::{Database, Options};
+use yunbase_rules::testing::{ENV, find, found, insert, raw, remove, update_all, user};
 
 use super::*;
 use crate::forward::{ForwardPool, ForwardServer};
 use crate::group_runtime::GroupRuntime;
 use crate::peer_proto::forward_server;
 use crate::router::RouterHandle;
-use crate::rules::testing::{ENV, find, found, insert, raw, remove, update_all, user};
 use crate::state_bridge::DatabaseState;
 
 const GROUP: GroupId = GroupId(1);

@@ -21,14 +21,14 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::collections::FILES;
 use yunbase_base::system_store::Scope;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
+use yunbase_rules::access::Permission;
+use yunbase_rules::refusal::DENIED;
+use yunbase_rules::trial::{Trial, test};
+use yunbase_rules::{Action, Asker, Documents, RuleCache, Rules};
 
 use super::error::{StorageError, StorageResult};
 use super::path::FilePath;
 use super::record::FileRecord;
-use crate::rules::access::Permission;
-use crate::rules::refusal::DENIED;
-use crate::rules::trial::{Trial, test};
-use crate::rules::{Action, Asker, Documents, RuleCache, Rules};
 
 /// The code of asking for what a collection holds that is not there.
 const NO_COLLECTION: &str = "DATABASE_COLLECTION_NOT_EXIST";

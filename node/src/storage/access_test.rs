@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use bson::{Document, doc};
 use yunbase_base::call::CallFuture;
+use yunbase_rules::testing::{ENV, World, user};
 
 use super::*;
-use crate::rules::testing::{ENV, World, user};
 
 /// The database as the node's own calls reach it.
 struct Direct(World);

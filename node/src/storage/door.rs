@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use yunbase_base::call::Caller;
 use yunbase_base::system_store::Scope;
+use yunbase_rules::Action;
 
 use super::access::StorageAccess;
 use super::error::{StorageError, StorageResult};
@@ -12,7 +13,6 @@ use super::files::{Condition, Files};
 use super::links::{Links, TicketCondition};
 use super::path::FilePath;
 use super::record::FileRecord;
-use crate::rules::Action;
 
 /// Files, the addresses that open them, and who may do what.
 #[derive(Clone)]

@@ -164,8 +164,9 @@ fn room(
 
 #[cfg(test)]
 mod tests {
+    use yunbase_rules::testing::user;
+
     use super::*;
-    use crate::rules::testing::user;
 
     const ADMINISTRATOR: Caller = Caller::System;
 

@@ -18,10 +18,10 @@ use yunbase_docdb::transaction::{
     AccessVersion, CheckedTransaction, Fingerprint, ReadDocument, ReadQuery, RequiredDocument,
     Transaction, WrittenDocument, fingerprint, id_key,
 };
+use yunbase_rules::Rules;
 
 use super::conflict;
 use super::memory::Share;
-use crate::rules::Rules;
 
 /// Most collections that an end user's transaction may be in; one condition is left for the sign-in.
 const COLLECTIONS_MAX: usize = TRANSACTION_CONDITIONS_MAX - 1;

@@ -8,11 +8,11 @@ use futures::future::BoxFuture;
 use yunbase_base::call::{Failure, malformed};
 use yunbase_docdb::op::Op;
 use yunbase_docdb::{Checks, Guard};
+use yunbase_rules::refusal::DENIED;
+use yunbase_rules::{Asker, Collections, Documents, InForce, Rules, enforce, subject_of};
 
 use super::inside::InTransaction;
 use super::own;
-use crate::rules::refusal::DENIED;
-use crate::rules::{Asker, Collections, Documents, InForce, Rules, enforce, subject_of};
 use crate::transactions::conflict;
 
 /// What a step is held to; nothing for administrators.

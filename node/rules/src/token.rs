@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::ast::Span;
+use crate::ast::Span;
 
 /// A word with its place.
 #[derive(Debug, Clone, PartialEq)]

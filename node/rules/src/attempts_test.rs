@@ -2,13 +2,13 @@
 
 use bson::{Document, bson, doc};
 use futures::executor::block_on;
-use yunbase_docdb::op::{FindOp, Op, OpReply};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
-use super::refusal::DENIED;
-use super::testing::{
+use crate::refusal::DENIED;
+use crate::testing::{
     NOW_MS, World, count, find, found, insert, raw, remove, set, update, update_all, upsert, user,
 };
-use super::{Asker, InForce, Rules, enforce};
+use crate::{Asker, InForce, Rules, enforce};
 
 const OWN: &str = "doc._openid == auth.openid";
 

@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use bson::{Bson, Document, RawBson, RawBsonRef};
 
-use super::ast::Comparison;
-use super::condition::{Check, Condition, Test};
-use super::fold::holds;
-use super::limits::{FACT_BYTES_MAX, FACTS_MAX, IMPLICATION_CASES_MAX};
+use crate::ast::Comparison;
+use crate::condition::{Check, Condition, Test};
+use crate::fold::holds;
+use crate::limits::{FACT_BYTES_MAX, FACTS_MAX, IMPLICATION_CASES_MAX};
 
 /// What a query says of one path.
 #[derive(Debug, Clone, PartialEq)]
@@ -339,5 +339,4 @@ fn first_test(condition: &Condition) -> Option<&Test> {
 }
 
 #[cfg(test)]
-#[path = "implies_test.rs"]
 mod tests;

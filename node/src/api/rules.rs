@@ -20,12 +20,12 @@ use yunbase_client::proto::rules_server::{Rules as RulesRpc, RulesServer};
 use yunbase_client::proto::{RulePart, TrialUser, TryRulesRequest, TryRulesResponse};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 use yunbase_docdb::value::check_document;
+use yunbase_rules::access::{Permission, Rules, is_system};
+use yunbase_rules::limits::{TRIALS_MAX, TRIED_DOCUMENT_BYTES_MAX};
+use yunbase_rules::refusal::DENIED;
+use yunbase_rules::trial::{Part, Trial, Verdict, explain, test};
+use yunbase_rules::{Action, Asker, Documents};
 
-use super::access::{Permission, Rules, is_system};
-use super::limits::{TRIALS_MAX, TRIED_DOCUMENT_BYTES_MAX};
-use super::refusal::DENIED;
-use super::trial::{Part, Trial, Verdict, explain, test};
-use super::{Action, Asker, Documents};
 use crate::data_service::{document, status_of};
 use crate::operators::door::Door;
 
@@ -379,5 +379,4 @@ impl RulesRpc for RulesService {
 }
 
 #[cfg(test)]
-#[path = "service_test.rs"]
 mod tests;

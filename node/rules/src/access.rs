@@ -7,8 +7,8 @@
 
 use bson::{Bson, Document, RawDocument};
 
-use super::ast::Expression;
-use super::parse::RuleError;
+use crate::ast::Expression;
+use crate::parse::RuleError;
 
 /// Collections whose names begin so, or are just this, belong to the system.
 const SYSTEM: [&str; 2] = ["_sys", "_cluster"];

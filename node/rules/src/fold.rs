@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, HashMap};
 
 use bson::{Bson, RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::EndUser;
-use yunbase_docdb::value;
+use yunbase_docdb_core::value;
 
-use super::ast::{AuthField, Comparison, Expr, Expression, Kind, Piece, Span};
-use super::condition::{Check, Condition, Test};
-use super::parse::key_of;
+use crate::ast::{AuthField, Comparison, Expr, Expression, Kind, Piece, Span};
+use crate::condition::{Check, Condition, Test};
+use crate::parse::key_of;
 
 /// Names a document that a rule reads.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -511,5 +511,4 @@ pub(super) fn holds(comparison: Comparison, left: Bson, right: Bson) -> bool {
 }
 
 #[cfg(test)]
-#[path = "fold_test.rs"]
 mod tests;

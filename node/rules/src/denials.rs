@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use parking_lot::Mutex;
 
-use super::limits::{DENIAL_REASON_CHARACTERS_MAX, DENIALS_MAX};
+use crate::limits::{DENIAL_REASON_CHARACTERS_MAX, DENIALS_MAX};
 
 /// One refusal.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,11 +4,11 @@ use bson::{doc, rawdoc};
 use futures::executor::block_on;
 
 use super::*;
-use crate::rules::testing::{NOW_MS, World, user};
+use crate::testing::{NOW_MS, World, user};
 
 fn rules(rule: &bson::Document) -> Rules {
     let access = doc! { "mode": "CUSTOM", "rule": rule };
-    Rules::parse(&crate::rules::testing::raw(&access)).expect("rules")
+    Rules::parse(&crate::testing::raw(&access)).expect("rules")
 }
 
 fn tried(rules: &Rules, trial: Trial<'_>, world: &World) -> Verdict {

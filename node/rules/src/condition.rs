@@ -6,8 +6,8 @@
 
 use bson::{Bson, Document, doc};
 
-use super::ast::{Comparison, Span};
-use super::owner::OWNER;
+use crate::ast::{Comparison, Span};
+use crate::owner::OWNER;
 
 /// A condition on a document.
 #[derive(Debug, Clone, PartialEq)]

@@ -3,9 +3,9 @@
 
 use bson::{Document, doc};
 use yunbase_base::call::Failure;
-use yunbase_docdb::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
+use yunbase_docdb_core::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
 
-use super::testing::{ENV, World, count, find, found, raw, remove, update_all, user};
+use crate::testing::{ENV, World, count, find, found, raw, remove, update_all, user};
 
 fn point(x: f64) -> Document {
     doc! { "type": "Point", "coordinates": [x, 0.0] }
@@ -134,7 +134,7 @@ fn the_shape_of_collections_is_for_administrators() {
         Op::SetValidator {
             collection: "c".into(),
             schema: raw(&doc! {}),
-            level: yunbase_docdb::op::ValidationLevel::Off,
+            level: yunbase_docdb_core::op::ValidationLevel::Off,
         },
     ] {
         let refused = world.run_as(&me, op).expect_err("refused");

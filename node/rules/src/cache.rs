@@ -7,9 +7,9 @@ use bson::RawDocument;
 use moka::sync::Cache;
 use yunbase_base::call::Failure;
 
-use super::access::Rules;
-use super::limits::CACHED_RULES_MAX;
-use super::refusal::denied;
+use crate::access::Rules;
+use crate::limits::CACHED_RULES_MAX;
+use crate::refusal::denied;
 
 /// Environment, collection, version.
 type Key = (Box<str>, Box<str>, u64);

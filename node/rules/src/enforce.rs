@@ -11,21 +11,21 @@ use std::sync::Arc;
 use bson::{Bson, Document, RawBsonRef, RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
 use yunbase_base::call::{EndUser, Failure, malformed};
-use yunbase_docdb::filter::{Filter, FilterContext};
-use yunbase_docdb::op::{FindOp, Op, UpdateOp};
-use yunbase_docdb::update::{Update, UpdateContext, replace};
-use yunbase_docdb::value::check_document;
-use yunbase_docdb::{Guard, Joined};
+use yunbase_docdb_core::filter::{Filter, FilterContext};
+use yunbase_docdb_core::op::{FindOp, Op, UpdateOp};
+use yunbase_docdb_core::update::{Update, UpdateContext, replace};
+use yunbase_docdb_core::value::check_document;
+use yunbase_docdb_core::{Guard, Joined};
 
-use super::access::{Action, Permission, Rules, is_system};
-use super::ast::Expression;
-use super::condition::Condition;
-use super::fold::{Changes, Data, Fetched, Scope, Stop, Subject, fold};
-use super::implies::Facts;
-use super::limits::REQUEST_GETS_MAX;
-use super::owner::{OWNER, check_update, fill_in, owned};
-use super::pipeline;
-use super::refusal::denied;
+use crate::access::{Action, Permission, Rules, is_system};
+use crate::ast::Expression;
+use crate::condition::Condition;
+use crate::fold::{Changes, Data, Fetched, Scope, Stop, Subject, fold};
+use crate::implies::Facts;
+use crate::limits::REQUEST_GETS_MAX;
+use crate::owner::{OWNER, check_update, fill_in, owned};
+use crate::pipeline;
+use crate::refusal::denied;
 
 /// Reads documents for `get()` in rules: in the same environment, linearizably, with the node's own rights.
 pub trait Documents: Send + Sync {

@@ -1,5 +1,7 @@
 //! For tests: end users, and a door for them over a database without a cluster.
 
+#![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
+
 use std::borrow::Borrow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -7,17 +9,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bson::{Bson, Document, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
 use yunbase_base::call::{EndUser, Failure, LoginType};
-use yunbase_docdb::memory::MemoryStore;
-use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
-use yunbase_docdb::{Budget, Database, Entry, Options, Step, WritePlan};
+use yunbase_docdb_core::memory::MemoryStore;
+use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_docdb_core::{Budget, Database, Entry, Options, Step, WritePlan};
 
-use super::{Asker, Collections, Documents, InForce, Rules, enforce};
+use crate::{Asker, Collections, Documents, InForce, Rules, enforce};
 
-pub(crate) const ENV: &str = "demo";
+pub const ENV: &str = "demo";
 pub(crate) const NOW_MS: i64 = 1_700_000_000_000;
 
 /// A user whose uid and openid are the same.
-pub(crate) fn user(openid: &str) -> EndUser {
+pub fn user(openid: &str) -> EndUser {
     EndUser {
         uid: openid.to_owned(),
         openid: openid.to_owned(),
@@ -26,12 +28,12 @@ pub(crate) fn user(openid: &str) -> EndUser {
     }
 }
 
-pub(crate) fn raw(document: &Document) -> RawDocumentBuf {
+pub fn raw(document: &Document) -> RawDocumentBuf {
     RawDocumentBuf::try_from(document).expect("bson")
 }
 
 /// A database that end users reach as through a router.
-pub(crate) struct World {
+pub struct World {
     pub(crate) database: Database,
     log_index: AtomicU64,
 }
@@ -48,13 +50,13 @@ impl Default for World {
 
 impl World {
     /// With one collection under an access document, holding these documents.
-    pub(crate) fn with(collection: &str, access: &Document, documents: &[Document]) -> Self {
+    pub fn with(collection: &str, access: &Document, documents: &[Document]) -> Self {
         let world = Self::default();
         world.add(collection, access, documents);
         world
     }
 
-    pub(crate) fn add(&self, collection: &str, access: &Document, documents: &[Document]) {
+    pub fn add(&self, collection: &str, access: &Document, documents: &[Document]) {
         self.run(Op::CreateCollection {
             collection: collection.into(),
         })
@@ -74,7 +76,7 @@ impl World {
     }
 
     /// As an administrator, or what enforcement made of a user's operation.
-    pub(crate) fn run(&self, op: Op) -> Result<OpReply, Failure> {
+    pub fn run(&self, op: Op) -> Result<OpReply, Failure> {
         if op.is_read() {
             return Ok(self
                 .database
@@ -99,8 +101,8 @@ impl World {
     }
 
     /// What enforcement makes of a user's operation now.
-    pub(crate) fn guarded(&self, user: &EndUser, op: Op) -> Result<Op, Failure> {
-        let (_, collection) = super::subject_of(&op)?;
+    pub fn guarded(&self, user: &EndUser, op: Op) -> Result<Op, Failure> {
+        let (_, collection) = crate::subject_of(&op)?;
         let access = self.database.access(ENV, collection)?;
         let rules = Rules::parse(&access.document).expect("rules");
         let asker = Asker {
@@ -115,12 +117,12 @@ impl World {
     }
 
     /// As an end user.
-    pub(crate) fn run_as(&self, user: &EndUser, op: Op) -> Result<OpReply, Failure> {
+    pub fn run_as(&self, user: &EndUser, op: Op) -> Result<OpReply, Failure> {
         self.run(self.guarded(user, op)?)
     }
 
     /// All documents of a collection, in `_id` order.
-    pub(crate) fn all(&self, collection: &str) -> Vec<Document> {
+    pub fn all(&self, collection: &str) -> Vec<Document> {
         found(self.run(find(collection, doc! {})).expect("found"))
     }
 }
@@ -153,7 +155,7 @@ impl Collections for World {
     }
 }
 
-pub(crate) fn found(reply: OpReply) -> Vec<Document> {
+pub fn found(reply: OpReply) -> Vec<Document> {
     match reply {
         OpReply::Found { documents, .. } => documents
             .iter()
@@ -163,7 +165,7 @@ pub(crate) fn found(reply: OpReply) -> Vec<Document> {
     }
 }
 
-pub(crate) fn find(collection: &str, filter: impl Borrow<Document>) -> Op {
+pub fn find(collection: &str, filter: impl Borrow<Document>) -> Op {
     Op::Find {
         collection: collection.into(),
         find: FindOp {
@@ -173,21 +175,21 @@ pub(crate) fn find(collection: &str, filter: impl Borrow<Document>) -> Op {
     }
 }
 
-pub(crate) fn count(collection: &str, filter: impl Borrow<Document>) -> Op {
+pub fn count(collection: &str, filter: impl Borrow<Document>) -> Op {
     Op::Count {
         collection: collection.into(),
         filter: raw(filter.borrow()),
     }
 }
 
-pub(crate) fn insert(collection: &str, documents: &[Document]) -> Op {
+pub fn insert(collection: &str, documents: &[Document]) -> Op {
     Op::Insert {
         collection: collection.into(),
         documents: documents.iter().map(raw).collect(),
     }
 }
 
-pub(crate) fn update(
+pub fn update(
     collection: &str,
     filter: impl Borrow<Document>,
     update: impl Borrow<Document>,
@@ -203,7 +205,7 @@ pub(crate) fn update(
 }
 
 /// `update` of all matches.
-pub(crate) fn update_all(
+pub fn update_all(
     collection: &str,
     filter: impl Borrow<Document>,
     change: impl Borrow<Document>,
@@ -214,11 +216,7 @@ pub(crate) fn update_all(
 }
 
 /// `doc().set()`: a replacement that creates.
-pub(crate) fn set(
-    collection: &str,
-    filter: impl Borrow<Document>,
-    document: impl Borrow<Document>,
-) -> Op {
+pub fn set(collection: &str, filter: impl Borrow<Document>, document: impl Borrow<Document>) -> Op {
     changed(update(collection, filter, document), |update| {
         update.replace = true;
         update.upsert = true;
@@ -227,7 +225,7 @@ pub(crate) fn set(
 }
 
 /// An update by operators that creates.
-pub(crate) fn upsert(
+pub fn upsert(
     collection: &str,
     filter: impl Borrow<Document>,
     change: impl Borrow<Document>,
@@ -251,7 +249,7 @@ fn changed(op: Op, change: impl FnOnce(&mut UpdateOp)) -> Op {
     }
 }
 
-pub(crate) fn remove(collection: &str, filter: impl Borrow<Document>, multi: bool) -> Op {
+pub fn remove(collection: &str, filter: impl Borrow<Document>, multi: bool) -> Op {
     Op::Remove {
         collection: collection.into(),
         filter: raw(filter.borrow()),

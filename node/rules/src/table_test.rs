@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use bson::{Document, doc};
 use yunbase_base::call::{EndUser, Failure, LoginType};
-use yunbase_docdb::op::{Op, OpReply};
+use yunbase_docdb_core::op::{Op, OpReply};
 
-use super::refusal::DENIED;
-use super::testing::{
+use crate::refusal::DENIED;
+use crate::testing::{
     World, count, find, found, insert, remove, set, update, update_all, upsert, user,
 };
-use super::{Action, Rules};
+use crate::{Action, Rules};
 
 const C: &str = "things";
 
@@ -443,7 +443,7 @@ fn model(mode: Mode, who: &Who, what: What, things: &mut Things) -> Outcome {
 fn every_row_of_the_table_is_as_the_model_says() {
     let (mut rows, mut denied) = (0, 0);
     for mode in MODES {
-        Rules::parse(&super::testing::raw(&mode.access())).expect("rules");
+        Rules::parse(&crate::testing::raw(&mode.access())).expect("rules");
         for who in &WHO {
             for what in everything() {
                 let mut things = things();

@@ -2,9 +2,9 @@
 
 use bson::doc;
 
-use super::attempts_test::code;
-use super::refusal::DENIED;
-use super::testing::{World, insert, update, upsert, user};
+use crate::attempts_test::code;
+use crate::refusal::DENIED;
+use crate::testing::{World, insert, update, upsert, user};
 
 #[test]
 fn request_data_is_what_a_write_brings() {

@@ -2,10 +2,10 @@
 
 use bson::{Bson, Document, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{EndUser, Failure, malformed};
-use yunbase_docdb::update::{Update, UpdateContext};
-use yunbase_docdb::value::check_document;
+use yunbase_docdb_core::update::{Update, UpdateContext};
+use yunbase_docdb_core::value::check_document;
 
-use super::refusal::denied;
+use crate::refusal::denied;
 
 /// The field that the server sets on the documents of end users.
 pub const OWNER: &str = "_openid";
@@ -90,7 +90,7 @@ mod tests {
     use bson::rawdoc;
 
     use super::*;
-    use crate::rules::testing::user;
+    use crate::testing::user;
 
     #[test]
     fn the_placeholder_is_replaced_in_values_at_any_depth() {

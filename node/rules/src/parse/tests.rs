@@ -1,7 +1,7 @@
 //! What the language of rules takes and how it refuses the rest.
 
 use super::*;
-use crate::rules::limits::EXPRESSION_BYTES_MAX;
+use crate::limits::EXPRESSION_BYTES_MAX;
 
 fn kind(source: &str) -> Kind {
     match Expression::parse(source) {

@@ -6,14 +6,14 @@
 use bson::{Bson, RawDocument, RawDocumentBuf, doc};
 use yunbase_base::call::Failure;
 
-use super::access::{Action, Permission, Rules};
-use super::ast::{Expr, Expression};
-use super::condition::Condition;
-use super::enforce::{Asker, Documents};
-use super::fold::{Data, Fetched, Folder, Scope, Stop, Subject, Value};
-use super::limits::{EXPLAINED_VALUE_BYTES_MAX, REQUEST_GETS_MAX};
-use super::owner::OWNER;
-use super::refusal::denied;
+use crate::access::{Action, Permission, Rules};
+use crate::ast::{Expr, Expression};
+use crate::condition::Condition;
+use crate::enforce::{Asker, Documents};
+use crate::fold::{Data, Fetched, Folder, Scope, Stop, Subject, Value};
+use crate::limits::{EXPLAINED_VALUE_BYTES_MAX, REQUEST_GETS_MAX};
+use crate::owner::OWNER;
+use crate::refusal::denied;
 
 /// A request as far as rules look at it.
 #[derive(Clone, Copy)]
@@ -50,7 +50,7 @@ pub struct Part {
 
 impl<'a> Trial<'a> {
     /// The documents that the rule must hold for, by what they are called.
-    pub(super) fn subjects(&self) -> Result<Vec<(&'static str, &'a RawDocument)>, Failure> {
+    pub fn subjects(&self) -> Result<Vec<(&'static str, &'a RawDocument)>, Failure> {
         let missing = |what: &str| {
             Failure::new(
                 "INVALID_PARAM",
@@ -221,5 +221,4 @@ async fn evaluated<T>(
 }
 
 #[cfg(test)]
-#[path = "trial_test.rs"]
 mod tests;

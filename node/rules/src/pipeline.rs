@@ -6,9 +6,9 @@ use bson::{Bson, Document, RawDocumentBuf};
 use yunbase_base::call::{EndUser, Failure, malformed};
 use yunbase_base::joins::joined_by;
 
-use super::limits::JOINED_COLLECTIONS_MAX;
-use super::owner::{fill_in, fill_in_document, mentions_owner};
-use super::refusal::denied;
+use crate::limits::JOINED_COLLECTIONS_MAX;
+use crate::owner::{fill_in, fill_in_document, mentions_owner};
+use crate::refusal::denied;
 
 /// A pipeline as an end user may send it.
 pub(super) struct Pipeline {
@@ -92,7 +92,7 @@ mod tests {
     use bson::rawdoc;
 
     use super::*;
-    use crate::rules::testing::user;
+    use crate::testing::user;
 
     #[test]
     fn joins_are_found_wherever_they_are() {

@@ -2,9 +2,9 @@
 
 use bson::{Bson, Document, doc};
 
-use super::limits::REQUEST_GETS_MAX;
-use super::refusal::DENIED;
-use super::testing::{World, find, found, insert, update, update_all, user};
+use crate::limits::REQUEST_GETS_MAX;
+use crate::refusal::DENIED;
+use crate::testing::{World, find, found, insert, update, update_all, user};
 
 fn world(rule: Document) -> World {
     let world = World::with(
@@ -149,9 +149,9 @@ fn values_that_make_no_path_are_refused() {
     // A collection of the system is not reached by a value either.
     let rule = doc! { "create": "get(`database.${doc.room}.x`) == null" };
     world
-        .run(yunbase_docdb::op::Op::SetAccess {
+        .run(yunbase_docdb_core::op::Op::SetAccess {
             collection: "posts".into(),
-            access: super::testing::raw(&doc! { "mode": "CUSTOM", "rule": rule }),
+            access: crate::testing::raw(&doc! { "mode": "CUSTOM", "rule": rule }),
         })
         .expect("set");
     let document = doc! { "_id": "n", "room": "_sys" };

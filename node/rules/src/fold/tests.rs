@@ -3,10 +3,10 @@
 use bson::{Document, doc, rawdoc};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use yunbase_docdb::filter::{Filter, FilterContext};
+use yunbase_docdb_core::filter::{Filter, FilterContext};
 
 use super::*;
-use crate::rules::testing::{NOW_MS, raw, user};
+use crate::testing::{NOW_MS, raw, user};
 
 fn folded(source: &str, subject: Subject<'_>) -> Result<Condition, Stop> {
     let expression = Expression::parse(source).unwrap_or_else(|error| panic!("{source}: {error}"));

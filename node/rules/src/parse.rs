@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use bson::Bson;
 
-use super::ast::{AuthField, Comparison, Expr, Expression, Kind, Piece, Span};
-use super::limits::{
+use crate::ast::{AuthField, Comparison, Expr, Expression, Kind, Piece, Span};
+use crate::limits::{
     EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX, EXPRESSION_GETS_MAX, EXPRESSION_NODES_MAX,
 };
-use super::token::{Mistake, TemplatePiece, Token, TokenKind, tokens};
+use crate::token::{Mistake, TemplatePiece, Token, TokenKind, tokens};
 
 /// A mistake in an expression.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -473,7 +473,7 @@ impl Parser {
 /// `database.<collection>.<id>` as collection and id; `None` for anything else and for system collections.
 pub(super) fn key_of(path: &str) -> Option<(&str, &str)> {
     let (collection, id) = path.strip_prefix("database.")?.split_once('.')?;
-    let usable = !collection.is_empty() && !id.is_empty() && !super::access::is_system(collection);
+    let usable = !collection.is_empty() && !id.is_empty() && !crate::access::is_system(collection);
     usable.then_some((collection, id))
 }
 
@@ -510,5 +510,4 @@ fn as_value(expr: Expr) -> Result<Expr, Mistake> {
 }
 
 #[cfg(test)]
-#[path = "parse_test.rs"]
 mod tests;

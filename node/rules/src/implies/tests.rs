@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use bson::doc;
 
 use super::*;
-use crate::rules::ast::Expression;
-use crate::rules::fold::{Data, Fetched, Scope, Subject, fold};
-use crate::rules::testing::{NOW_MS, user};
+use crate::ast::Expression;
+use crate::fold::{Data, Fetched, Scope, Subject, fold};
+use crate::testing::{NOW_MS, user};
 
 /// `Ok` when the query implies the rule, else the missing part of the rule.
 fn implied(query: &Document, rule: &str) -> Result<(), String> {
