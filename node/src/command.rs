@@ -4,12 +4,13 @@ pub mod config;
 pub mod serve;
 
 use clap::{Args as _, Command};
-
-use crate::cli::exit::Exit;
-use crate::cli::{
-    bench, cluster, db, deploy, dev, dispatch, env, functions, key, operators, rules, status,
-    storage, users,
+use yunbase_cli::exit::Exit;
+use yunbase_cli::{
+    cluster, db, deploy, dev, dispatch, env, functions, key, operators, rules, status, storage,
+    users,
 };
+
+use crate::bench;
 
 fn command() -> Command {
     Command::new("yunbase")

@@ -42,7 +42,7 @@
 pub mod api;
 pub mod audit;
 pub mod auth;
-pub mod cli;
+pub mod bench;
 pub mod cluster;
 mod command;
 pub mod config;

@@ -6,6 +6,12 @@ pub use yunbase_base::{
     call, direct_io, durable_file, identity, scan_threads, seal, spill, threads,
 };
 
+pub mod cli {
+    pub use crate::bench;
+    pub use crate::command::{config, run, serve};
+    pub use yunbase_cli::*;
+}
+
 pub mod rules {
     pub use crate::api::rules as service;
     pub use yunbase_rules::*;

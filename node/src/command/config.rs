@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
+use yunbase_cli::exit::Exit;
+use yunbase_cli::output::line;
 
-use crate::cli::exit::Exit;
-use crate::cli::output::line;
 use crate::config::{Config, ConfigError, KEYS, Layers, Source};
 
 /// Adds `--config` and one flag for each configuration key.

@@ -8,12 +8,12 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 use yunbase_base::identity::LogLost;
 use yunbase_base::threads;
+use yunbase_cli::exit::Exit;
 use yunbase_consensus::LogError;
 
-use crate::cli::config;
-use crate::cli::exit::Exit;
 use crate::cluster::join::JoinRefused;
 use crate::cluster::standing::WasRemoved;
+use crate::command::config;
 use crate::config::{Config, LogFormat};
 use crate::node::Node;
 use crate::tls::TlsError;

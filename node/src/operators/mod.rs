@@ -158,8 +158,8 @@ mod matrix_test;
 mod scans_test;
 #[cfg(test)]
 mod sessions_test;
-#[cfg(test)]
-pub(crate) mod test_bed;
+#[cfg(any(test, feature = "testing"))]
+pub mod test_bed;
 
 // Paths of release 0.1.0.
 pub use yunbase_base::roles;

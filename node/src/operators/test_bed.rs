@@ -15,10 +15,10 @@ use crate::audit::Audit;
 use crate::audit::read::AuditQuery;
 use crate::auth::testing::auth_node;
 
-pub(crate) const PASSWORD: &str = "correct horse battery";
+pub const PASSWORD: &str = "correct horse battery";
 
 /// Operators as one node of `bed` sees them.
-pub(crate) fn node(bed: &Arc<Bed>) -> Arc<Operators> {
+pub fn node(bed: &Arc<Bed>) -> Arc<Operators> {
     let execute: Arc<dyn Execute> = bed.clone();
     let timeout = Duration::from_secs(5);
     Arc::new(Operators::new(
@@ -31,7 +31,7 @@ pub(crate) fn node(bed: &Arc<Bed>) -> Arc<Operators> {
     ))
 }
 
-pub(crate) fn origin() -> Origin {
+pub fn origin() -> Origin {
     Origin {
         by: "key:test".to_owned(),
         from: "192.0.2.7".to_owned(),
@@ -39,7 +39,7 @@ pub(crate) fn origin() -> Origin {
     }
 }
 
-pub(crate) fn grant(role: Role, env: Option<&str>) -> Grant {
+pub fn grant(role: Role, env: Option<&str>) -> Grant {
     Grant {
         role,
         env: env.map(str::to_owned),

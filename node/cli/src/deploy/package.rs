@@ -1,0 +1,96 @@
+//! A function's folder as one file, and its way into the cluster: as a file of the environment, of which only those pieces are
+//! sent that the cluster does not have.
+
+use std::io::{BufWriter, Write as _};
+
+use tempfile::NamedTempFile;
+use yunbase_client::storage::{Condition, Storage};
+use yunbase_functions::package::{PackageLimits, Summary, check_function, pack};
+
+use super::dependencies::Source;
+use super::project::LocalFunction;
+use crate::failure::CliError;
+
+/// Where packages wait for their deploy. The cluster removes them when that has succeeded.
+const WAITING: &str = ".yunbase/packages";
+
+/// A packed function.
+#[derive(Debug)]
+pub(super) struct Package {
+    pub(super) summary: Summary,
+    file: NamedTempFile,
+}
+
+/// A package in the cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Sent {
+    pub(super) path: String,
+    pub(super) version: String,
+    pub(super) sent_bytes: u64,
+}
+
+impl Package {
+    /// Packs what `source` holds, but for what the patterns `ignored` match.
+    pub(super) async fn of(
+        name: &str,
+        source: Source,
+        ignored: Vec<String>,
+    ) -> Result<Self, CliError> {
+        let failed =
+            |error: String| CliError::failed(format!("cannot package function `{name}`: {error}"));
+        let packing = tokio::task::spawn_blocking(move || packed(&source, &ignored));
+        packing
+            .await
+            .map_err(|error| failed(error.to_string()))?
+            .map_err(failed)
+    }
+
+    /// Puts it into the cluster.
+    pub(super) async fn send(&self, storage: &Storage) -> Result<Sent, CliError> {
+        let path = format!("{WAITING}/{}.tar", self.summary.digest);
+        let file = tokio::fs::File::open(self.file.path()).await;
+        let file =
+            file.map_err(|error| CliError::failed(format!("cannot reread the package: {error}")))?;
+        let stored = storage.put_file(path.as_str(), file).await?;
+        Ok(Sent {
+            path,
+            version: stored.file.version,
+            sent_bytes: stored.sent_bytes,
+        })
+    }
+}
+
+impl Sent {
+    /// Removes it again where its deploy has not.
+    pub(super) async fn discard(self, storage: &Storage) {
+        let version = Condition::Version(self.version);
+        if let Err(error) = storage.delete(&self.path, version).await {
+            tracing::debug!(%error, path = self.path, "cannot delete uploaded package");
+        }
+    }
+}
+
+/// Refuses a function without the module that its handler names, before npm runs or anything is sent. Whether that can be loaded
+/// only the nodes can say, which have the Node.js that it is for.
+pub(super) fn check_main(function: &LocalFunction) -> Result<(), CliError> {
+    let module = match function.settings.config.handler.as_str() {
+        "" => "index",
+        // The cluster refuses what is no handler.
+        handler => match handler.rsplit_once('.') {
+            Some((module, _)) => module,
+            None => return Ok(()),
+        },
+    };
+    check_function(&function.folder, module)
+        .map_err(|error| CliError::usage(format!("function `{}`: {error}", function.name)))
+}
+
+fn packed(source: &Source, ignored: &[String]) -> Result<Package, String> {
+    let mut file = NamedTempFile::new().map_err(|error| error.to_string())?;
+    let mut out = BufWriter::new(file.as_file_mut());
+    let summary = pack(source.path(), ignored, &PackageLimits::default(), &mut out);
+    let summary = summary.map_err(|error| error.to_string())?;
+    out.flush().map_err(|error| error.to_string())?;
+    drop(out);
+    Ok(Package { summary, file })
+}

@@ -1,0 +1,317 @@
+//! `yunbase status`: nodes, groups, leaders, lag, and how it is in one sentence.
+
+use clap::Args;
+use yunbase_client::proto::{
+    AttacksStatus, ChunksStatus, FunctionsStatus, StatusRequest, StatusResponse,
+};
+
+use crate::exit::Exit;
+use crate::failure::{CliError, conclude};
+use crate::management::Management;
+use crate::output::line;
+use crate::target::TargetArgs;
+
+/// Show cluster status: nodes, groups, leaders and lag.
+#[derive(Debug, Args)]
+pub struct StatusCommand {
+    #[command(flatten)]
+    target: TargetArgs,
+    /// Output format.
+    #[arg(short = 'o', value_parser = ["table", "json", "jsonl"], default_value = "table")]
+    output: String,
+}
+
+impl StatusCommand {
+    /// Runs the command: ok when every group can serve, else unavailable.
+    pub async fn run(self) -> Exit {
+        match self.ask().await {
+            Ok(status) => {
+                match self.output.as_str() {
+                    "json" => line(format_args!("{:#}", to_json(&status))),
+                    "jsonl" => line(to_json(&status)),
+                    _ => print_table(&status),
+                }
+                if status.healthy {
+                    Exit::Ok
+                } else {
+                    Exit::Unavailable
+                }
+            }
+            Err(problem) => conclude(Err(problem)),
+        }
+    }
+
+    async fn ask(&self) -> Result<StatusResponse, CliError> {
+        let mut management = Management::of(&self.target.resolve()?).await?;
+        Ok(management.status(StatusRequest {}).await?)
+    }
+}
+
+fn to_json(status: &StatusResponse) -> serde_json::Value {
+    let nodes: Vec<_> = status
+        .nodes
+        .iter()
+        .map(|node| {
+            serde_json::json!({
+                "id": node.id, "http": node.http_address, "peer": node.peer_address, "zone": node.zone,
+                "reachable": node.reachable, "version": node.version, "uptime_s": node.uptime_s,
+                "resident_bytes": node.resident_bytes, "groups_led": node.groups_led, "leaving": node.leaving,
+                "chunks": node.chunks.as_ref().map(chunks_to_json),
+                "functions": node.functions.as_ref().map(functions_to_json),
+            })
+        })
+        .collect();
+    let groups: Vec<_> = status
+        .groups
+        .iter()
+        .map(|group| {
+            let replicas: Vec<_> = group
+                .replicas
+                .iter()
+                .map(|replica| {
+                    serde_json::json!({
+                        "node": replica.node, "voter": replica.voter, "reachable": replica.reachable,
+                        "applied": replica.applied, "lag": replica.lag,
+                    })
+                })
+                .collect();
+            let leader = (group.leader != 0).then_some(group.leader);
+            serde_json::json!({
+                "id": group.id, "leader": leader, "term": group.term, "committed": group.committed,
+                "environments": group.environments, "replicas": replicas,
+            })
+        })
+        .collect();
+    serde_json::json!({
+        "cluster_id": status.cluster_id, "healthy": status.healthy, "sentence": status.sentence,
+        "nodes": nodes, "groups": groups,
+    })
+}
+
+fn chunks_to_json(chunks: &ChunksStatus) -> serde_json::Value {
+    serde_json::json!({
+        "chunks": chunks.chunks, "plain_bytes": chunks.plain_bytes, "stored_bytes": chunks.stored_bytes,
+        "free_bytes": chunks.free_bytes, "total_bytes": chunks.total_bytes,
+        "damaged_chunks": chunks.damaged_chunks, "missing_copies": chunks.missing_copies,
+        "repaired_copies": chunks.repaired_copies, "audits": chunks.audits,
+        "audited_files": chunks.audited_files, "lost_chunks": chunks.lost_chunks, "problems": chunks.problems,
+    })
+}
+
+fn functions_to_json(functions: &FunctionsStatus) -> serde_json::Value {
+    let protections = functions.protections.iter().map(|protection| {
+        serde_json::json!({
+            "name": protection.name, "state": protection.state, "why": protection.why, "fix": protection.fix,
+        })
+    });
+    serde_json::json!({
+        "isolation": functions.isolation, "protections": protections.collect::<Vec<_>>(), "problem": functions.problem,
+        "prewarmed": functions.prewarmed, "assigned": functions.assigned,
+        "running": functions.running, "waiting": functions.waiting,
+        "attacks": functions.attacks.as_ref().map(attacks_to_json),
+    })
+}
+
+fn attacks_to_json(attacks: &AttacksStatus) -> serde_json::Value {
+    let succeeded = attacks.succeeded.iter();
+    let succeeded =
+        succeeded.map(|attack| serde_json::json!({ "name": attack.name, "detail": attack.detail }));
+    serde_json::json!({
+        "tried": attacks.tried, "stopped": attacks.stopped,
+        "succeeded": succeeded.collect::<Vec<_>>(), "problem": attacks.problem,
+    })
+}
+
+/// What came of a node's attacks on its own sandbox, and a line for each that got through.
+fn attacks_told(attacks: &AttacksStatus) -> Vec<String> {
+    if !attacks.problem.is_empty() {
+        return vec![format!("sandbox self-test: not run, {}", attacks.problem)];
+    }
+    let tried = attacks.tried;
+    if attacks.succeeded.is_empty() {
+        return vec![format!(
+            "sandbox self-test: {tried} attacks tried, all blocked"
+        )];
+    }
+    let mut told = vec![format!(
+        "sandbox self-test: {tried} attacks tried, {} blocked; these succeeded:",
+        attacks.stopped
+    )];
+    let succeeded = attacks.succeeded.iter();
+    told.extend(succeeded.map(|attack| format!("  {}: {}", attack.name, attack.detail)));
+    told
+}
+
+/// Nothing where no function has been needed yet.
+fn print_functions(status: &StatusResponse) {
+    let told = |functions: &&FunctionsStatus| {
+        !functions.isolation.is_empty() || !functions.problem.is_empty()
+    };
+    if !status
+        .nodes
+        .iter()
+        .any(|node| node.functions.as_ref().is_some_and(|f| told(&f)))
+    {
+        return;
+    }
+    line(format_args!(
+        "\n{:<5} {:<12} {:>9} {:>9} {:>8} {:>8}",
+        "NODE", "FUNCTIONS", "PREWARMED", "ASSIGNED", "RUNNING", "WAITING"
+    ));
+    for node in &status.nodes {
+        let Some(functions) = node.functions.as_ref().filter(told) else {
+            continue;
+        };
+        let isolation = match functions.problem.is_empty() {
+            true => functions.isolation.as_str(),
+            false => "disabled",
+        };
+        line(format_args!(
+            "{:<5} {:<12} {:>9} {:>9} {:>8} {:>8}",
+            node.id,
+            isolation,
+            functions.prewarmed,
+            functions.assigned,
+            functions.running,
+            functions.waiting
+        ));
+        if !functions.problem.is_empty() {
+            line(format_args!("      {}", functions.problem));
+        }
+        for protection in &functions.protections {
+            if protection.state != "enforced" {
+                let (name, state, why) = (&protection.name, &protection.state, &protection.why);
+                line(format_args!("      {name}: {state}, {why}"));
+            }
+            if !protection.fix.is_empty() {
+                line(format_args!("      to fix: {}", protection.fix));
+            }
+        }
+        for told in functions.attacks.iter().flat_map(attacks_told) {
+            line(format_args!("      {told}"));
+        }
+    }
+}
+
+fn print_chunks(status: &StatusResponse) {
+    line(format_args!(
+        "\n{:<5} {:>10} {:>12} {:>12} {:>12} {:>9} {:>9} {:>10}",
+        "NODE", "CHUNKS", "CONTENT", "ON DISK", "FREE", "DAMAGED", "MISSING", "REPAIRED"
+    ));
+    for node in &status.nodes {
+        let Some(chunks) = &node.chunks else {
+            continue;
+        };
+        line(format_args!(
+            "{:<5} {:>10} {:>8} MiB {:>8} MiB {:>8} GiB {:>9} {:>9} {:>10}",
+            node.id,
+            chunks.chunks,
+            chunks.plain_bytes >> 20,
+            chunks.stored_bytes >> 20,
+            chunks.free_bytes >> 30,
+            chunks.damaged_chunks,
+            chunks.missing_copies,
+            chunks.repaired_copies
+        ));
+        for problem in &chunks.problems {
+            line(format_args!("      {problem}"));
+        }
+    }
+}
+
+fn print_table(status: &StatusResponse) {
+    line(format_args!("{}\n", status.sentence));
+    line(format_args!(
+        "{:<5} {:<22} {:<13} {:>10} {:>10} {:>7}",
+        "NODE", "HTTP", "STATE", "UPTIME", "MEMORY", "LEADS"
+    ));
+    for node in &status.nodes {
+        let state = match (node.reachable, node.leaving) {
+            (true, false) => "up",
+            (false, false) => "down",
+            (true, true) => "leaving",
+            (false, true) => "leaving, down",
+        };
+        line(format_args!(
+            "{:<5} {:<22} {:<13} {:>9}s {:>6} MiB {:>7}",
+            node.id,
+            node.http_address,
+            state,
+            node.uptime_s,
+            node.resident_bytes >> 20,
+            node.groups_led
+        ));
+    }
+    line(format_args!(
+        "\n{:<6} {:<7} {:<6} {:>12}  {:<40} ENVIRONMENTS",
+        "GROUP", "LEADER", "TERM", "COMMITTED", "REPLICAS (lag)"
+    ));
+    for group in &status.groups {
+        let leader = if group.leader == 0 {
+            "none".to_owned()
+        } else {
+            group.leader.to_string()
+        };
+        let replicas: Vec<String> = group
+            .replicas
+            .iter()
+            .map(|replica| {
+                let kind = if replica.voter { "" } else { "learner " };
+                if replica.reachable {
+                    format!("{kind}{} ({})", replica.node, replica.lag)
+                } else {
+                    format!("{kind}{} (down)", replica.node)
+                }
+            })
+            .collect();
+        line(format_args!(
+            "{:<6} {:<7} {:<6} {:>12}  {:<40} {}",
+            group.id,
+            leader,
+            group.term,
+            group.committed,
+            replicas.join(", "),
+            group.environments.join(", ")
+        ));
+    }
+    print_chunks(status);
+    print_functions(status);
+}
+
+#[cfg(test)]
+mod tests {
+    use yunbase_client::proto::SucceededAttack;
+
+    use super::*;
+
+    #[test]
+    fn attacks_take_one_line_unless_some_succeed() {
+        let mut attacks = AttacksStatus {
+            tried: 27,
+            stopped: 27,
+            ..AttacksStatus::default()
+        };
+        assert_eq!(
+            attacks_told(&attacks),
+            ["sandbox self-test: 27 attacks tried, all blocked"]
+        );
+        attacks.stopped = 26;
+        attacks.succeeded.push(SucceededAttack {
+            name: "signal the node".into(),
+            detail: "done".into(),
+        });
+        let told = [
+            "sandbox self-test: 27 attacks tried, 26 blocked; these succeeded:",
+            "  signal the node: done",
+        ];
+        assert_eq!(attacks_told(&attacks), told);
+        let not_tried = AttacksStatus {
+            problem: "no room".into(),
+            ..AttacksStatus::default()
+        };
+        assert_eq!(
+            attacks_told(&not_tried),
+            ["sandbox self-test: not run, no room"]
+        );
+    }
+}

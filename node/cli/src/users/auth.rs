@@ -1,0 +1,193 @@
+//! `yunbase auth`: what the sign-in of an environment's users needs.
+
+use std::path::PathBuf;
+
+use bson::doc;
+use clap::{Args, Subcommand};
+use serde_json::json;
+use yunbase_client::proto::{
+    CreateTicketKeyRequest, DeleteTicketKeyRequest, ListTicketKeysRequest, ListWechatRequest,
+    RotateSigningKeyRequest, SetWechatRequest,
+};
+
+use super::connection::Connection;
+use super::user::time;
+use super::{Shared, secret};
+use crate::environment::Environment;
+use crate::exit::Exit;
+use crate::failure::{CliError, conclude};
+
+/// Configure sign-in for the end users of an environment.
+#[derive(Debug, Args)]
+pub struct AuthCommand {
+    #[command(flatten)]
+    shared: Shared,
+    #[command(subcommand)]
+    verb: Verb,
+}
+
+#[derive(Debug, Subcommand)]
+enum Verb {
+    /// Manage the keys that your own server uses to sign login tickets
+    #[command(subcommand)]
+    TicketKey(TicketKeyVerb),
+    /// Manage the Mini Programs whose users can sign in
+    #[command(subcommand)]
+    Wechat(WechatVerb),
+    /// Rotate the access token signing key; clients then refresh their tokens
+    RotateSigningKey,
+}
+
+#[derive(Debug, Subcommand)]
+enum TicketKeyVerb {
+    /// Create a key pair and print the key file; it is printed only once
+    Create,
+    /// Print the ids of all ticket keys
+    List,
+    /// Revoke a ticket key
+    Delete {
+        /// The `private_key_id` of the key
+        private_key_id: String,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+enum WechatVerb {
+    /// Set the secret of a Mini Program
+    Set {
+        /// The appid of the Mini Program
+        appid: String,
+        /// File whose first line is the app's secret, `-` for standard input
+        #[arg(long)]
+        secret_file: PathBuf,
+        /// Base URL of the WeChat API, for a proxy or a mock server [default: https://api.weixin.qq.com]
+        #[arg(long, default_value = "")]
+        base_url: String,
+    },
+    /// Print the appids of all Mini Programs
+    List,
+    /// Remove a Mini Program, disabling sign-in through it
+    Remove {
+        /// The appid of the Mini Program
+        appid: String,
+    },
+}
+
+impl AuthCommand {
+    /// Runs the command.
+    pub async fn run(self) -> Exit {
+        conclude(self.try_run().await)
+    }
+
+    async fn try_run(self) -> Result<(), CliError> {
+        let Self { shared, verb } = self;
+        let target = shared.target.resolve()?;
+        let mut connection = Connection::of(&target).await?;
+        match verb {
+            Verb::TicketKey(verb) => ticket_key(&mut connection, &target, &shared, verb).await,
+            Verb::Wechat(verb) => wechat(&mut connection, &target, &shared, verb).await,
+            Verb::RotateSigningKey => {
+                if shared.only_say(&target, "rotate the signing key") {
+                    return Ok(());
+                }
+                let env = target.env.clone();
+                let request = RotateSigningKeyRequest { env };
+                let kid = connection.rotate_signing_key(request).await?.kid;
+                shared.output.value(&json!({ "kid": kid }))
+            }
+        }
+    }
+}
+
+async fn ticket_key(
+    connection: &mut Connection,
+    target: &Environment,
+    shared: &Shared,
+    verb: TicketKeyVerb,
+) -> Result<(), CliError> {
+    let env = target.env.clone();
+    match verb {
+        TicketKeyVerb::Create => {
+            if shared.only_say(target, "create a ticket key") {
+                return Ok(());
+            }
+            let request = CreateTicketKeyRequest { env: env.clone() };
+            let key = connection.create_ticket_key(request).await?;
+            // The file that the server-side packages read, whatever the form of other results is.
+            shared.output.value(&json!({
+                "private_key_id": key.private_key_id,
+                "private_key": key.private_key,
+                "env_id": env,
+            }))
+        }
+        TicketKeyVerb::List => {
+            let request = ListTicketKeysRequest { env };
+            let keys = connection.list_ticket_keys(request).await?.keys;
+            let keys = keys.into_iter().map(|key| {
+                doc! { "private_key_id": key.private_key_id, "created": time(key.created_at_ms) }
+            });
+            shared.output.documents(keys.collect())
+        }
+        TicketKeyVerb::Delete { private_key_id } => {
+            let what = format!("revoke the ticket key {private_key_id}");
+            if shared.only_say(target, &what) {
+                return Ok(());
+            }
+            let request = DeleteTicketKeyRequest {
+                env,
+                private_key_id: private_key_id.clone(),
+            };
+            if !connection.delete_ticket_key(request).await?.deleted {
+                let message = format!("ticket key {private_key_id} does not exist");
+                return Err(CliError::new(Exit::NotFound, message));
+            }
+            let result = json!({ "private_key_id": private_key_id, "deleted": true });
+            shared.output.value(&result)
+        }
+    }
+}
+
+async fn wechat(
+    connection: &mut Connection,
+    target: &Environment,
+    shared: &Shared,
+    verb: WechatVerb,
+) -> Result<(), CliError> {
+    let (appid, secret, base_url) = match verb {
+        WechatVerb::Set {
+            appid,
+            secret_file,
+            base_url,
+        } => {
+            if shared.only_say(target, &format!("set the Mini Program {appid}")) {
+                return Ok(());
+            }
+            (appid, secret::read(&secret_file)?, base_url)
+        }
+        WechatVerb::List => {
+            let env = target.env.clone();
+            let apps = connection
+                .list_wechat(ListWechatRequest { env })
+                .await?
+                .apps;
+            let apps = apps.into_iter().map(|app| {
+                doc! { "appid": app.appid, "base_url": app.base_url, "updated": time(app.updated_at_ms) }
+            });
+            return shared.output.documents(apps.collect());
+        }
+        WechatVerb::Remove { appid } => {
+            if shared.only_say(target, &format!("remove the Mini Program {appid}")) {
+                return Ok(());
+            }
+            (appid, String::new(), String::new())
+        }
+    };
+    let request = SetWechatRequest {
+        env: target.env.clone(),
+        appid: appid.clone(),
+        secret,
+        base_url,
+    };
+    connection.set_wechat(request).await?;
+    shared.output.value(&json!({ "appid": appid }))
+}
