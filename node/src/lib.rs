@@ -58,17 +58,14 @@ pub mod json_api;
 pub mod leader_hints;
 pub mod maintenance;
 pub mod metrics;
-pub mod multiplex;
 pub mod node;
 pub mod operators;
-pub mod peer_proto;
 pub mod realtime;
 pub mod router;
 pub mod sessions;
 pub mod state_bridge;
 pub mod storage;
 pub mod surface;
-pub mod tls;
 pub mod transactions;
 
 // Paths of release 0.1.0.

@@ -28,6 +28,12 @@ use yunbase_base::identity::DataDir;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_consensus::{LogEngine, LogOptions};
 use yunbase_docdb::rocks_options::RocksShared;
+use yunbase_net::inside::Inside;
+use yunbase_net::member_origins::MemberOrigins;
+use yunbase_net::peer_proto::{chunks_server, forward_server, functions_server, membership_server};
+use yunbase_net::peers::{EndpointFactory, MemberDoor, PeerAddresses};
+use yunbase_net::tls::NodeCertificates;
+use yunbase_net::{cors, health, http, lanes};
 
 use self::beginning::{found, found_groups, open_groups, start_host};
 use self::opened::Opened;
@@ -44,7 +50,7 @@ use crate::cluster::{join, reconcile, removal};
 use crate::config::Config;
 use crate::data_service::DataService;
 use crate::disk_space::{self, Reserve};
-use crate::forward::{EndpointFactory, ForwardPool, ForwardServer};
+use crate::forward::{ForwardPool, ForwardServer};
 use crate::functions::{EngineOptions, FunctionParts, NodeFunctions};
 use crate::insight::{self, InsightService, PeerInsight};
 use crate::json_api::JsonApi;
@@ -52,7 +58,6 @@ use crate::metrics::{NodeHealth, Wanted};
 use crate::operators::door::Door;
 use crate::operators::service::OperatorsService;
 use crate::operators::{self, OperatorLimits, Operators};
-use crate::peer_proto::{chunks_server, forward_server, functions_server, membership_server};
 use crate::router::{Router, RouterHandle};
 use crate::storage::blobs::server::ChunkService;
 use crate::storage::links::Links;
@@ -61,11 +66,7 @@ use crate::storage::service::StorageService;
 use crate::storage::status::StatusBoard;
 use crate::storage::transfer::{self, TransferState};
 use crate::storage::{FileDoor, StorageAccess};
-use crate::surface::inside::Inside;
-use crate::surface::member_origins::MemberOrigins;
-use crate::surface::peer::{MemberDoor, PeerAddresses, PeerCalls};
-use crate::surface::{cors, health, http, lanes};
-use crate::tls::NodeCertificates;
+use crate::surface::peer::PeerCalls;
 use crate::{console, gateway, maintenance, realtime};
 
 /// Largest message between peers.
@@ -540,14 +541,14 @@ impl Node {
             auth: Some(auth.clone()),
             operators: Some(operators.clone()),
             tickets,
-            large_requests: Arc::new(gateway::LargeRequests::start()?),
+            large_requests: Arc::new(yunbase_net::large::LargeRequests::start()?),
             recorder: recorder.clone(),
             clock,
-            limits: gateway::Limits {
+            limits: yunbase_net::limits::Limits {
                 requests_in_flight_max: config.concurrent_requests_max,
                 body_bytes_max: config.body_bytes_max,
                 request_deadline: config.request_timeout,
-                ..gateway::Limits::default()
+                ..yunbase_net::limits::Limits::default()
             },
         };
         let doors = gateway::router(state)

@@ -5,6 +5,7 @@
 pub use yunbase_base::{
     call, direct_io, durable_file, identity, scan_threads, seal, spill, threads,
 };
+pub use yunbase_net::{multiplex, peer_proto, tls};
 
 pub mod cli {
     pub use crate::bench;

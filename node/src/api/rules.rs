@@ -20,13 +20,14 @@ use yunbase_client::proto::rules_server::{Rules as RulesRpc, RulesServer};
 use yunbase_client::proto::{RulePart, TrialUser, TryRulesRequest, TryRulesResponse};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 use yunbase_docdb::value::check_document;
+use yunbase_net::status::status_of;
 use yunbase_rules::access::{Permission, Rules, is_system};
 use yunbase_rules::limits::{TRIALS_MAX, TRIED_DOCUMENT_BYTES_MAX};
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::trial::{Part, Trial, Verdict, explain, test};
 use yunbase_rules::{Action, Asker, Documents};
 
-use crate::data_service::{document, status_of};
+use crate::data_service::document;
 use crate::operators::door::Door;
 
 const TRY: &str = "/yunbase.v1.Rules/Try";

@@ -16,13 +16,12 @@ use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 
-use super::Auth;
 use super::error::{AuthError, AuthResult, Reason};
 use super::limits::AuthLimits;
-use super::random;
 use super::records::{GRANTS, GrantRecord, PROVIDERS, WechatRecord};
 use super::store::{PAGE_MAX, Scope, Search};
 use super::users::Identity;
+use super::{Auth, random};
 
 /// Where WeChat is, unless the environment says otherwise.
 pub(super) const BASE_URL: &str = "https://api.weixin.qq.com";
@@ -56,7 +55,7 @@ struct Answer {
 impl WechatClient {
     pub(super) fn new(limits: &AuthLimits) -> Result<Self, rustls::Error> {
         let connector = hyper_rustls::HttpsConnectorBuilder::new()
-            .with_tls_config(crate::tls::public_client_config()?)
+            .with_tls_config(yunbase_net::tls::public_client_config()?)
             .https_or_http()
             .enable_http1()
             .build();

@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_client::auth::Credentials;
+use yunbase_net::tls::public_client_config;
 
 use super::workload::StepError;
-use crate::tls::public_client_config;
 
 const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 const ANSWER_BYTES_MAX: usize = 32 << 20;

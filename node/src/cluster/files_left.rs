@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_consensus::{GroupId, NodeId};
+use yunbase_net::peer_proto::{ChunksReport, GroupFiles};
 
 use super::inspect::Statements;
-use crate::peer_proto::{ChunksReport, GroupFiles};
 
 /// Files that a leaving node may still be needed for.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -99,9 +99,9 @@ pub fn room_lacking(map: &ClusterMap, statements: &Statements, node: NodeId) -> 
 #[cfg(test)]
 mod tests {
     use yunbase_base::cluster::records::{NodeRecord, SettingsRecord};
+    use yunbase_net::peer_proto::InspectResponse;
 
     use super::*;
-    use crate::peer_proto::InspectResponse;
 
     /// Nodes 1 to 4, of which 4 leaves, and environments in groups 1 and 2.
     fn map() -> ClusterMap {

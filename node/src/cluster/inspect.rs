@@ -7,9 +7,11 @@ use yunbase_client::proto::{
     AttacksStatus, ChunksStatus, FunctionsStatus, GroupStatus, NodeStatus, ProtectionStatus,
     ReplicaStatus, StatusResponse, SucceededAttack,
 };
+use yunbase_net::peer_proto::{
+    AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica,
+};
 
 use super::files_left::files_left;
-use crate::peer_proto::{AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica};
 
 /// Whoever knows this node's own state.
 pub trait Inspect: Send + Sync + 'static {

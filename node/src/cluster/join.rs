@@ -19,12 +19,14 @@ use super::inspect::Inspect as _;
 use super::standing::WasRemoved;
 use crate::audit::Audit;
 pub use crate::node::membership::join;
-use crate::peer_proto::membership_server::Membership;
-use crate::peer_proto::{
+use yunbase_net::peer_proto::membership_server::Membership;
+use yunbase_net::peer_proto::{
     DigestRequest, DigestResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse,
 };
-use crate::surface::peer::{MemberDoor, PeerCalls};
-use crate::tls::Authority;
+use yunbase_net::peers::MemberDoor;
+use yunbase_net::tls::Authority;
+
+use crate::surface::peer::PeerCalls;
 
 /// A member does not let this node in; trying again would not help.
 #[derive(Debug, thiserror::Error)]

@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use yunbase_base::call::{Call, CallFuture, Execute};
 use yunbase_base::cluster::records::SettingsRecord;
 use yunbase_docdb::op::{Op, OpReply};
+use yunbase_net::peer_proto::{ChunksReport, GroupFiles, InspectResponse, Replica};
 
 use super::*;
-use crate::peer_proto::{ChunksReport, GroupFiles, InspectResponse, Replica};
 
 /// Nodes 1 to `count`, one data group beside group 0, three copies; all members of all groups up to the fifth.
 struct Picture {

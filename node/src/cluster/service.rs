@@ -22,6 +22,7 @@ use yunbase_client::proto::{
     TransferLeaderRequest, TransferLeaderResponse, remove_node_response,
 };
 use yunbase_consensus::{GroupId, MembershipError};
+use yunbase_net::tls::JoinToken;
 
 use super::digest::ReplicaState;
 use super::inspect::{assemble, best_views};
@@ -32,7 +33,6 @@ use crate::auth::Auth;
 use crate::operators::access::Access;
 use crate::operators::door::Door;
 use crate::surface::peer::PeerCalls;
-use crate::tls::JoinToken;
 
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest that creating an environment waits for its login.

@@ -10,13 +10,13 @@ use yunbase_base::identity::LogLost;
 use yunbase_base::threads;
 use yunbase_cli::exit::Exit;
 use yunbase_consensus::LogError;
+use yunbase_net::tls::TlsError;
 
 use crate::cluster::join::JoinRefused;
 use crate::cluster::standing::WasRemoved;
 use crate::command::config;
 use crate::config::{Config, LogFormat};
 use crate::node::Node;
-use crate::tls::TlsError;
 
 /// The `serve` command.
 pub fn command() -> Command {

@@ -10,8 +10,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-
-use crate::gateway::aside;
+use yunbase_net::aside;
 
 /// Folder of the files that have the hash of their content in their names.
 pub(super) const HASHED: &str = "assets/";

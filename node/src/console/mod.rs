@@ -18,10 +18,10 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
 use yunbase_base::identity::random_id;
+use yunbase_net::head::env_of_host;
+use yunbase_net::member_origins::MemberOrigins;
 
 use self::assets::{Assets, HASHED};
-use crate::gateway::env_of_host;
-use crate::surface::member_origins::MemberOrigins;
 
 const PAGE: &str = "index.html";
 const HOME: &str = "/console/";

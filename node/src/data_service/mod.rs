@@ -14,16 +14,15 @@ use yunbase_client::proto::data_server::{Data, DataServer};
 use yunbase_client::proto::{self, RequestFrame, ResponseFrame};
 
 pub use crate::operators::door::{Admitted, admit};
-pub(crate) use crate::surface::status::status_of;
 pub(crate) use wire::document;
 pub use wire::with_id;
 
 use yunbase_base::call::{Call, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::identity::random_id;
 use yunbase_base::roles::{Action, Place};
+use yunbase_net::multiplex::{StreamLimits, serve};
 
 use crate::insight::Recorder;
-use crate::multiplex::{StreamLimits, serve};
 use crate::operators::door::Door;
 use crate::operators::gate::Gate;
 use crate::realtime::Realtime;

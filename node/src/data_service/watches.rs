@@ -18,12 +18,12 @@ use yunbase_base::call::Failure;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto::watched_change::Kind;
 use yunbase_client::proto::{WatchEvent, WatchRequest, WatchedChange};
+use yunbase_net::status::status_of;
 
 use super::Admitted;
 use super::wire::document;
 use crate::operators::door::Door;
 use crate::realtime::{Realtime, ResultChange, ResultStream, StreamQuery, Turn, interrupted};
-use crate::surface::status::status_of;
 
 const WATCH: &str = "/yunbase.v1.Data/Watch";
 /// Bytes of documents in one event; a single document may be larger.

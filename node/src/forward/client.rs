@@ -12,12 +12,12 @@ use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tonic::transport::Endpoint;
 use yunbase_consensus::PendingAnswers;
+use yunbase_net::multiplex::{StreamLimits, batches};
+use yunbase_net::peer_proto::forward_client::ForwardClient;
+use yunbase_net::peer_proto::{ForwardFrame, ForwardItem};
+use yunbase_net::peers::EndpointFactory;
 
 use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
-use crate::multiplex::{StreamLimits, batches};
-use crate::peer_proto::forward_client::ForwardClient;
-use crate::peer_proto::{ForwardFrame, ForwardItem};
-pub use crate::surface::peers::EndpointFactory;
 
 /// Longest a connection attempt may take, which is three ways there and back between distant nodes: a dead host must not hold
 /// calls that another leader could serve.

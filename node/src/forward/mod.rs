@@ -4,5 +4,8 @@ mod client;
 pub mod codec;
 mod server;
 
-pub use client::{EndpointFactory, ForwardError, ForwardPool};
+pub use client::{ForwardError, ForwardPool};
 pub use server::{ForwardServer, Leader};
+
+// Paths of release 0.1.0.
+pub use yunbase_net::peers::EndpointFactory;

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use futures::{Stream, StreamExt as _};
 use tonic::{Request, Response, Status, Streaming};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_net::multiplex::{StreamLimits, serve};
+use yunbase_net::peer_proto::forward_server::Forward;
+use yunbase_net::peer_proto::{ForwardFrame, ForwardItem};
 
 use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
-use crate::multiplex::{StreamLimits, serve};
-use crate::peer_proto::forward_server::Forward;
-use crate::peer_proto::{ForwardFrame, ForwardItem};
 
 /// Whoever carries out forwarded calls on this node.
 pub trait Leader: Send + Sync + 'static {

@@ -8,8 +8,7 @@ use tokio::task::JoinSet;
 use yunbase_base::functions::limits::ATTACKS_AFTER;
 use yunbase_functions::probes::{self, ProbeOutcome};
 use yunbase_functions::sandbox::{Isolation, Launcher, SandboxError};
-
-use crate::peer_proto::{AttacksReport, SucceededAttack};
+use yunbase_net::peer_proto::{AttacksReport, SucceededAttack};
 
 /// The attacks of a node, and what came of them. Dropping it ends them.
 #[derive(Default)]

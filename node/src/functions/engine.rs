@@ -16,9 +16,9 @@ use yunbase_functions::sandbox::{
     Isolation, Launcher, Protection, ProtectionState, SandboxOptions,
 };
 use yunbase_functions::{Gateway, Runner, RunnerFacts, RunnerOptions};
+use yunbase_net::peer_proto::{FunctionsReport, ProtectionReport};
 
 use super::attacks::Attacks;
-use crate::peer_proto::{FunctionsReport, ProtectionReport};
 
 /// A node that could not start its runner tries again after this.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);

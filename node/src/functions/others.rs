@@ -15,19 +15,19 @@ use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
+use yunbase_net::lanes;
+use yunbase_net::peer_proto::functions_client::FunctionsClient;
+use yunbase_net::peer_proto::functions_server::Functions;
+use yunbase_net::peer_proto::{
+    PrepareFunctionsRequest, PrepareFunctionsResponse, ReadClockRequest, ReadClockResponse,
+    RunFunctionRequest, RunFunctionResponse, SettleFunctionsRequest, SettleFunctionsResponse,
+};
+use yunbase_net::peers::EndpointFactory;
 
 use super::calls::Calls;
 use super::cluster_clock::Witnesses;
 use super::deploy::Deployer;
 use super::record::{FunctionRecord, VersionRecord};
-use crate::forward::EndpointFactory;
-use crate::peer_proto::functions_client::FunctionsClient;
-use crate::peer_proto::functions_server::Functions;
-use crate::peer_proto::{
-    PrepareFunctionsRequest, PrepareFunctionsResponse, ReadClockRequest, ReadClockResponse,
-    RunFunctionRequest, RunFunctionResponse, SettleFunctionsRequest, SettleFunctionsResponse,
-};
-use crate::surface::lanes;
 
 /// Longest that a node may take to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);

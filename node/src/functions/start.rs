@@ -16,6 +16,8 @@ use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::functions::paths::Paths;
 use yunbase_base::leadership::Lead;
 use yunbase_functions::Gateway;
+use yunbase_net::peer_proto::FunctionsReport;
+use yunbase_net::peers::EndpointFactory;
 
 use super::background::Background;
 use super::calls::{self, Calls};
@@ -33,10 +35,8 @@ use super::runs::Runs;
 use super::secrets::Secrets;
 use super::{FunctionService, PeerFunctions, changes, store, timers};
 use crate::auth::Auth;
-use crate::forward::EndpointFactory;
 use crate::insight::Recorder;
 use crate::operators::door::Door;
-use crate::peer_proto::FunctionsReport;
 use crate::storage::Files;
 
 /// The components that [`NodeFunctions`] is built from.

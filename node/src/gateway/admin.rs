@@ -5,16 +5,17 @@ use std::time::Instant;
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::roles::{Action, Place};
+use yunbase_net::body::Members;
+use yunbase_net::{codes, head};
 
 use super::actions::{self, CallContext};
 use super::bearer::Identity;
-use super::body::Members;
 use super::door::Trace;
 use super::envelope::Answer;
 use super::environment::Named;
 use super::params::Params;
 use super::signature::{self, SignedRequest};
-use super::{GatewayState, codes, functions, head, operator, storage, ws_sign};
+use super::{GatewayState, functions, operator, storage, ws_sign};
 
 /// Authenticates the request, settles its environment and carries out its action.
 pub(super) async fn answer(

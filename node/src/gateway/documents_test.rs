@@ -3,8 +3,8 @@
 use bson::{RawDocumentBuf, rawdoc};
 use serde_json::{Value, json};
 use yunbase_docdb::op::{FindOp, Op, UpdateOp};
+use yunbase_net::limits::Limits;
 
-use super::Limits;
 use super::router_test::{KEY, act, code_of, node, post, request};
 use super::stand_in::{NOW_UNIX_MS, StandIn};
 

@@ -15,12 +15,13 @@ use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_net::body::{self, HeldBody};
+use yunbase_net::large::LARGE_BODY_BYTES;
+use yunbase_net::{codes, head};
 
-use super::body::{self, HeldBody};
 use super::envelope::{self, Answer};
-use super::large::LARGE_BODY_BYTES;
 use super::outgoing::Outgoing;
-use super::{GatewayState, admin, codes, functions, head, rest, storage, web};
+use super::{GatewayState, admin, functions, rest, storage, web};
 use crate::insight::Recorder;
 
 /// How a request is read and answered.

@@ -7,8 +7,9 @@
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_net::{codes, head};
 
-use super::{GatewayState, codes, head};
+use super::GatewayState;
 
 /// What a request says about its environment apart from its credentials.
 #[derive(Debug, Default)]

@@ -12,9 +12,10 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
 use tower::ServiceExt;
+use yunbase_net::limits::Limits;
 
+use super::router;
 use super::stand_in::{StandIn, access_token};
-use super::{Limits, router};
 
 const ACTIONS: &[&str] = &[
     "database.addCollection",

@@ -28,17 +28,11 @@
 
 mod actions;
 mod admin;
-pub(crate) mod aside;
 mod bearer;
-mod body;
-mod codes;
 mod door;
 mod envelope;
 mod environment;
 mod functions;
-mod head;
-mod large;
-mod limits;
 mod operator;
 mod outgoing;
 mod params;
@@ -53,18 +47,13 @@ use std::time::Instant;
 
 use axum::Router;
 use axum::routing::{any, post};
-
-pub(crate) use aside::aside;
-pub(crate) use body::{HeldBody, read as read_body, string_of};
-pub(crate) use head::env_of_host;
-pub use large::LargeRequests;
-pub use limits::Limits;
+use yunbase_base::call::{Caller, Execute, Failure, KeyDirectory, TokenVerifier};
 use yunbase_base::clock::Clock;
 use yunbase_base::functions::call::FunctionDoor;
 use yunbase_base::ids::request_id;
-
-use yunbase_base::call::{Caller, Execute, Failure, KeyDirectory, TokenVerifier};
 use yunbase_base::transact::Transact;
+use yunbase_net::large::LargeRequests;
+use yunbase_net::limits::Limits;
 
 use crate::auth::Auth;
 use crate::insight::Recorder;
@@ -156,3 +145,5 @@ mod web_test;
 pub use yunbase_base::clock::{Clock, SystemClock};
 pub use yunbase_base::ejson;
 pub use yunbase_base::functions::call::FunctionDoor;
+pub use yunbase_net::large::LargeRequests;
+pub use yunbase_net::limits::Limits;

@@ -2,14 +2,15 @@
 
 use axum::http::request::Parts;
 use yunbase_base::call::{Caller, Failure};
+use yunbase_net::client_address::ClientAddress;
+use yunbase_net::head;
 
+use super::GatewayState;
 use super::bearer::Identity;
 use super::environment::{self, Named};
-use super::{GatewayState, head};
 use crate::operators::access::Access;
 use crate::operators::gate::Gate;
 use crate::operators::is_access_token;
-use crate::surface::client_address::ClientAddress;
 
 /// The operator whose token a request carries, in the environment `named`; `None` when it carries other credentials.
 pub(super) async fn identify(

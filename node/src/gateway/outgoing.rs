@@ -13,8 +13,7 @@ use hyper::body::{Frame, SizeHint};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Failure, Retry};
-
-use super::codes;
+use yunbase_net::codes;
 
 /// Shorter answers go out as they are: what a connection buffers has room for them.
 const SHORT_BYTES: u64 = 16 << 10;

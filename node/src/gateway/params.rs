@@ -8,10 +8,9 @@ use serde_json::value::RawValue;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::{self, Context, Root};
 use yunbase_docdb::limits::AGGREGATE_STAGES_MAX;
-
-use super::body::{Members, string_of};
-use super::codes;
-use super::limits::Limits;
+use yunbase_net::body::{Members, string_of};
+use yunbase_net::codes;
+use yunbase_net::limits::Limits;
 
 /// The members of one request, and what reading them depends on.
 pub(crate) struct Params<'a> {

@@ -1,10 +1,10 @@
 //! Typed members of actions: what is taken and what is refused, by name.
 
 use bson::rawdoc;
+use yunbase_net::body::Members;
+use yunbase_net::limits::Limits;
 
 use super::Params;
-use crate::gateway::body::Members;
-use crate::gateway::limits::Limits;
 
 fn with<T>(body: &str, read: impl FnOnce(&Params<'_>) -> T) -> T {
     let limits = Limits {

@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 use yunbase_base::call::Caller;
 use yunbase_docdb::op::{FindOp, Op, UpdateOp};
+use yunbase_net::limits::Limits;
 
+use super::router;
 use super::stand_in::{StandIn, access_token};
-use super::{Limits, router};
 
 const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 const KEY: &str = "Bearer AKIDLIMITED.SKLIMITED";

@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 use yunbase_base::call::{Caller, ReadLevel};
 use yunbase_docdb::op::Op;
+use yunbase_net::limits::Limits;
 
 use super::stand_in::{Frozen, SESSION_TOKEN, StandIn};
-use super::{GatewayState, Limits, router};
+use super::{GatewayState, router};
 
 pub(super) const KEY: &str = "Bearer AKIDEXAMPLE.SKEXAMPLE";
 

@@ -2,10 +2,10 @@
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use yunbase_base::call::Failure;
+use yunbase_net::body::Members;
+use yunbase_net::limits::Limits;
 
 use super::{Proven, SignedRequest, authenticate};
-use crate::gateway::body::Members;
-use crate::gateway::limits::Limits;
 use crate::gateway::stand_in::Keys;
 
 /// A request that tests change one part of.

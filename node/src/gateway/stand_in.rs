@@ -16,8 +16,10 @@ use yunbase_base::clock::Clock;
 use yunbase_base::seal::Seal;
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb::op::{Op, OpReply};
+use yunbase_net::large::LargeRequests;
+use yunbase_net::limits::Limits;
 
-use super::{GatewayState, LargeRequests, Limits};
+use super::GatewayState;
 use crate::insight::Recorder;
 use crate::realtime::Tickets;
 

@@ -7,16 +7,17 @@ use std::time::Instant;
 
 use axum::http::request::Parts;
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
+use yunbase_net::body::Members;
+use yunbase_net::client_address::ClientAddress;
+use yunbase_net::{codes, head};
 
 use super::actions::{self, CallContext};
-use super::body::Members;
 use super::door::Trace;
 use super::envelope::Answer;
 use super::environment::Named;
 use super::params::Params;
-use super::{GatewayState, bearer, codes, functions, head, operator, storage, ws_sign};
+use super::{GatewayState, bearer, functions, operator, storage, ws_sign};
 use crate::auth::{Auth, Scope, is_login_action, web_login_action};
-use crate::surface::client_address::ClientAddress;
 
 /// Finds out who asks, and carries out the action.
 pub(super) async fn answer(

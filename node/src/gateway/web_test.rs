@@ -10,9 +10,10 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 use yunbase_base::call::Caller;
 use yunbase_docdb::op::Op;
+use yunbase_net::limits::Limits;
 
+use super::router;
 use super::stand_in::{StandIn, access_token};
-use super::{Limits, router};
 
 async fn send(node: &Arc<StandIn>, uri: &str, body: &Value) -> Value {
     let request = Request::post(uri)

@@ -6,10 +6,11 @@
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::write_json_string;
+use yunbase_net::{codes, head};
 
+use super::GatewayState;
 use super::bearer::Identity;
 use super::envelope::Answer;
-use super::{GatewayState, codes, head};
 use crate::realtime;
 
 /// Name of the action.

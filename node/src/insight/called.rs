@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use yunbase_client::proto::FunctionFigures;
+use yunbase_net::peer_proto::{CalledFunction, Figures};
 
 use super::history::{History, reaching};
 use super::limits::{FUNCTION_TIERS, FUNCTIONS_MAX};
 use super::times;
-use crate::peer_proto::{CalledFunction, Figures};
 
 /// How far back a question goes that does not say.
 const USUAL_SPAN_MS: i64 = 3_600_000;

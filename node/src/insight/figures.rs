@@ -1,7 +1,8 @@
 //! What a node has done in a span of time: one value for what is kept, what travels between nodes, and what is added up.
 
+use yunbase_net::peer_proto::{Figures, Levels};
+
 use super::times;
-use crate::peer_proto::{Figures, Levels};
 
 impl Figures {
     /// Adds what was done by others or in another span. Rates of the whole come out right as long as each part says how much of its

@@ -5,8 +5,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use prost::Message as _;
-
-use crate::peer_proto::Figures;
+use yunbase_net::peer_proto::Figures;
 
 /// How many steps of one length are kept.
 #[derive(Debug, PartialEq, Eq)]

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use yunbase_base::cluster::map::ClusterMap;
+use yunbase_net::peer_proto::Figures;
 
 use super::limits::ENVIRONMENTS_MAX;
 use super::times::Times;
-use crate::peer_proto::Figures;
 
 /// Counts of one environment since they were taken last.
 #[derive(Default)]

@@ -11,18 +11,18 @@ use tonic::{Request, Response, Status};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_client::proto::{EventsResponse, SlowQueriesResponse};
+use yunbase_net::lanes;
+use yunbase_net::peer_proto::insight_client::InsightClient;
+use yunbase_net::peer_proto::insight_server::{Insight, InsightServer};
+use yunbase_net::peer_proto::{
+    CalledFunctionsRequest, CalledFunctionsResponse, CostlyQueriesRequest, CostlyQueriesResponse,
+    NoticedRequest, NoticedResponse, StepsRequest, StepsResponse,
+};
+use yunbase_net::peers::EndpointFactory;
 
 use super::limits::{ASK_TIMEOUT, MESSAGE_BYTES_MAX};
 use super::recorder::Recorder;
 use super::series::Grid;
-use crate::forward::EndpointFactory;
-use crate::peer_proto::insight_client::InsightClient;
-use crate::peer_proto::insight_server::{Insight, InsightServer};
-use crate::peer_proto::{
-    CalledFunctionsRequest, CalledFunctionsResponse, CostlyQueriesRequest, CostlyQueriesResponse,
-    NoticedRequest, NoticedResponse, StepsRequest, StepsResponse,
-};
-use crate::surface::lanes;
 
 /// Longest that a node may take to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);

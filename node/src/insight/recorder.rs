@@ -10,6 +10,7 @@ use yunbase_base::call::is_housekeeping;
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_client::proto::ClusterEvent;
 use yunbase_docdb::op::Op;
+use yunbase_net::peer_proto::{Figures, Levels};
 
 use super::called::{CalledFunctions, EndedCall};
 use super::events::{Events, kind};
@@ -18,7 +19,6 @@ use super::limits::{DETAIL_BYTES_MAX, TIERS};
 use super::meters::{Meter, Meters, measured};
 use super::queries::CostlyQueries;
 use super::series::Grid;
-use crate::peer_proto::{Figures, Levels};
 
 /// The memory of a node.
 pub struct Recorder {

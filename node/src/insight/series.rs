@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use yunbase_client::proto;
+use yunbase_net::peer_proto::{Figures, Levels, StepsRequest};
 
 use super::history::{History, reaching};
 use super::limits::{POINTS, POINTS_MAX, SETTLING_MS, TIERS};
 use super::times;
-use crate::peer_proto::{Figures, Levels, StepsRequest};
 
 /// How far back a question goes that does not say.
 const USUAL_SPAN_MS: i64 = 3_600_000;

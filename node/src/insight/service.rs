@@ -9,6 +9,9 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto;
 use yunbase_client::proto::insight_server::{Insight, InsightServer};
+use yunbase_net::peer_proto::{
+    CalledFunctionsRequest, CostlyQueriesRequest, Figures, NoticedRequest,
+};
 
 use super::limits::{EVENTS, EVENTS_MAX, QUERIES, QUERIES_MAX};
 use super::peers::Others;
@@ -17,7 +20,6 @@ use super::series::{Grid, series};
 use super::{called, events, queries};
 use crate::operators::access::Access;
 use crate::operators::door::Door;
-use crate::peer_proto::{CalledFunctionsRequest, CostlyQueriesRequest, Figures, NoticedRequest};
 
 /// Largest request: none holds more than a name and some numbers.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;

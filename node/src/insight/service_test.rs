@@ -10,14 +10,14 @@ use yunbase_base::cluster::records::{KeyRecord, NodeRecord};
 use yunbase_base::testing::{Bed, ENV, OTHER_ENV};
 use yunbase_docdb::Examined;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
+use yunbase_net::lanes;
+use yunbase_net::peer_proto::Levels;
 
 use super::*;
 use crate::insight::EndedCall;
 use crate::insight::peers::PeerInsight;
 use crate::insight::queries::Ran;
 use crate::operators::test_bed;
-use crate::peer_proto::Levels;
-use crate::surface::lanes;
 
 /// Opens everything.
 const KEY: &str = "all.hush";

@@ -149,7 +149,7 @@ fn number<T: FromStr>(text: &str) -> Result<T, Invalid> {
 }
 
 fn string(text: &str) -> Result<Cow<'_, str>, Invalid> {
-    crate::gateway::string_of(text).ok_or_else(|| Invalid::new("expected a string"))
+    yunbase_net::body::string_of(text).ok_or_else(|| Invalid::new("expected a string"))
 }
 
 /// The number of an enumeration's value, which is given by name or as that number.

@@ -47,14 +47,16 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson;
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_client::proto::FILE_DESCRIPTOR_SET;
+use yunbase_net::aside;
+use yunbase_net::body::{HeldBody, read as read_body};
+use yunbase_net::limits::Limits;
+use yunbase_net::status::status_of;
 
 use self::answer::Answer;
 use self::bytes_form::BytesForms;
 use self::error::Problem;
 use self::from_json::Reader;
 use self::to_json::{Unwritable, Writer};
-use crate::data_service::status_of;
-use crate::gateway::{HeldBody, Limits, aside, read_body};
 
 const JSON: &str = "application/json";
 const JSON_STREAM: &str = "application/connect+json";

@@ -19,13 +19,13 @@ use yunbase_consensus::{
 use yunbase_docdb::rocks::RocksStore;
 use yunbase_docdb::rocks_options::RocksShared;
 use yunbase_docdb::{Database, Options as DatabaseOptions};
+use yunbase_net::peers::PeerAddresses;
+use yunbase_net::tls::{Authority, NewKey, NodeCertificates};
 
 use crate::config::Config;
 use crate::group_runtime::GroupRuntime;
 use crate::router::Router;
 use crate::state_bridge::DatabaseState;
-use crate::surface::peer::PeerAddresses;
-use crate::tls::{Authority, NewKey, NodeCertificates};
 
 /// Makes the first node of a new cluster: identity, authority and certificate, durable in an order in which a
 /// crash leaves either nothing that matters or all of it.

@@ -12,6 +12,8 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::{DataDir, Identity};
 use yunbase_chunkstore::background::{self, Pace};
 use yunbase_chunkstore::{Store, StoreOptions, initialize_disk};
+use yunbase_net::lanes;
+use yunbase_net::peers::PeerAddresses;
 
 use crate::config::Config;
 use crate::gateway;
@@ -21,8 +23,6 @@ use crate::storage::blobs::peers::ChunkPeers;
 use crate::storage::blobs::{BlobLimits, Blobs, releases, repairs};
 use crate::storage::status::StatusBoard;
 use crate::storage::{Files, StorageLimits};
-use crate::surface::lanes;
-use crate::surface::peer::PeerAddresses;
 
 /// Damaged chunks that a scrub may report before somebody listens.
 const CORRUPT_QUEUE: usize = 1024;

@@ -9,10 +9,10 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::DataDir;
 use yunbase_functions::Gateway;
 use yunbase_functions::limits::RunnerLimits;
+use yunbase_net::peers::EndpointFactory;
 
 use crate::auth::Auth;
 use crate::config::Config;
-use crate::forward::EndpointFactory;
 use crate::functions::{EngineConfig, EngineOptions, FunctionDependencies};
 use crate::router::Router;
 use crate::storage::Files;

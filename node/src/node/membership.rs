@@ -10,12 +10,12 @@ use yunbase_base::cluster::records::{
 };
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::identity::{DataDir, Identity, LogLost, random_id};
+use yunbase_net::peer_proto::membership_client::MembershipClient;
+use yunbase_net::peer_proto::{JoinRequest, JoinResponse};
+use yunbase_net::tls::{Authority, JoinToken, NewKey, NodeCertificates};
 
 use crate::cluster::join::JoinRefused;
 use crate::config::Config;
-use crate::peer_proto::membership_client::MembershipClient;
-use crate::peer_proto::{JoinRequest, JoinResponse};
-use crate::tls::{Authority, JoinToken, NewKey, NodeCertificates};
 
 /// Longest that a node tries to join before it gives up with an error.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);

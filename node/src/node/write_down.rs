@@ -10,6 +10,7 @@ use yunbase_base::cluster::records::{NODES, NodeRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::durable_file;
 use yunbase_base::identity::{DataDir, Identity};
+use yunbase_net::tls::Authority;
 
 use super::chunks::{self, ChunkDisks};
 use super::membership;
@@ -17,7 +18,6 @@ use crate::auth::Auth;
 use crate::cluster::founding;
 use crate::config::Config;
 use crate::operators::Operators;
-use crate::tls::Authority;
 
 /// Pause between attempts to write down what a new cluster needs.
 const FOUNDING_PAUSE: Duration = Duration::from_millis(100);

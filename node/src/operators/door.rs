@@ -12,11 +12,11 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::auth::Authorization;
+use yunbase_net::client_address::ClientAddress;
 
 use super::access::Access;
 use super::{Operators, is_access_token};
 use crate::auth::{AuthError, Reason};
-use crate::surface::client_address::ClientAddress;
 
 /// Longest that a call waits for this node to catch up with the cluster.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);

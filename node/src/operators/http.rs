@@ -18,11 +18,11 @@ use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use yunbase_base::audit::record::Origin;
 use yunbase_base::roles::Grant;
+use yunbase_net::client_address::ClientAddress;
 
 use super::access::{Access, Operator};
 use super::{Operators, SignedIn};
 use crate::auth::{AuthError, AuthResult, Reason};
-use crate::surface::client_address::ClientAddress;
 
 /// Largest body: none holds more than a name and a password, or a token.
 const BODY_BYTES_MAX: usize = 4096;

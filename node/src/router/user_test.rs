@@ -18,12 +18,12 @@ use yunbase_consensus::{
 };
 use yunbase_docdb::memory::MemoryStore;
 use yunbase_docdb::{Database, Options};
+use yunbase_net::peer_proto::forward_server;
 use yunbase_rules::testing::{ENV, find, found, insert, raw, remove, update_all, user};
 
 use super::*;
 use crate::forward::{ForwardPool, ForwardServer};
 use crate::group_runtime::GroupRuntime;
-use crate::peer_proto::forward_server;
 use crate::router::RouterHandle;
 use crate::state_bridge::DatabaseState;
 

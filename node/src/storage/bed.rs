@@ -26,6 +26,7 @@ use yunbase_base::cluster::records::{NodeRecord, SettingsRecord};
 use yunbase_base::system_store::Scope;
 use yunbase_base::testing::{Bed as Documents, ENV};
 use yunbase_chunkstore::{Edges, Store, StoreOptions, initialize_disk};
+use yunbase_net::peer_proto::chunks_server::ChunksServer;
 
 use super::blobs::layout::SharedLayout;
 use super::blobs::peers::ChunkPeers;
@@ -34,7 +35,6 @@ use super::blobs::{BlobLimits, Blobs};
 use super::files::{Condition, Files, NewFile};
 use super::path::FilePath;
 use super::{FileRecord, StorageLimits, StorageResult};
-use crate::peer_proto::chunks_server::ChunksServer;
 
 /// As the nodes of the test have it.
 pub(super) const GRACE: Duration = Duration::from_secs(60);

@@ -6,9 +6,9 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use tokio::sync::watch;
 use yunbase_chunkstore::DiskState;
+use yunbase_net::peer_proto::ChunksReport;
 
 use super::Files;
-use crate::peer_proto::ChunksReport;
 
 /// How old an answer may be.
 const INTERVAL: Duration = Duration::from_secs(2);

@@ -1,12 +1,6 @@
 //! The ports of a node.
 
-pub mod client_address;
-pub mod cors;
-pub mod health;
-pub mod http;
-pub mod inside;
-pub mod lanes;
-pub mod member_origins;
 pub mod peer;
-pub(crate) mod peers;
-pub(crate) mod status;
+
+// Paths of release 0.1.0.
+pub use yunbase_net::{client_address, cors, health, http, inside, lanes, member_origins};

@@ -4,16 +4,17 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use tonic::transport::Channel;
-use yunbase_consensus::{GroupId, NodeId};
-
-pub use super::peers::{MemberDoor, PeerAddresses};
 use yunbase_base::cluster::map::SharedMap;
+use yunbase_consensus::{GroupId, NodeId};
+use yunbase_net::peer_proto::membership_client::MembershipClient;
+use yunbase_net::peer_proto::{
+    DigestRequest, DigestResponse, InspectRequest, InspectResponse, Replica,
+};
+use yunbase_net::peers::PeerAddresses;
 
 use crate::cluster::digest::{DIGEST_TIMEOUT, DigestError, Digests, ReplicaState};
 use crate::cluster::inspect::{Inspect, Statements};
 use crate::functions::NodeFunctions;
-use crate::peer_proto::membership_client::MembershipClient;
-use crate::peer_proto::{DigestRequest, DigestResponse, InspectRequest, InspectResponse, Replica};
 use crate::router::Router;
 use crate::storage::status::StatusBoard;
 
@@ -177,3 +178,6 @@ pub fn resident_bytes() -> u64 {
         .and_then(|text| text.split(' ').nth(1)?.parse::<u64>().ok())
         .map_or(0, |pages| pages * PAGE_BYTES)
 }
+
+// Paths of release 0.1.0.
+pub use yunbase_net::peers::{MemberDoor, PeerAddresses};

@@ -10,12 +10,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use yunbase_base::call::EndUser;
+use yunbase_net::client_address::ClientAddress;
 
 use crate::auth::access_token::claimed_env;
 use crate::auth::error::{AuthError, AuthResult};
 use crate::auth::store::Scope;
 use crate::auth::{Auth, Reason};
-use crate::surface::client_address::ClientAddress;
 
 /// A request that has been read whole.
 pub(super) struct Request {

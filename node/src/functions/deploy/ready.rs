@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 use yunbase_base::call::Failure;
 use yunbase_base::system_store::Scope;
 use yunbase_functions::Reason;
+use yunbase_net::peer_proto::PrepareFunctionsResponse;
 
 use super::{Deployer, Live, refused};
 use crate::functions::others::Prepared;
 use crate::functions::record::{FUNCTIONS, FunctionRecord};
 use crate::functions::registry::worker_prefix;
-use crate::peer_proto::PrepareFunctionsResponse;
 
 /// How long a version may take to be loaded.
 const LOAD_MAX: Duration = Duration::from_secs(20);

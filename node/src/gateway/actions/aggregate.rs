@@ -4,10 +4,10 @@ use bson::RawDocumentBuf;
 use yunbase_base::call::Failure;
 use yunbase_base::ejson::write_json_string;
 use yunbase_docdb::op::{Op, OpReply};
+use yunbase_net::aside::aside;
 
 use super::find::too_large;
 use super::{Action, Family, unexpected_reply, write_found};
-use crate::gateway::aside::aside;
 use crate::gateway::envelope::Answer;
 
 pub(super) async fn aggregate(action: &Action<'_>) -> Result<Answer, Failure> {

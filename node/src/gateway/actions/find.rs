@@ -3,10 +3,10 @@
 use bson::{Bson, rawdoc};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
+use yunbase_net::codes;
 
 use super::aggregate::list_of;
 use super::{Action, Family, query, unexpected_reply, with_id_in, write_found};
-use crate::gateway::codes;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::wrong;
 

@@ -4,9 +4,9 @@ use bson::{RawBsonRef, RawDocumentBuf};
 use yunbase_base::call::Failure;
 use yunbase_base::ids;
 use yunbase_docdb::op::{Op, OpReply};
+use yunbase_net::body::string_of;
 
 use super::{Action, Family, unexpected_reply, write_id};
-use crate::gateway::body::string_of;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::{Params, wrong};
 

@@ -19,10 +19,10 @@ use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::ejson::{self, Dialect, write_json_string};
 use yunbase_base::transact::{Step, Transact};
 use yunbase_docdb::op::{Op, OpReply};
+use yunbase_net::codes;
+use yunbase_net::large::LARGE_BODY_BYTES;
 
-use super::codes;
 use super::envelope::Answer;
-use super::large::LARGE_BODY_BYTES;
 use super::params::{Params, wrong};
 
 pub(super) use user_info::{ACTION as USER_INFO, user_info};

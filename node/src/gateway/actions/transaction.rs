@@ -8,9 +8,9 @@ use yunbase_base::ejson::{self, Dialect, write_json_string};
 use yunbase_base::ids;
 use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_net::codes;
 
 use super::{Action, CallContext, Family, insert, query, unexpected_reply, update, write_id};
-use crate::gateway::codes;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::{Params, wrong};
 

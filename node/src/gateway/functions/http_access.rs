@@ -13,10 +13,11 @@ use serde_json::{Map, Value, json};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::system_store::Scope;
+use yunbase_net::{codes, head};
 
 use super::{address_of, door, wait_longer};
+use crate::gateway::GatewayState;
 use crate::gateway::door::Trace;
-use crate::gateway::{GatewayState, codes, head};
 
 /// Where such paths begin.
 const ROOT: &str = "/http/";

@@ -20,16 +20,17 @@ use yunbase_base::ejson::write_json_string;
 use yunbase_base::functions::call::{FunctionCall, FunctionDoor, Source};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
 use yunbase_base::roles::Action;
+use yunbase_net::body::Members;
+use yunbase_net::client_address::ClientAddress;
+use yunbase_net::{codes, head};
 
 use super::actions::{self, CallContext};
-use super::body::Members;
 use super::door::{Patience, Trace};
 use super::envelope::Answer;
 use super::params::{Params, wrong};
 use super::rest::{Proving, credentials, method};
-use super::{GatewayState, codes, head, operator};
+use super::{GatewayState, operator};
 use crate::operators::gate::Gate;
-use crate::surface::client_address::ClientAddress;
 
 /// The one action.
 const INVOKE: &str = "functions.invokeFunction";

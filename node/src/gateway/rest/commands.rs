@@ -7,11 +7,11 @@ use bson::{RawArray, RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ids;
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_net::codes;
 
 use crate::gateway::actions::insert::with_id;
 use crate::gateway::actions::update::{operators, replacement};
 use crate::gateway::actions::{self, CallContext, Family, unexpected_reply, unreadable};
-use crate::gateway::codes;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::{Params, wrong};
 

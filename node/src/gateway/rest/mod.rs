@@ -19,17 +19,18 @@ pub(super) use respond::respond;
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::write_json_string;
+use yunbase_net::body::Members;
+use yunbase_net::{codes, head};
 
 use self::route::{Address, Route};
 use super::actions::{self, CallContext, Family};
 use super::bearer::{self, Identity};
-use super::body::Members;
 use super::door::Trace;
 use super::envelope::Answer;
 use super::environment::Named;
 use super::params::{Params, wrong};
 use super::signature::{self, SignedRequest};
-use super::{GatewayState, codes, head, operator};
+use super::{GatewayState, operator};
 
 /// Finds out who asks, and carries out the call.
 pub(super) async fn answer(

@@ -3,8 +3,8 @@
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Response, StatusCode, header};
 use yunbase_base::call::{Failure, RESOURCE_INSUFFICIENT};
+use yunbase_net::codes;
 
-use crate::gateway::codes;
 use crate::gateway::envelope::{Answer, body_of_failure};
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");

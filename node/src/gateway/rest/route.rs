@@ -7,8 +7,7 @@ use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
 use yunbase_base::call::{Failure, Retry};
-
-use crate::gateway::codes;
+use yunbase_net::codes;
 
 const PREFIX: &str = "/v1/database/instances/";
 

@@ -3,9 +3,9 @@
 use hmac::{Hmac, Mac};
 use sha1::{Digest, Sha1};
 use yunbase_base::call::Failure;
+use yunbase_net::body::string_of;
 
 use super::{SignedRequest, check_signed, refusal, same};
-use crate::gateway::body::string_of;
 
 /// What the request says about its own signature.
 pub(super) struct Claim<'a> {

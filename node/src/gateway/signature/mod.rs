@@ -12,10 +12,9 @@ use axum::http::{HeaderMap, header};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 use yunbase_base::call::{Failure, KeyDirectory, Retry, SecretKey};
-
-use super::body::Members;
-use super::codes;
-use super::limits::Limits;
+use yunbase_net::body::Members;
+use yunbase_net::codes;
+use yunbase_net::limits::Limits;
 
 /// A request as its signature covers it.
 #[derive(Clone, Copy)]

@@ -5,9 +5,9 @@ use hmac::{Hmac, Mac};
 use sha2::{Digest, Sha256};
 use yunbase_base::call::Failure;
 use yunbase_base::clock::utc_date;
+use yunbase_net::body::string_of;
 
 use super::{SignedRequest, check_signed, refusal, same};
-use crate::gateway::body::string_of;
 
 /// The scheme's name in the `Authorization` header.
 pub(super) const ALGORITHM: &str = "TC3-HMAC-SHA256";

@@ -10,9 +10,10 @@ use bson::doc;
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use tower::ServiceExt;
+use yunbase_net::limits::Limits;
 
 use crate::gateway::stand_in::{Keys, StandIn, access_token};
-use crate::gateway::{GatewayState, Limits, router};
+use crate::gateway::{GatewayState, router};
 use crate::storage::testing::Stage;
 use crate::storage::transfer::{self, TransferState};
 

@@ -26,9 +26,10 @@ pub(super) use rest::answer;
 
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::system_store::Scope;
+use yunbase_net::{codes, head};
 use yunbase_rules::Action;
 
-use super::{GatewayState, codes, head};
+use super::GatewayState;
 use crate::storage::files::{ATTEMPTS_MAX, busy};
 use crate::storage::links::{TicketCondition, UploadTicket};
 use crate::storage::{

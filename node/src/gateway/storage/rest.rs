@@ -12,15 +12,16 @@ use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_base::roles::Action;
+use yunbase_net::body::Members;
+use yunbase_net::{codes, head};
 
 use super::actions::{CopyMember, content_type_of, life_of};
 use super::{Copying, FILES_MAX, FileCalls, bucket, outage};
-use crate::gateway::body::Members;
 use crate::gateway::door::Trace;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::wrong;
 use crate::gateway::rest::{Proving, credentials, method};
-use crate::gateway::{GatewayState, codes, head, operator};
+use crate::gateway::{GatewayState, operator};
 use crate::storage::StorageError;
 
 /// What all paths begin with.

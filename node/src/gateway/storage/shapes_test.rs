@@ -7,10 +7,11 @@ use axum::http::Request;
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use tower::ServiceExt;
+use yunbase_net::limits::Limits;
 
 use super::actions::{content_type_of, life_of};
+use crate::gateway::router;
 use crate::gateway::stand_in::{StandIn, access_token};
-use crate::gateway::{Limits, router};
 
 async fn send(request: Request<Body>) -> (u16, Value) {
     let node = Arc::new(StandIn::default());

@@ -15,11 +15,11 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::leadership::Lead;
 use yunbase_chunkstore::ChunkHash;
 use yunbase_consensus::GroupId;
+use yunbase_net::peer_proto::{ChunkState, GroupFiles};
 
 use super::Blobs;
 use super::collect::Collector;
 use super::departures::{Answers, Departures, Due, older_uploads};
-use crate::peer_proto::{ChunkState, GroupFiles};
 use crate::storage::error::StorageResult;
 use crate::storage::manifests::Manifests;
 use crate::storage::record::Content;

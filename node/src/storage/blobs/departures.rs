@@ -18,8 +18,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
 use yunbase_consensus::GroupId;
-
-use crate::peer_proto::GroupFiles;
+use yunbase_net::peer_proto::GroupFiles;
 
 /// How long a node that is leaving must have kept silent before nobody waits for what only it may have: longer than a restart
 /// takes.

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use futures::future::join_all;
 use futures::stream::{self, StreamExt as _};
 use yunbase_chunkstore::{Chunk, ChunkHash, GetError, PutError, Store, UploadId};
+use yunbase_net::peer_proto::ChunkState;
 
 use super::peers::HolderError;
-use crate::peer_proto::ChunkState;
 
 /// Chunks of one call that are stored at once: enough to share syncs.
 const PUTS_AT_ONCE: usize = 64;

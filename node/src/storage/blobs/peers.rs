@@ -9,14 +9,14 @@ use parking_lot::Mutex;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
-
-use super::here::Got;
-use crate::forward::EndpointFactory;
-use crate::peer_proto::chunks_client::ChunksClient;
-use crate::peer_proto::{
+use yunbase_net::peer_proto::chunks_client::ChunksClient;
+use yunbase_net::peer_proto::{
     ChunkBytes, ChunkState, FetchRequest, GetRequest, HaveRequest, OlderUploadsRequest, PinRequest,
     PutRequest, ReleaseRequest, UnnamedRequest, UnnamedResponse, UploadChunks,
 };
+use yunbase_net::peers::EndpointFactory;
+
+use super::here::Got;
 
 /// Longest a connection attempt may take, which is three ways there and back between distant nodes: another holder could serve
 /// meanwhile.
@@ -230,7 +230,7 @@ impl ChunkPeers {
         let arrived = self.call(node, self.timeout, read).await?;
         check_count(arrived.len(), hashes.len())?;
         let named = hashes.iter().copied().zip(arrived);
-        let verify = move |(hash, part): (ChunkHash, crate::peer_proto::GetResponse)| {
+        let verify = move |(hash, part): (ChunkHash, yunbase_net::peer_proto::GetResponse)| {
             let state = part.state();
             match state {
                 // Damaged on its way, or by a node that did not look.

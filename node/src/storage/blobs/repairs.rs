@@ -11,10 +11,11 @@ use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use yunbase_chunkstore::{Chunk, ChunkHash, Store};
+use yunbase_net::peer_proto::ChunkState;
 
+use super::Blobs;
 use super::here::{self, Got};
-use super::{Blobs, peers::HolderError};
-use crate::peer_proto::ChunkState;
+use super::peers::HolderError;
 
 /// Copies that a holder makes at once.
 const BATCH: usize = 256;

@@ -10,17 +10,17 @@ use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 use yunbase_chunkstore::placement::HOSTS_MAX;
 use yunbase_chunkstore::{ChunkHash, UploadId};
+use yunbase_net::peer_proto::chunks_server::Chunks;
+use yunbase_net::peer_proto::{
+    ChunkState, FetchRequest, GetRequest, GetResponse, HaveRequest, HaveResponse,
+    OlderUploadsRequest, OlderUploadsResponse, PinRequest, PinResponse, PutRequest, PutResponse,
+    ReleaseRequest, ReleaseResponse, UnnamedRequest, UnnamedResponse,
+};
 
 use super::here::{self, Got};
 use super::peers::{HolderError, decode_hashes, decode_puts, decode_upload, encode_states};
 use super::releases::MESSAGE_UPLOADS_MAX;
 use super::{Blobs, collect};
-use crate::peer_proto::chunks_server::Chunks;
-use crate::peer_proto::{
-    ChunkState, FetchRequest, GetRequest, GetResponse, HaveRequest, HaveResponse,
-    OlderUploadsRequest, OlderUploadsResponse, PinRequest, PinResponse, PutRequest, PutResponse,
-    ReleaseRequest, ReleaseResponse, UnnamedRequest, UnnamedResponse,
-};
 
 /// Chunks of one answer that are read ahead of what was taken.
 const READ_AHEAD: usize = 8;

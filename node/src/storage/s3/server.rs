@@ -7,6 +7,8 @@ use s3s::config::{S3Config, StaticConfigProvider};
 use s3s::service::{S3Service, S3ServiceBuilder};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use yunbase_net::client_address::TrustedProxies;
+use yunbase_net::http::{self, HttpLimits};
 
 use super::arrival::Patience;
 use super::auth::EnvironmentNames;
@@ -14,8 +16,6 @@ use super::door::S3Door;
 use super::front::{Front, answer};
 use super::limits::{READ_BYTES_MAX, XML_BODY_BYTES_MAX};
 use super::xml::Admission;
-use crate::surface::client_address::TrustedProxies;
-use crate::surface::http::{self, HttpLimits};
 
 /// Serves S3 on `listener` until `stop` says so, then lets requests in progress finish.
 pub async fn serve(

@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::roles::Action;
+use yunbase_net::codes;
 
 use super::super::actions::life_of;
 use super::super::rest::PREFIX;
@@ -19,7 +20,7 @@ use crate::gateway::bearer::Identity;
 use crate::gateway::door::Trace;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::wrong;
-use crate::gateway::{GatewayState, codes, operator};
+use crate::gateway::{GatewayState, operator};
 use crate::storage::transfer::user_metadata;
 use crate::storage::{FilePath, StorageError, StorageResult, address};
 

@@ -13,15 +13,16 @@ use serde_json::json;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
+use yunbase_net::body::Members;
+use yunbase_net::{codes, head};
 
 use super::super::FileCalls;
 use super::route::{Content, Place, Route, wrong_method};
 use super::{check_bucket, failure_of, may_replace};
-use crate::gateway::body::Members;
 use crate::gateway::door::Trace;
 use crate::gateway::envelope::Answer;
 use crate::gateway::rest::{Proving, credentials, respond};
-use crate::gateway::{GatewayState, codes, head, operator};
+use crate::gateway::{GatewayState, operator};
 use crate::storage::links::UploadTicket;
 use crate::storage::transfer::TransferState;
 use crate::storage::{FileId, FilePath, FileRecord, StorageResult};

@@ -27,9 +27,9 @@ pub(in crate::gateway) use content::{admit, is_content};
 pub(super) use route::is_part;
 
 use yunbase_base::call::{Failure, Retry};
+use yunbase_net::codes;
 
 use super::FileCalls;
-use crate::gateway::codes;
 use crate::storage::StorageError;
 
 /// Allows a file that is there to be replaced.

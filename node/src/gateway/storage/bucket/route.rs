@@ -5,10 +5,10 @@
 
 use percent_encoding::percent_decode_str;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_net::codes;
 
 use super::super::rest::PREFIX;
 use super::failure_of;
-use crate::gateway::codes;
 use crate::gateway::params::wrong;
 use crate::storage::FilePath;
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use axum::http::{HeaderName, HeaderValue, Method, header};
 use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 
-use super::member_origins::MemberOrigins;
+use crate::member_origins::MemberOrigins;
 
 /// Stands for every origin in the configuration.
 pub const ANY: &str = "*";

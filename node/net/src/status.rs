@@ -7,7 +7,7 @@ use yunbase_client::status::failed;
 
 /// A failure as a status of the class that it belongs to, with its code and what may be done about it.
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
-pub(crate) fn status_of(failure: Failure, request_id: &str) -> Status {
+pub fn status_of(failure: Failure, request_id: &str) -> Status {
     let class = match failure.code.as_ref() {
         "INVALID_PARAM" | "DATABASE_INVALID_OPERRATOR" => Code::InvalidArgument,
         "INVALID_ENV" | "DATABASE_COLLECTION_NOT_EXIST" => Code::NotFound,

@@ -46,10 +46,9 @@ fn origin_of(address: &str) -> Option<String> {
     Some(format!("http://{}", address.to_ascii_lowercase()))
 }
 
-#[cfg(test)]
 impl MemberOrigins {
-    /// Those of nodes at `addresses`.
-    pub(crate) fn of(addresses: &[&str]) -> Self {
+    /// The origins of a fixed list of HTTP addresses, for tests without a cluster.
+    pub fn of(addresses: &[&str]) -> Self {
         use yunbase_base::cluster::map::ClusterMap;
         use yunbase_base::cluster::records::NodeRecord;
 

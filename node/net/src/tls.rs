@@ -232,7 +232,7 @@ impl JoinToken {
 }
 
 /// TLS settings for servers outside the cluster, which are verified against this machine's certificate authorities.
-pub(crate) fn public_client_config() -> Result<rustls::ClientConfig, rustls::Error> {
+pub fn public_client_config() -> Result<rustls::ClientConfig, rustls::Error> {
     let found = rustls_native_certs::load_native_certs();
     for error in &found.errors {
         tracing::warn!(%error, "failed to load the system CA certificates");

@@ -17,8 +17,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 use tower::ServiceExt as _;
 
-use super::client_address::TrustedProxies;
-use super::inside::PublicHost;
+use crate::client_address::TrustedProxies;
+use crate::inside::PublicHost;
 
 /// Bounds of the HTTP port.
 #[derive(Debug, Clone, Copy)]

@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 use yunbase_base::ejson::depth::check_depth;
 
 use super::{Members, read, string_of};
-use crate::gateway::limits::Limits;
+use crate::limits::Limits;
 
 #[test]
 fn members_keep_their_bytes() {

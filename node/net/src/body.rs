@@ -17,19 +17,19 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
 
-use super::codes;
-use super::limits::Limits;
+use crate::codes;
+use crate::limits::Limits;
 
 /// A whole body and its share of the memory for bodies, given back when dropped.
 #[derive(Debug)]
-pub(crate) struct HeldBody {
+pub struct HeldBody {
     /// The bytes as sent.
-    pub(crate) bytes: Vec<u8>,
+    pub bytes: Vec<u8>,
     _share: Option<OwnedSemaphorePermit>,
 }
 
 /// Reads a body of at most `body_bytes_max`, charging each arriving piece to `memory`.
-pub(crate) async fn read(
+pub async fn read(
     body: Body,
     limits: &Limits,
     memory: &Arc<Semaphore>,
@@ -127,13 +127,13 @@ fn too_slow(limit: Duration) -> Failure {
 
 /// The top-level members of a JSON object, each with its value as sent.
 #[derive(Debug)]
-pub(crate) struct Members<'a> {
+pub struct Members<'a> {
     entries: Vec<(Cow<'a, str>, &'a str)>,
 }
 
 impl<'a> Members<'a> {
     /// Opens the object in `bytes` one level deep.
-    pub(crate) fn parse(bytes: &'a [u8], limits: &Limits) -> Result<Self, Failure> {
+    pub fn parse(bytes: &'a [u8], limits: &Limits) -> Result<Self, Failure> {
         let text = std::str::from_utf8(bytes).map_err(|error| {
             invalid(format!(
                 "the body is not UTF-8 at byte {}",
@@ -164,12 +164,12 @@ impl<'a> Members<'a> {
     }
 
     /// Members that do not come from one object: each a name and the JSON text of its value.
-    pub(crate) fn from_entries(entries: Vec<(Cow<'a, str>, &'a str)>) -> Self {
+    pub fn from_entries(entries: Vec<(Cow<'a, str>, &'a str)>) -> Self {
         Self { entries }
     }
 
     /// The raw JSON text of a member.
-    pub(crate) fn raw(&self, name: &str) -> Option<&'a str> {
+    pub fn raw(&self, name: &str) -> Option<&'a str> {
         self.entries
             .iter()
             .find(|(own, _)| own == name)
@@ -177,18 +177,18 @@ impl<'a> Members<'a> {
     }
 
     /// All members in the order sent.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &'a str)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &'a str)> {
         self.entries.iter().map(|(name, raw)| (name.as_ref(), *raw))
     }
 
     /// A member that should be a string; absent, `null` and every other type are `None`.
-    pub(crate) fn text(&self, name: &str) -> Option<Cow<'a, str>> {
+    pub fn text(&self, name: &str) -> Option<Cow<'a, str>> {
         string_of(self.raw(name)?)
     }
 }
 
 /// The value of a raw JSON string; `None` when the raw text is no string.
-pub(crate) fn string_of(raw: &str) -> Option<Cow<'_, str>> {
+pub fn string_of(raw: &str) -> Option<Cow<'_, str>> {
     if !raw.starts_with('"') {
         return None;
     }
@@ -233,5 +233,4 @@ fn invalid(message: String) -> Failure {
 }
 
 #[cfg(test)]
-#[path = "body_test.rs"]
 mod tests;

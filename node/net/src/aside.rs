@@ -9,7 +9,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 const BYTES_MIN: usize = 64 << 10;
 
 /// Does `work` on so many bytes.
-pub(crate) fn aside<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
+pub fn aside<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
     let has_other_threads = || Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
     if bytes >= BYTES_MIN && has_other_threads() {
         tokio::task::block_in_place(work)

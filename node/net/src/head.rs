@@ -5,11 +5,11 @@ use axum::http::{HeaderMap, header};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ids;
 
-use super::codes;
-use crate::surface::inside::PublicHost;
+use crate::codes;
+use crate::inside::PublicHost;
 
 /// The id under which the request is answered: the client's own where it is fit, else a new one.
-pub(super) fn request_id(parts: &Parts, bytes_max: usize) -> String {
+pub fn request_id(parts: &Parts, bytes_max: usize) -> String {
     let named = |name| text(&parts.headers, name);
     let offered = named("x-request-id")
         .or_else(|| query_value(parts.uri.query(), "seqId"))
@@ -18,7 +18,7 @@ pub(super) fn request_id(parts: &Parts, bytes_max: usize) -> String {
 }
 
 /// Host and port as the client named them.
-pub(super) fn host(parts: &Parts) -> &str {
+pub fn host(parts: &Parts) -> &str {
     text(&parts.headers, header::HOST.as_str())
         .or_else(|| parts.uri.authority().map(|authority| authority.as_str()))
         .unwrap_or_default()
@@ -26,7 +26,7 @@ pub(super) fn host(parts: &Parts) -> &str {
 
 /// The name that an environment has whose own host was asked, as `demo` has `demo.example.com`. Whether there is such an environment
 /// is for the caller to see. `10.0.0.1` is a node.
-pub(crate) fn env_of_host(parts: &Parts) -> Option<&str> {
+pub fn env_of_host(parts: &Parts) -> Option<&str> {
     let (label, _) = host(parts).split_once('.')?;
     let is_number = label.bytes().all(|byte| byte.is_ascii_digit());
     (!is_number).then_some(label)
@@ -34,7 +34,7 @@ pub(crate) fn env_of_host(parts: &Parts) -> Option<&str> {
 
 /// Where clients reach this node: whether by TLS, and host and port as this one named them. `None` when it named none that an
 /// address can be made of. A function cannot name them, so for it they are known.
-pub(super) fn origin(parts: &Parts) -> Option<(bool, &str)> {
+pub fn origin(parts: &Parts) -> Option<(bool, &str)> {
     if let Some(PublicHost(host)) = parts.extensions.get::<PublicHost>() {
         return Some((false, host));
     }
@@ -53,12 +53,12 @@ pub(super) fn origin(parts: &Parts) -> Option<(bool, &str)> {
 }
 
 /// A header's text; absent and not plain ASCII are the same.
-pub(super) fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+pub fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).and_then(|value| value.to_str().ok())
 }
 
 /// A parameter of a query as it stands there, not decoded; empty and absent are the same.
-pub(super) fn query_value<'a>(query: Option<&'a str>, name: &str) -> Option<&'a str> {
+pub fn query_value<'a>(query: Option<&'a str>, name: &str) -> Option<&'a str> {
     query?
         .split('&')
         .find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
@@ -66,7 +66,7 @@ pub(super) fn query_value<'a>(query: Option<&'a str>, name: &str) -> Option<&'a 
 }
 
 /// Refuses headers that are too large.
-pub(super) fn check_header_bytes(headers: &HeaderMap, bytes_max: usize) -> Result<(), Failure> {
+pub fn check_header_bytes(headers: &HeaderMap, bytes_max: usize) -> Result<(), Failure> {
     let bytes: usize = headers
         .iter()
         .map(|(name, value)| name.as_str().len() + value.len())
@@ -83,7 +83,7 @@ pub(super) fn check_header_bytes(headers: &HeaderMap, bytes_max: usize) -> Resul
 }
 
 /// Refuses headers that are too large, and bodies that are not JSON by their own account.
-pub(super) fn check_headers(headers: &HeaderMap, bytes_max: usize) -> Result<(), Failure> {
+pub fn check_headers(headers: &HeaderMap, bytes_max: usize) -> Result<(), Failure> {
     check_header_bytes(headers, bytes_max)?;
     let multipart = |value: &header::HeaderValue| value.as_bytes().starts_with(b"multipart/");
     if headers.get(header::CONTENT_TYPE).is_some_and(multipart) {

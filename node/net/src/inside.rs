@@ -10,7 +10,7 @@ use parking_lot::RwLock;
 use tokio::net::TcpStream;
 use yunbase_functions::Gateway;
 
-use super::http;
+use crate::http;
 
 /// What clients outside call this node: a function hands addresses of files on to them, and cannot know it itself.
 #[derive(Debug, Clone)]

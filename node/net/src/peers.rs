@@ -7,7 +7,7 @@ use tonic::service::Interceptor;
 use tonic::transport::Endpoint;
 use tonic::transport::server::{TcpConnectInfo, TlsConnectInfo};
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_consensus::NodeId;
+use yunbase_consensus_types::NodeId;
 
 use crate::tls::{NodeCertificates, node_of};
 

@@ -11,10 +11,10 @@ use tokio::task::JoinSet;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::priority::Thread;
 
-use super::codes;
+use crate::codes;
 
 /// From here on a body is large; reading it as JSON takes about a millisecond.
-pub(super) const LARGE_BODY_BYTES: usize = 64 << 10;
+pub const LARGE_BODY_BYTES: usize = 64 << 10;
 /// Large bodies that are worked on at the same moment; requests that wait for data need no thread.
 const THREADS: usize = 2;
 
@@ -39,7 +39,7 @@ impl LargeRequests {
     }
 
     /// The outcome of `request`, which ends when the caller stops waiting.
-    pub(super) async fn run<T: Send + 'static>(
+    pub async fn run<T: Send + 'static>(
         &self,
         request: impl Future<Output = T> + Send + 'static,
     ) -> Result<T, Failure> {

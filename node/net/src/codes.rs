@@ -1,0 +1,25 @@
+//! Error codes of the protocol that arise in the gateway itself, spelt as the clients know them.
+
+#![allow(missing_docs)]
+
+pub const ACTION_FORBIDDEN: &str = "ACTION_FORBIDDEN";
+pub const CHECK_LOGIN_FAILED: &str = "CHECK_LOGIN_FAILED";
+pub const DATABASE_REQUEST_FAILED: &str = "DATABASE_REQUEST_FAILED";
+pub const DATABASE_DUPLICATE_WRITE: &str = "DATABASE_DUPLICATE_WRITE";
+pub const DOCUMENT_NOT_FOUND: &str = "DOCUMENT_NOT_FOUND";
+pub const EXCEED_CONCURRENT_REQUEST_LIMIT: &str = "EXCEED_CONCURRENT_REQUEST_LIMIT";
+pub const EXCEED_REQUEST_SIZE_LIMIT: &str = "EXCEED_REQUEST_SIZE_LIMIT";
+pub const INVALID_ACCESS_TOKEN: &str = "INVALID_ACCESS_TOKEN";
+pub const INVALID_ACTION: &str = "INVALID_ACTION";
+pub const INVALID_CREDENTIALS: &str = "INVALID_CREDENTIALS";
+pub const INVALID_ENV: &str = "INVALID_ENV";
+pub const INVALID_PARAM: &str = "INVALID_PARAM";
+pub const METHOD_NOT_ALLOWED: &str = "METHOD_NOT_ALLOWED";
+pub const MISSING_CREDENTIALS: &str = "MISSING_CREDENTIALS";
+pub const PATH_NOT_FOUND: &str = "PATH_NOT_FOUND";
+pub const PERMISSION_DENIED: &str = "PERMISSION_DENIED";
+pub const RESOURCE_NOT_INITIAL: &str = "RESOURCE_NOT_INITIAL";
+pub const SERVER_TIMEOUT: &str = "SERVER_TIMEOUT";
+pub const SIGN_PARAM_INVALID: &str = "SIGN_PARAM_INVALID";
+pub const STORAGE_BUCKET_NOT_EXIST: &str = "STORAGE_BUCKET_NOT_EXIST";
+pub const SYS_ERR: &str = "SYS_ERR";

@@ -1,0 +1,24 @@
+//! The network layer that all protocols share: HTTP listeners, bounded request bodies, CORS, the cluster's TLS, the
+//! peer port and the generated peer protocol.
+//!
+//! Every connection, header block and body that passes through here has a limit. This crate must never interpret a
+//! request or decide what a client may do.
+
+pub mod aside;
+pub mod body;
+pub mod client_address;
+pub mod codes;
+pub mod cors;
+pub mod head;
+pub mod health;
+pub mod http;
+pub mod inside;
+pub mod lanes;
+pub mod large;
+pub mod limits;
+pub mod member_origins;
+pub mod multiplex;
+pub mod peer_proto;
+pub mod peers;
+pub mod status;
+pub mod tls;
