@@ -4,13 +4,12 @@ pub mod config;
 pub mod serve;
 
 use clap::{Args as _, Command};
+use yunbase_bench as bench;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::{
     cluster, db, deploy, dev, dispatch, env, functions, key, operators, rules, status, storage,
     users,
 };
-
-use crate::bench;
 
 fn command() -> Command {
     Command::new("yunbase")

@@ -42,7 +42,6 @@
 pub mod api;
 pub mod audit;
 pub mod auth;
-pub mod bench;
 pub mod cluster;
 mod command;
 pub mod config;

@@ -8,8 +8,8 @@ pub use yunbase_base::{
 pub use yunbase_net::{multiplex, peer_proto, tls};
 
 pub mod cli {
-    pub use crate::bench;
     pub use crate::command::{config, run, serve};
+    pub use yunbase_bench as bench;
     pub use yunbase_cli::*;
 }
 

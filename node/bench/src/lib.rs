@@ -1,7 +1,8 @@
-//! `yunbase bench`: closed loops against a cluster, and what they saw.
+//! `yunbase bench`: load generators and their reports.
 //!
-//! Each client is a loop that waits for its answer before it asks again. The clients share a few connections, as the
-//! threads of a real program would. Every run has a collection of its own and removes it afterwards.
+//! Each client is a closed loop: it waits for a response before it sends the next request. Clients share a few
+//! connections, as the threads of an application do. This crate uses only public protocols. It must never touch existing
+//! data: each run creates its own collection and removes it afterwards.
 
 mod files;
 mod invoke;

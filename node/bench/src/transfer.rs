@@ -16,7 +16,7 @@ use yunbase_cli::failure::CliError;
 use yunbase_client::auth::Credentials;
 use yunbase_net::tls::public_client_config;
 
-use super::workload::StepError;
+use crate::workload::StepError;
 
 const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 const ANSWER_BYTES_MAX: usize = 32 << 20;

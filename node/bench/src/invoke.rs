@@ -19,8 +19,8 @@ use yunbase_cli::failure::CliError;
 use yunbase_client::functions::{DeployedFunction, FunctionConfig};
 use yunbase_functions::package::{self, PackageLimits};
 
-use super::report::{Report, histogram};
-use super::server_cpu::{Usage, usage};
+use crate::report::{Report, histogram};
+use crate::server_cpu::{Usage, usage};
 
 /// Name of the workload.
 pub(super) const NAME: &str = "invoke";

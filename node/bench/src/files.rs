@@ -21,9 +21,9 @@ use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_client::storage::{Condition, Storage};
 
-use super::report::{Report, histogram};
-use super::server_cpu::{Usage, usage};
-use super::workload::StepError;
+use crate::report::{Report, histogram};
+use crate::server_cpu::{Usage, usage};
+use crate::workload::StepError;
 
 /// Files that are there before `file-get` begins: as many as fit, and no more than this.
 const FILL_FILES_MAX: u64 = 1000;

@@ -15,11 +15,11 @@ use yunbase_cli::index_wait;
 use yunbase_client::bson::Document;
 use yunbase_client::{Client, Index, ReadLevel};
 
-use super::keys::{Chooser, Zipfian, key};
-use super::report::{Report, histogram};
-use super::server_cpu::{Usage, usage};
-use super::transfer::Transfers;
-use super::workload::{Maker, StepError, Stepper, Workload};
+use crate::keys::{Chooser, Zipfian, key};
+use crate::report::{Report, histogram};
+use crate::server_cpu::{Usage, usage};
+use crate::transfer::Transfers;
+use crate::workload::{Maker, StepError, Stepper, Workload};
 
 /// Documents that one request of the filling carries.
 const FILL_DOCUMENTS: u64 = 200;

@@ -28,8 +28,8 @@ use yunbase_cli::failure::CliError;
 use yunbase_client::bson::{Document, doc};
 use yunbase_client::{Client, Collection};
 
-use super::report::{Report, histogram};
-use super::server_cpu::{Usage, usage};
+use crate::report::{Report, histogram};
+use crate::server_cpu::{Usage, usage};
 
 /// Name of the workload.
 pub(super) const NAME: &str = "watch";

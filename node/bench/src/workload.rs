@@ -10,8 +10,8 @@ use yunbase_client::proto::request::Op;
 use yunbase_client::proto::{self, response};
 use yunbase_client::{Client, Collection, Error};
 
-use super::keys::{Chooser, key};
-use super::transfer::Transfers;
+use crate::keys::{Chooser, key};
+use crate::transfer::Transfers;
 
 /// Fields of a YCSB document; an update writes one of them.
 const YCSB_FIELDS: usize = 10;
@@ -57,8 +57,8 @@ impl Workload {
             return Ok(*workload);
         }
         let mut names: Vec<&str> = Self::ALL.iter().map(|(name, _)| *name).collect();
-        names.extend([super::watch::NAME, super::invoke::NAME]);
-        names.extend(super::files::Kind::ALL.iter().map(|(name, _)| *name));
+        names.extend([crate::watch::NAME, crate::invoke::NAME]);
+        names.extend(crate::files::Kind::ALL.iter().map(|(name, _)| *name));
         let names = names.join(", ");
         Err(CliError::usage(format!(
             "unknown workload {name:?}; available workloads: {names}"

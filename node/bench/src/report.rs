@@ -3,7 +3,7 @@
 use hdrhistogram::Histogram;
 use serde_json::{Map, Value, json};
 
-use super::server_cpu::Usage;
+use crate::server_cpu::Usage;
 
 /// Longest latency that is told apart from longer ones.
 const LATENCY_US_MAX: u64 = 3_600_000_000;
