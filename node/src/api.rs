@@ -1,3 +1,4 @@
 //! The gRPC services.
 
+pub mod realtime;
 pub mod rules;

@@ -59,7 +59,6 @@ pub mod maintenance;
 pub mod metrics;
 pub mod node;
 pub mod operators;
-pub mod realtime;
 pub mod router;
 pub mod sessions;
 pub mod state_bridge;

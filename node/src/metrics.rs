@@ -12,9 +12,9 @@ use prometheus_client::registry::{Registry, Unit};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::{DiskRoom, Host, LogEngine, NodeId};
 use yunbase_net::health::Health;
+use yunbase_realtime::metrics::Counters;
 
 use crate::functions::NodeFunctions;
-use crate::realtime::metrics::Counters;
 use crate::router::Router;
 use crate::surface::peer::resident_bytes;
 

@@ -34,6 +34,7 @@ use yunbase_net::peer_proto::{chunks_server, forward_server, functions_server, m
 use yunbase_net::peers::{EndpointFactory, MemberDoor, PeerAddresses};
 use yunbase_net::tls::NodeCertificates;
 use yunbase_net::{cors, health, http, lanes};
+use yunbase_realtime as realtime;
 
 use self::beginning::{found, found_groups, open_groups, start_host};
 use self::opened::Opened;
@@ -67,7 +68,7 @@ use crate::storage::status::StatusBoard;
 use crate::storage::transfer::{self, TransferState};
 use crate::storage::{FileDoor, StorageAccess};
 use crate::surface::peer::PeerCalls;
-use crate::{console, gateway, maintenance, realtime};
+use crate::{console, gateway, maintenance};
 
 /// Largest message between peers.
 const PEER_MESSAGE_BYTES_MAX: usize = 64 << 20;
@@ -444,7 +445,7 @@ impl Node {
         let tickets = realtime::Tickets::new(seal.clone(), &watch_limits);
         let realtime = realtime::Realtime::new(
             handle.clone(),
-            Arc::new(realtime::by_rules::ByRules::new(
+            Arc::new(crate::api::realtime::by_rules::ByRules::new(
                 realtime::access::KeysOnly(keys.clone()),
                 router.clone(),
                 auth.clone(),

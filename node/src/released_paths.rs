@@ -13,6 +13,11 @@ pub mod cli {
     pub use yunbase_cli::*;
 }
 
+pub mod realtime {
+    pub use crate::api::realtime::by_rules;
+    pub use yunbase_realtime::*;
+}
+
 pub mod rules {
     pub use crate::api::rules as service;
     pub use yunbase_rules::*;

@@ -19,11 +19,11 @@ use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto::watched_change::Kind;
 use yunbase_client::proto::{WatchEvent, WatchRequest, WatchedChange};
 use yunbase_net::status::status_of;
+use yunbase_realtime::{Realtime, ResultChange, ResultStream, StreamQuery, Turn, interrupted};
 
 use super::Admitted;
 use super::wire::document;
 use crate::operators::door::Door;
-use crate::realtime::{Realtime, ResultChange, ResultStream, StreamQuery, Turn, interrupted};
 
 const WATCH: &str = "/yunbase.v1.Data/Watch";
 /// Bytes of documents in one event; a single document may be larger.

@@ -9,12 +9,12 @@ use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::roles::Role;
 use yunbase_base::testing::Bed as Cluster;
 use yunbase_client::status::CODE;
+use yunbase_realtime::bed::{Bed, ENV, raw};
+use yunbase_realtime::limits::Limits;
 
 use super::*;
 use crate::operators::Operators;
 use crate::operators::test_bed::{grant, node, origin};
-use crate::realtime::bed::{Bed, ENV, raw};
-use crate::realtime::limits::Limits;
 
 /// One key for all environments, until it is revoked.
 #[derive(Default)]

@@ -18,10 +18,10 @@ use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb::op::{Op, OpReply};
 use yunbase_net::large::LargeRequests;
 use yunbase_net::limits::Limits;
+use yunbase_realtime::Tickets;
 
 use super::GatewayState;
 use crate::insight::Recorder;
-use crate::realtime::Tickets;
 
 /// The time at which all tests happen.
 pub(super) const NOW_UNIX_MS: i64 = 1_700_000_000_500;

@@ -7,11 +7,11 @@ use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::write_json_string;
 use yunbase_net::{codes, head};
+use yunbase_realtime as realtime;
 
 use super::GatewayState;
 use super::bearer::Identity;
 use super::envelope::Answer;
-use crate::realtime;
 
 /// Name of the action.
 pub(super) const ACTION: &str = "auth.wsWebSign";

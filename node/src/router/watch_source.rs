@@ -15,12 +15,12 @@ use yunbase_docdb::Position;
 use yunbase_docdb::change_log::{Changes, ChangesError};
 use yunbase_docdb::kv::StorageError;
 use yunbase_docdb::op::FindOp;
+use yunbase_realtime::limits::Limits;
+use yunbase_realtime::query::WatchQuery;
+use yunbase_realtime::source::{ChangeSource, Sources, find_in};
 
 use crate::forward::codec::{ForwardBody, ForwardResponse};
 use crate::group_runtime::GroupRuntime;
-use crate::realtime::limits::Limits;
-use crate::realtime::query::WatchQuery;
-use crate::realtime::source::{ChangeSource, Sources, find_in};
 use crate::router::{Router, RouterHandle};
 
 /// Pause between looks for news.

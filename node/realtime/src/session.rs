@@ -10,12 +10,12 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::now_ms;
 
-use super::access::Standing;
-use super::hub::{Hub, Opening};
-use super::message::{self, Inbound, InitWatch, LoginProof, Resume};
-use super::metrics::Counted;
-use super::outbox::{Outbox, Watch};
-use super::ticket;
+use crate::access::Standing;
+use crate::hub::{Hub, Opening};
+use crate::message::{self, Inbound, InitWatch, LoginProof, Resume};
+use crate::metrics::Counted;
+use crate::outbox::{Outbox, Watch};
+use crate::ticket;
 
 /// Longest name that a client may give to a watch or a request.
 const NAME_BYTES_MAX: usize = 256;

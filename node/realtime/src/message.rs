@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::{self, Root, write_json_string};
 
-use super::limits::Limits;
+use crate::limits::Limits;
 
 /// Nesting of queries.
 const DEPTH_MAX: usize = 100;

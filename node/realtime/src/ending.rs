@@ -3,9 +3,9 @@
 
 use yunbase_base::call::{EndUser, Failure, Retry};
 use yunbase_base::collections::SESSIONS;
-use yunbase_docdb::change_log::{Change, ChangeKind};
+use yunbase_docdb_core::change_log::{Change, ChangeKind};
 
-use super::query::WatchQuery;
+use crate::query::WatchQuery;
 
 /// A change that ends watches.
 #[derive(Debug, Clone, PartialEq, Eq)]

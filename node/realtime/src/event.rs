@@ -9,10 +9,10 @@ use std::sync::{Arc, OnceLock};
 
 use bson::{RawBson, RawBsonRef, RawDocumentBuf};
 use yunbase_base::ejson::{self, Dialect, write_document, write_json_string, write_value};
-use yunbase_docdb::Error;
-use yunbase_docdb::change_log::{Change, ChangeKind};
+use yunbase_docdb_core::Error;
+use yunbase_docdb_core::change_log::{Change, ChangeKind};
 
-use super::fields::FieldChanges;
+use crate::fields::FieldChanges;
 
 /// What happened to the document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -10,11 +10,11 @@ use futures::stream::{SplitSink, SplitStream};
 use futures::{SinkExt as _, StreamExt as _};
 use tokio::sync::watch;
 
-use super::hub::Hub;
-use super::limits::Limits;
-use super::metrics::Counted;
-use super::outbox::{Next, Outbox};
-use super::session::Session;
+use crate::hub::Hub;
+use crate::limits::Limits;
+use crate::metrics::Counted;
+use crate::outbox::{Next, Outbox};
+use crate::session::Session;
 
 /// The server stops; every code but 3050 makes clients connect again, to this node or another.
 const CLOSE_RESTART: (u16, &str) = (1012, "the node is shutting down");

@@ -7,13 +7,13 @@
 use std::sync::Arc;
 
 use bson::RawDocumentBuf;
-use yunbase_docdb::Position;
-use yunbase_docdb::error::{Error, ErrorCode, Result};
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::error::{Error, ErrorCode, Result};
 
-use super::event::{Event, Images};
-use super::limits::Limits;
-use super::query::Compiled;
-use super::window::Window;
+use crate::event::{Event, Images};
+use crate::limits::Limits;
+use crate::query::Compiled;
+use crate::window::Window;
 
 /// What became of one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +44,7 @@ enum Members {
 }
 
 impl Evaluation {
-    /// The query whose result at `position` is `documents`, as [`find`](super::query::WatchQuery::find) reads it.
+    /// The query whose result at `position` is `documents`, as [`find`](crate::query::WatchQuery::find) reads it.
     pub(crate) fn new(
         query: Arc<Compiled>,
         position: Position,
@@ -175,5 +175,4 @@ impl Evaluation {
 }
 
 #[cfg(test)]
-#[path = "evaluation_test.rs"]
 mod tests;

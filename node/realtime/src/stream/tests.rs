@@ -6,12 +6,12 @@ use bson::{Document, doc};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use yunbase_base::call::{KeyDirectory, SecretKey};
-use yunbase_docdb::change_log::Retention;
-use yunbase_docdb::op::Op;
+use yunbase_docdb_core::change_log::Retention;
+use yunbase_docdb_core::op::Op;
 
 use super::*;
-use crate::realtime::Realtime;
-use crate::realtime::bed::{Bed, ENV, raw};
+use crate::Realtime;
+use crate::bed::{Bed, ENV, raw};
 
 struct NoKeys;
 

@@ -6,12 +6,12 @@
 use std::collections::HashMap;
 
 use bson::RawDocument;
-use yunbase_docdb::Result;
-use yunbase_docdb::change_log::Change;
-use yunbase_docdb::value::key::encoded;
-use yunbase_docdb::value::{Path, values_at};
+use yunbase_docdb_core::Result;
+use yunbase_docdb_core::change_log::Change;
+use yunbase_docdb_core::value::key::encoded;
+use yunbase_docdb_core::value::{Path, values_at};
 
-use super::query::Compiled;
+use crate::query::Compiled;
 
 /// Values under numbers, found by the changes that may concern their queries.
 #[derive(Debug)]
@@ -183,10 +183,10 @@ impl Anchored {
 #[cfg(test)]
 mod tests {
     use bson::{RawDocumentBuf, rawdoc};
-    use yunbase_docdb::change_log::ChangeKind;
+    use yunbase_docdb_core::change_log::ChangeKind;
 
-    use super::super::query::WatchQuery;
     use super::*;
+    use crate::query::WatchQuery;
 
     fn compiled(collection: &str, filter: RawDocumentBuf) -> Compiled {
         Compiled::new(WatchQuery {

@@ -9,12 +9,12 @@ use bson::RawDocumentBuf;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::call::{Failure, Retry};
-use yunbase_docdb::change_log::{Changes, ChangesError};
-use yunbase_docdb::op::{FindOp, Op, OpReply};
-use yunbase_docdb::{Budget, Database, Position};
+use yunbase_docdb_core::change_log::{Changes, ChangesError};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_docdb_core::{Budget, Database, Position};
 
-use super::limits::Limits;
-use super::query::WatchQuery;
+use crate::limits::Limits;
+use crate::query::WatchQuery;
 
 /// A replica of a group, as watches need it.
 pub trait ChangeSource: Send + Sync + 'static {
@@ -47,7 +47,7 @@ pub trait Sources: Send + Sync + 'static {
 }
 
 /// Reads a result from a database.
-pub(crate) fn find_in(
+pub fn find_in(
     database: &Database,
     env: &str,
     collection: &str,

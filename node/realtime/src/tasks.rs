@@ -9,10 +9,10 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use yunbase_base::call::{Failure, Retry};
 
-use super::follow::{Follower, Join};
-use super::limits::Limits;
-use super::replay::{self, Replay};
-use super::source::ChangeSource;
+use crate::follow::{Follower, Join};
+use crate::limits::Limits;
+use crate::replay::{self, Replay};
+use crate::source::ChangeSource;
 
 /// Watches that wait to be taken in; whoever opens one waits while it is full.
 const JOINS_QUEUED: usize = 256;

@@ -13,21 +13,21 @@ use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::seal::Seal;
-use yunbase_docdb::Position;
+use yunbase_docdb_core::Position;
 
-use super::access::{Access, Grant, Standing};
-use super::evaluation::Evaluation;
-use super::event::{self, DataType, Event, QueueType};
-use super::follow::Join;
-use super::limits::Limits;
-use super::message::{self, InitWatch, Resume};
-use super::metrics::Counters;
-use super::outbox::{Outbox, Subscriber, Texts, Watch};
-use super::query::{Compiled, WatchQuery};
-use super::query_id::{QueryId, fingerprint};
-use super::replay::{Replay, Replayed};
-use super::source::{ChangeSource, Sources};
-use super::tasks::GroupTasks;
+use crate::access::{Access, Grant, Standing};
+use crate::evaluation::Evaluation;
+use crate::event::{self, DataType, Event, QueueType};
+use crate::follow::Join;
+use crate::limits::Limits;
+use crate::message::{self, InitWatch, Resume};
+use crate::metrics::Counters;
+use crate::outbox::{Outbox, Subscriber, Texts, Watch};
+use crate::query::{Compiled, WatchQuery};
+use crate::query_id::{QueryId, fingerprint};
+use crate::replay::{Replay, Replayed};
+use crate::source::{ChangeSource, Sources};
+use crate::tasks::GroupTasks;
 
 /// Number of the first result. Events are numbered from the next one.
 const FIRST_NUMBER: u64 = 1;

@@ -1,5 +1,7 @@
 //! A group in memory for the tests of realtime, and a client that believes what it is told.
 
+#![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,41 +15,41 @@ use yunbase_base::call::{Failure, KeyDirectory, Retry};
 use yunbase_base::ejson::{Dialect, write_document};
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::seal::Seal;
-use yunbase_docdb::change_log::{Changes, ChangesError, Retention};
-use yunbase_docdb::memory::MemoryStore;
-use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
-use yunbase_docdb::{Database, Entry, Options, Position, Step, WritePlan};
+use yunbase_docdb_core::change_log::{Changes, ChangesError, Retention};
+use yunbase_docdb_core::memory::MemoryStore;
+use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_docdb_core::{Database, Entry, Options, Position, Step, WritePlan};
 
-use super::Realtime;
-use super::access::KeysOnly;
-use super::hub::Hub;
-use super::limits::Limits;
-use super::query::WatchQuery;
-use super::source::{ChangeSource, Sources, find_in};
+use crate::Realtime;
+use crate::access::KeysOnly;
+use crate::hub::Hub;
+use crate::limits::Limits;
+use crate::query::WatchQuery;
+use crate::source::{ChangeSource, Sources, find_in};
 
-pub(crate) const ENV: &str = "env-1";
+pub const ENV: &str = "env-1";
 /// Key of the seal.
 pub(crate) const SEAL: [u8; 32] = [3; 32];
 pub(crate) const NOW_MS: i64 = 1_700_000_000_000;
 
 /// One group with one replica.
-pub(crate) struct Bed {
+pub struct Bed {
     pub(crate) database: Database,
     log_index: AtomicU64,
     news: watch::Sender<u64>,
 }
 
-pub(crate) fn raw(document: &Document) -> RawDocumentBuf {
+pub fn raw(document: &Document) -> RawDocumentBuf {
     RawDocumentBuf::try_from(document).unwrap()
 }
 
 impl Bed {
-    pub(crate) fn new() -> Arc<Self> {
+    pub fn new() -> Arc<Self> {
         Self::keeping(Options::default().retention)
     }
 
     /// With a change log that is cut as `retention` says.
-    pub(crate) fn keeping(retention: Retention) -> Arc<Self> {
+    pub fn keeping(retention: Retention) -> Arc<Self> {
         let store = Box::new(MemoryStore::new());
         let bed = Self {
             database: Database::open(store, Options { retention }).unwrap(),
@@ -60,7 +62,7 @@ impl Bed {
         Arc::new(bed)
     }
 
-    pub(crate) fn run(&self, op: Op) -> OpReply {
+    pub fn run(&self, op: Op) -> OpReply {
         let mut plan = WritePlan::new(ENV, op, None).unwrap();
         loop {
             match plan.next(&self.database, NOW_MS, &|| false).unwrap() {
@@ -83,18 +85,18 @@ impl Bed {
         }
     }
 
-    pub(crate) fn insert(&self, documents: &[Document]) {
+    pub fn insert(&self, documents: &[Document]) {
         self.run(Op::Insert {
             collection: "c".into(),
             documents: documents.iter().map(raw).collect(),
         });
     }
 
-    pub(crate) fn update(&self, filter: &Document, update: &Document) {
+    pub fn update(&self, filter: &Document, update: &Document) {
         self.write(filter, update, false);
     }
 
-    pub(crate) fn replace(&self, filter: &Document, document: &Document) {
+    pub fn replace(&self, filter: &Document, document: &Document) {
         self.write(filter, document, true);
     }
 
@@ -111,7 +113,7 @@ impl Bed {
         });
     }
 
-    pub(crate) fn remove(&self, filter: &Document) {
+    pub fn remove(&self, filter: &Document) {
         self.run(Op::Remove {
             collection: "c".into(),
             filter: raw(filter),
@@ -120,7 +122,7 @@ impl Bed {
     }
 
     /// The result of a query as clients see documents, by `_id`.
-    pub(crate) fn result(&self, query: &WatchQuery) -> BTreeMap<String, Value> {
+    pub fn result(&self, query: &WatchQuery) -> BTreeMap<String, Value> {
         let find = FindOp {
             filter: query.restricted(),
             sort: query.sort.clone(),
@@ -207,7 +209,7 @@ impl Sources for OneGroup {
 
 impl Realtime {
     /// Watches of the data in `bed` for whoever holds one of `keys`.
-    pub(crate) fn over(
+    pub fn over(
         bed: &Arc<Bed>,
         keys: Arc<dyn KeyDirectory>,
         limits: Limits,
@@ -227,14 +229,14 @@ impl Realtime {
 
 /// The documents of a watch as the official clients keep them.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Subscriber {
-    pub(crate) documents: Vec<Value>,
-    pub(crate) current: u64,
+pub struct Subscriber {
+    pub documents: Vec<Value>,
+    pub current: u64,
 }
 
 impl Subscriber {
     /// Applies a message as the clients do, and refuses what they would stumble over.
-    pub(crate) fn take(&mut self, data: &Value) {
+    pub fn take(&mut self, data: &Value) {
         let events = data["events"].as_array().unwrap();
         for (index, event) in events.iter().enumerate() {
             let id = event["ID"].as_u64().unwrap();
@@ -254,7 +256,7 @@ impl Subscriber {
     }
 
     /// Takes a first result.
-    pub(crate) fn init(&mut self, data: &Value) {
+    pub fn init(&mut self, data: &Value) {
         self.documents.clear();
         self.current = data["currEvent"].as_u64().unwrap();
         for event in data["events"].as_array().unwrap() {
@@ -294,7 +296,7 @@ impl Subscriber {
         }
     }
 
-    pub(crate) fn result(&self) -> BTreeMap<String, Value> {
+    pub fn result(&self) -> BTreeMap<String, Value> {
         let by_id = self
             .documents
             .iter()

@@ -1,37 +1,21 @@
-//! Realtime watches of the CloudBase clients: a query whose result follows the data.
+//! Realtime watches: queries whose results follow the data.
 //!
-//! A watch is a query evaluated at a position of its group's change log, and the changes behind that position turned into
-//! events. It promises each event once and in order, on whatever node the client is; where
-//! that cannot be had (the log was cut, or the query has a limit), a resumed watch gets its whole result anew in one
-//! step. Nothing here writes to a database, and nothing that waits is without bound.
+//! A watch is a query evaluated at a position in its group's change log, followed by an event for each later change.
+//! Each event is delivered once and in order, on any node. When that is impossible (the log was trimmed, or the query has
+//! a limit), a resumed watch receives its whole result again.
 //!
-//! # The way of an event
+//! This crate must never write to a database or queue without a limit. It reads through the traits in [`source`].
 //!
-//! change log → [`follow`] reads it once for all watches of the group → [`registry`] finds the queries concerned →
-//! [`evaluation`] makes events of the change → [`outbox`] queues them for each socket → [`socket`] writes them.
-//!
-//! | file | idea |
-//! |---|---|
-//! | `query`, `evaluation`, `window`, `event`, `fields` | the pure core: `(query state, change) -> events` |
-//! | `registry` | which queries a change may concern |
-//! | `source`, `remote` | results and changes of a group, from this node's replica or from the leader |
-//! | `follow`, `replay`, `tasks` | one reader of the log for all watches; resuming many watches in one pass |
-//! | `ending` | what ends the watches of end users: new access rules, sign-ins that were ended |
-//! | `hub` | opening and resuming |
-//! | `stream` | watches that are read at their caller's pace, for the gRPC service |
-//! | `session`, `message`, `socket`, `outbox` | one client: its messages, its queue, its socket |
-//! | `ticket`, `query_id` | what clients carry from node to node, under the cluster's seal |
-//! | `access` | the seam to keys, sessions and rules |
-//! | `limits`, `metrics` | bounds and numbers |
+//! # The path of an event
+//! `follow` reads the change log once for all watches of a group, `registry` finds the affected queries, `evaluation`
+//! turns the change into events, `outbox` queues them, and `socket` (WebSocket) or `stream` (gRPC) sends them.
 //!
 //! # Resuming
-//!
-//! A query id says what is watched and where in the log the first result was read. The events of a query without limit
-//! are a function of the log, so any node can count them again and send those that a client has missed. A socket that is
-//! too slow loses its queue and resumes the same way.
+//! A query id records the query and the log position of its first result. The events of a query without a limit are a
+//! function of the log, so any node can compute them again and send the ones that the client missed. A socket that is
+//! too slow loses its queue and resumes in the same way.
 
 pub mod access;
-pub mod by_rules;
 mod ending;
 mod evaluation;
 mod event;
@@ -54,8 +38,8 @@ mod tasks;
 mod ticket;
 mod window;
 
-#[cfg(test)]
-pub(crate) mod bed;
+#[cfg(any(test, feature = "testing"))]
+pub mod bed;
 #[cfg(test)]
 mod follow_test;
 #[cfg(test)]
@@ -68,7 +52,7 @@ use tokio::sync::watch;
 use yunbase_base::call::{Caller, Failure, KeyDirectory};
 use yunbase_base::scan_threads::ScanThreads;
 
-pub(crate) use stream::{ResultChange, ResultStream, StreamQuery, Turn, interrupted};
+pub use stream::{ResultChange, ResultStream, StreamQuery, Turn, interrupted};
 
 /// Where the socket is, on every node.
 pub const PATH: &str = "/realtime";
@@ -105,7 +89,7 @@ impl Realtime {
     }
 
     /// Watches a query for `caller`, an administrator that its door has let in, at the pace of whoever reads.
-    pub(crate) async fn stream(
+    pub async fn stream(
         &self,
         caller: &Caller,
         asked: StreamQuery,

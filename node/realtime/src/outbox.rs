@@ -12,9 +12,9 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use yunbase_base::call::EndUser;
 
-use super::limits::Limits;
-use super::metrics::Counters;
-use super::{event, message};
+use crate::limits::Limits;
+use crate::metrics::Counters;
+use crate::{event, message};
 
 /// A watch of a socket, as the socket and whoever feeds it share it.
 #[derive(Debug)]

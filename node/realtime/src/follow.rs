@@ -1,24 +1,24 @@
 //! One reader of a group's change log for all watches of the group on this node.
 //!
 //! Each change is read once, matched once for each different query that it may concern, and told to all watches of
-//! that query. Everything here is blocking work on plain values; [`tasks`](super::tasks) runs it.
+//! that query. Everything here is blocking work on plain values; [`tasks`](crate::tasks) runs it.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use yunbase_base::call::{EndUser, Failure, Retry};
-use yunbase_docdb::Position;
-use yunbase_docdb::change_log::{Change, ChangeKind, ChangesError};
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::{Change, ChangeKind, ChangesError};
 
-use super::ending::Ending;
-use super::evaluation::{Evaluation, Outcome};
-use super::event::{Event, Images};
-use super::limits::Limits;
-use super::outbox::{Subscriber, Texts};
-use super::query::{QueryKey, WatchQuery};
-use super::registry::Registry;
-use super::source::ChangeSource;
+use crate::ending::Ending;
+use crate::evaluation::{Evaluation, Outcome};
+use crate::event::{Event, Images};
+use crate::limits::Limits;
+use crate::outbox::{Subscriber, Texts};
+use crate::query::{QueryKey, WatchQuery};
+use crate::registry::Registry;
+use crate::source::ChangeSource;
 
 /// Longest that a limited result may take to be read anew: all other watches of the group wait meanwhile.
 const REFILL_TIMEOUT: Duration = Duration::from_secs(2);

@@ -4,9 +4,9 @@ use bincode::Options as _;
 use bson::RawDocumentBuf;
 use serde::{Deserialize, Serialize};
 use yunbase_base::seal::{Kind, Seal};
-use yunbase_docdb::{Position, raw_bson};
+use yunbase_docdb_core::{Position, raw_bson};
 
-use super::query::WatchQuery;
+use crate::query::WatchQuery;
 
 const VERSION: u8 = 1;
 

@@ -8,16 +8,16 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 use yunbase_base::call::{Failure, Retry};
-use yunbase_docdb::Position;
-use yunbase_docdb::change_log::{Change, ChangesError};
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::{Change, ChangesError};
 
-use super::evaluation::Evaluation;
-use super::event::{Event, Images};
-use super::follow::{follow, texts};
-use super::limits::Limits;
-use super::outbox::Texts;
-use super::registry::Registry;
-use super::source::ChangeSource;
+use crate::evaluation::Evaluation;
+use crate::event::{Event, Images};
+use crate::follow::{follow, texts};
+use crate::limits::Limits;
+use crate::outbox::Texts;
+use crate::registry::Registry;
+use crate::source::ChangeSource;
 
 /// Longest pass: the clients that wait for it give up soon after.
 const PASS_TIMEOUT: Duration = Duration::from_secs(8);
@@ -102,7 +102,10 @@ pub(crate) fn pass(source: &dyn ChangeSource, limits: &Limits, replays: Vec<Repl
                 cursor = drop_older(&mut registry, oldest);
             }
             Err(ChangesError::Storage(error)) => {
-                fail_all(registry, &Failure::from(yunbase_docdb::Error::from(error)));
+                fail_all(
+                    registry,
+                    &Failure::from(yunbase_docdb_core::Error::from(error)),
+                );
                 return;
             }
         }

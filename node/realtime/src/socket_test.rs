@@ -15,9 +15,9 @@ use yunbase_base::call::{Caller, EndUser, KeyDirectory, LoginType, SecretKey};
 use yunbase_base::clock::now_ms;
 use yunbase_base::seal::Seal;
 
-use super::bed::{Bed, ENV, SEAL, Subscriber};
-use super::limits::Limits;
-use super::{PATH, Realtime, Tickets};
+use crate::bed::{Bed, ENV, SEAL, Subscriber};
+use crate::limits::Limits;
+use crate::{PATH, Realtime, Tickets};
 
 /// One key and one environment.
 struct Keys;

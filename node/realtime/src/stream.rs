@@ -2,7 +2,7 @@
 //!
 //! It reads the change log by itself, and only once its caller has taken what came before. So nothing queues for it, however
 //! slow it is, and what one commit has changed is told together. The price is that each of these watches reads every change of
-//! its group, where the watches of sockets share one reader ([`follow`](super::follow)): there may be few of them.
+//! its group, where the watches of sockets share one reader ([`follow`](crate::follow)): there may be few of them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,18 +13,18 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::scan_threads::ScanThreads;
-use yunbase_docdb::Position;
-use yunbase_docdb::change_log::ChangesError;
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::ChangesError;
 
-use super::evaluation::Evaluation;
-use super::event::{Event, Image, Images, QueueType, id_of};
-use super::follow::follow;
-use super::hub::Hub;
-use super::limits::Limits;
-use super::message::invalid;
-use super::metrics::Counted;
-use super::query::WatchQuery;
-use super::source::ChangeSource;
+use crate::evaluation::Evaluation;
+use crate::event::{Event, Image, Images, QueueType, id_of};
+use crate::follow::follow;
+use crate::hub::Hub;
+use crate::limits::Limits;
+use crate::message::invalid;
+use crate::metrics::Counted;
+use crate::query::WatchQuery;
+use crate::source::ChangeSource;
 
 /// Pause behind a read of the log: what comes meanwhile is read at once.
 const READ_PAUSE: Duration = Duration::from_millis(20);
@@ -33,19 +33,22 @@ const SOURCE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What to watch.
 #[derive(Debug, Clone)]
-pub(crate) struct StreamQuery {
-    pub(crate) env: String,
-    pub(crate) collection: String,
+pub struct StreamQuery {
+    /// The environment.
+    pub env: String,
+    /// The watched collection.
+    pub collection: String,
     /// Empty = all documents.
-    pub(crate) filter: RawDocumentBuf,
+    pub filter: RawDocumentBuf,
     /// `{path: 1 | -1}`; empty = by `_id`.
-    pub(crate) sort: RawDocumentBuf,
-    pub(crate) limit: Option<usize>,
+    pub sort: RawDocumentBuf,
+    /// The maximum number of documents in the result.
+    pub limit: Option<usize>,
 }
 
 /// What has become of a document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Turn {
+pub enum Turn {
     /// It is in the result now.
     Entered,
     /// It still is, and is another.
@@ -56,27 +59,31 @@ pub(crate) enum Turn {
 
 /// A change of a result.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct ResultChange {
-    pub(crate) turn: Turn,
-    pub(crate) id: RawBson,
+pub struct ResultChange {
+    /// How the result changed.
+    pub turn: Turn,
+    /// The `_id` of the document.
+    pub id: RawBson,
     /// The whole document; `None` where it has left.
-    pub(crate) document: Option<Arc<RawDocumentBuf>>,
+    pub document: Option<Arc<RawDocumentBuf>>,
 }
 
 /// What one commit has changed, or several that the log took as one.
 pub(crate) type Step = Vec<ResultChange>;
 
 /// A watch.
-pub(crate) struct ResultStream {
-    pub(crate) first: First,
+pub struct ResultStream {
+    /// The initial result.
+    pub first: First,
     /// What has changed since, as much at a time as was read at one. Ends with a failure, or without one when following the
     /// log has broken off.
-    pub(crate) steps: mpsc::Receiver<Result<Vec<Step>, Failure>>,
+    pub steps: mpsc::Receiver<Result<Vec<Step>, Failure>>,
 }
 
 /// The result as it was found, which counts among what waits for clients until it is dropped.
-pub(crate) struct First {
-    pub(crate) documents: Step,
+pub struct First {
+    /// The documents of the result.
+    pub documents: Step,
     bytes: usize,
     all_bytes: Arc<AtomicUsize>,
 }
@@ -88,7 +95,7 @@ impl Drop for First {
 }
 
 /// The end of a watch that would go on if it were opened anew.
-pub(crate) fn interrupted(why: &str) -> Failure {
+pub fn interrupted(why: &str) -> Failure {
     let message = format!("{why}; reopen the watch");
     Failure::new("WATCH_INTERRUPTED", message, Retry::Safe)
 }
@@ -201,7 +208,7 @@ impl ResultChange {
     }
 
     /// Bytes of the document.
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         let document = self.document.as_ref();
         document.map_or(0, |document| document.as_bytes().len())
     }
@@ -318,5 +325,4 @@ impl Reader {
 }
 
 #[cfg(test)]
-#[path = "stream_test.rs"]
 mod tests;

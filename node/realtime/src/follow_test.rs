@@ -10,19 +10,19 @@ use serde_json::Value;
 use tokio::sync::oneshot;
 use yunbase_base::call::{EndUser, LoginType};
 use yunbase_base::collections::SESSIONS;
-use yunbase_docdb::Position;
-use yunbase_docdb::change_log::Retention;
-use yunbase_docdb::op::Op;
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::Retention;
+use yunbase_docdb_core::op::Op;
 
-use super::bed::{Bed, ENV, NOW_MS, Subscriber as Client, raw};
-use super::evaluation::Evaluation;
-use super::follow::{Follower, Join};
-use super::limits::Limits;
-use super::metrics::Counters;
-use super::outbox::{Next, Outbox, Subscriber, Watch};
-use super::query::{Compiled, WatchQuery};
-use super::replay::{self, Replay, Replayed};
-use super::source::ChangeSource as _;
+use crate::bed::{Bed, ENV, NOW_MS, Subscriber as Client, raw};
+use crate::evaluation::Evaluation;
+use crate::follow::{Follower, Join};
+use crate::limits::Limits;
+use crate::metrics::Counters;
+use crate::outbox::{Next, Outbox, Subscriber, Watch};
+use crate::query::{Compiled, WatchQuery};
+use crate::replay::{self, Replay, Replayed};
+use crate::source::ChangeSource as _;
 
 fn limits() -> Arc<Limits> {
     Arc::new(Limits {
@@ -205,7 +205,7 @@ impl Watched {
         let mut client = self.client;
         let mut list = String::new();
         for (number, text) in (client.current + 1..).zip(texts.iter()) {
-            super::event::append(&mut list, number, text);
+            crate::event::append(&mut list, number, text);
         }
         let last = client.current + texts.len() as u64;
         client.take(

@@ -10,7 +10,8 @@ use prometheus_client::registry::Registry;
 #[derive(Debug, Default)]
 pub struct Counters {
     pub(crate) sockets: AtomicI64,
-    pub(crate) watches: AtomicI64,
+    /// Open watches.
+    pub watches: AtomicI64,
     events: AtomicU64,
     dropped: AtomicU64,
     resumed: AtomicU64,

@@ -1,17 +1,19 @@
 //! What a watch watches: a query on one collection, as it came and as it is evaluated.
 
 use bson::{RawDocument, RawDocumentBuf};
-use yunbase_docdb::filter::{Filter, FilterContext, within_write_budget};
-use yunbase_docdb::op::FindOp;
-use yunbase_docdb::sort::Sort;
-use yunbase_docdb::value::key::encoded;
-use yunbase_docdb::{Error, Result};
+use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
+use yunbase_docdb_core::op::FindOp;
+use yunbase_docdb_core::sort::Sort;
+use yunbase_docdb_core::value::key::encoded;
+use yunbase_docdb_core::{Error, Result};
 
 /// A query with everything that its result depends on.
 #[derive(Debug, Clone, PartialEq)]
 pub struct WatchQuery {
-    pub(crate) env: String,
-    pub(crate) collection: String,
+    /// The environment.
+    pub env: String,
+    /// The watched collection.
+    pub collection: String,
     /// What the client asks for.
     pub(crate) filter: RawDocumentBuf,
     /// What the caller may see; empty = everything.
@@ -20,7 +22,7 @@ pub struct WatchQuery {
     pub(crate) sort: RawDocumentBuf,
     pub(crate) limit: Option<usize>,
     /// The time that the query sees, fixed when the watch begins.
-    pub(crate) now_ms: i64,
+    pub now_ms: i64,
 }
 
 /// Queries with the same key have the same result and events.

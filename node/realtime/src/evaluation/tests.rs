@@ -1,11 +1,11 @@
 //! Single changes and the events that they make; random ones are in `follow_test`.
 
 use bson::{RawDocumentBuf, rawdoc};
-use yunbase_docdb::change_log::{Change, ChangeKind};
+use yunbase_docdb_core::change_log::{Change, ChangeKind};
 
-use super::super::event::{DataType, QueueType};
-use super::super::query::WatchQuery;
 use super::*;
+use crate::event::{DataType, QueueType};
+use crate::query::WatchQuery;
 
 fn evaluation(
     filter: RawDocumentBuf,

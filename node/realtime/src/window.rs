@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
-use yunbase_docdb::Result;
-use yunbase_docdb::value::key::encoded;
+use yunbase_docdb_core::Result;
+use yunbase_docdb_core::value::key::encoded;
 
-use super::evaluation::Outcome;
-use super::event::{DataType, Event, Images, QueueType};
-use super::query::Compiled;
+use crate::evaluation::Outcome;
+use crate::event::{DataType, Event, Images, QueueType};
+use crate::query::Compiled;
 
 type Places = BTreeMap<Vec<u8>, Arc<RawDocumentBuf>>;
 

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 use bson::{RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Caller, Failure};
+use yunbase_realtime::access::{Access, Grant, KeysOnly, Standing};
 use yunbase_rules::fill_in;
 use yunbase_rules::refusal::DENIED;
 
-use super::access::{Access, Grant, KeysOnly, Standing};
 use crate::auth::Auth;
 use crate::router::Router;
 

@@ -1,0 +1,3 @@
+//! Access control for watches.
+
+pub mod by_rules;
