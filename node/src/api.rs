@@ -1,4 +1,5 @@
 //! The gRPC services.
 
+pub mod insight;
 pub mod realtime;
 pub mod rules;

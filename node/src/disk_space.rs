@@ -15,8 +15,7 @@ use std::time::{Duration, Instant};
 use nix::sys::statvfs::statvfs;
 use tokio::sync::watch;
 use yunbase_consensus::{DiskRoom, Group, GroupId, Host};
-
-use crate::insight::Recorder;
+use yunbase_insight::Recorder;
 
 /// Between two looks. A disk that takes 100 MB a second loses that much before it is noticed: the reserve must exceed it.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -22,8 +22,7 @@ use yunbase_docdb::command::{
 };
 use yunbase_docdb::op::{Op, OpReply};
 use yunbase_docdb::{Budget, Database, Step, WritePlan, limits};
-
-use crate::insight::{Ran, Recorder};
+use yunbase_insight::{Ran, Recorder};
 
 /// Queries that scan run beside each other at most this many a group.
 const SCANS_MAX: usize = 4;

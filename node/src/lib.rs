@@ -52,7 +52,6 @@ pub mod forward;
 pub mod functions;
 pub mod gateway;
 pub mod group_runtime;
-pub mod insight;
 pub mod json_api;
 pub mod leader_hints;
 pub mod maintenance;

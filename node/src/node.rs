@@ -28,6 +28,8 @@ use yunbase_base::identity::DataDir;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_consensus::{LogEngine, LogOptions};
 use yunbase_docdb::rocks_options::RocksShared;
+use yunbase_insight as insight;
+use yunbase_insight::PeerInsight;
 use yunbase_net::inside::Inside;
 use yunbase_net::member_origins::MemberOrigins;
 use yunbase_net::peer_proto::{chunks_server, forward_server, functions_server, membership_server};
@@ -39,6 +41,7 @@ use yunbase_realtime as realtime;
 use self::beginning::{found, found_groups, open_groups, start_host};
 use self::opened::Opened;
 use self::write_down::write_down;
+use crate::api::insight::service::InsightService;
 use crate::api::rules::RulesService;
 use crate::audit::service::AuditService;
 use crate::audit::{self, Audit};
@@ -53,7 +56,6 @@ use crate::data_service::DataService;
 use crate::disk_space::{self, Reserve};
 use crate::forward::{ForwardPool, ForwardServer};
 use crate::functions::{EngineOptions, FunctionParts, NodeFunctions};
-use crate::insight::{self, InsightService, PeerInsight};
 use crate::json_api::JsonApi;
 use crate::metrics::{NodeHealth, Wanted};
 use crate::operators::door::Door;
@@ -457,14 +459,14 @@ impl Node {
             stopping.clone(),
         );
         let recorder = router.recorder();
-        let views = insight::Views {
+        let views = crate::api::insight::watch::Views {
             router: router.clone(),
             map: map.clone(),
             host: host.clone(),
             chunks: chunk_status,
             realtime: realtime.counters(),
         };
-        tasks.push(tokio::spawn(insight::run(
+        tasks.push(tokio::spawn(crate::api::insight::watch::run(
             recorder.clone(),
             views,
             stopping.clone(),

@@ -13,6 +13,11 @@ pub mod cli {
     pub use yunbase_cli::*;
 }
 
+pub mod insight {
+    pub use crate::api::insight::service::InsightService;
+    pub use yunbase_insight::*;
+}
+
 pub mod realtime {
     pub use crate::api::realtime::by_rules;
     pub use yunbase_realtime::*;

@@ -30,6 +30,7 @@ use yunbase_base::collections::FILES;
 use yunbase_base::transact::Transact;
 use yunbase_consensus::{DiskRoom, GroupId, NodeId};
 use yunbase_docdb::op::{Op, OpReply};
+use yunbase_insight::Recorder;
 use yunbase_rules::{Denials, RuleCache, Rules};
 
 use crate::forward::codec::{
@@ -37,7 +38,6 @@ use crate::forward::codec::{
 };
 use crate::forward::{ForwardError, ForwardPool, Leader};
 use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
-use crate::insight::Recorder;
 use crate::leader_hints::LeaderHints;
 use crate::sessions::SessionPool;
 use crate::transactions::Registry;

@@ -20,10 +20,10 @@ pub use wire::with_id;
 use yunbase_base::call::{Call, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::identity::random_id;
 use yunbase_base::roles::{Action, Place};
+use yunbase_insight::Recorder;
 use yunbase_net::multiplex::{StreamLimits, serve};
 use yunbase_realtime::Realtime;
 
-use crate::insight::Recorder;
 use crate::operators::door::Door;
 use crate::operators::gate::Gate;
 pub use crate::router::{Leaders, OpenSessions, SessionFuture};

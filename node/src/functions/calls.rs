@@ -10,6 +10,7 @@ use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall}
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::system_store::Scope;
 use yunbase_functions::{CallError, Completion, Ended, Reason};
+use yunbase_insight::{EndedCall, Recorder};
 
 use super::engine::Engine;
 use super::identity::Identities;
@@ -20,7 +21,6 @@ use super::packages::Packages;
 use super::record::LogRecord;
 use super::registry::{Registry, Runnable};
 use super::runs::Runs;
-use crate::insight::{EndedCall, Recorder};
 
 /// Longest that a call waits for a worker before it begins.
 const START_MAX: Duration = Duration::from_secs(10);

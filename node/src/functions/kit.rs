@@ -15,6 +15,7 @@ use yunbase_base::testing::{Bed as Documents, ENV};
 use yunbase_functions::Gateway;
 use yunbase_functions::limits::RunnerLimits;
 use yunbase_functions::sandbox::Isolation;
+use yunbase_insight::Recorder;
 
 use super::calls::{self, Calls};
 use super::deploy::{self, Deployer};
@@ -28,7 +29,6 @@ use super::registry::Registry;
 use super::runs::Runs;
 use super::secrets::Secrets;
 use super::{FunctionService, store};
-use crate::insight::Recorder;
 use crate::operators::Operators;
 use crate::operators::door::Door;
 use crate::storage::testing::Stage;

@@ -16,6 +16,7 @@ use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::functions::paths::Paths;
 use yunbase_base::leadership::Lead;
 use yunbase_functions::Gateway;
+use yunbase_insight::Recorder;
 use yunbase_net::peer_proto::FunctionsReport;
 use yunbase_net::peers::EndpointFactory;
 
@@ -35,7 +36,6 @@ use super::runs::Runs;
 use super::secrets::Secrets;
 use super::{FunctionService, PeerFunctions, changes, store, timers};
 use crate::auth::Auth;
-use crate::insight::Recorder;
 use crate::operators::door::Door;
 use crate::storage::Files;
 

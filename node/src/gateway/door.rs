@@ -15,6 +15,7 @@ use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_insight::Recorder;
 use yunbase_net::body::{self, HeldBody};
 use yunbase_net::large::LARGE_BODY_BYTES;
 use yunbase_net::{codes, head};
@@ -22,7 +23,6 @@ use yunbase_net::{codes, head};
 use super::envelope::{self, Answer};
 use super::outgoing::Outgoing;
 use super::{GatewayState, admin, functions, rest, storage, web};
-use crate::insight::Recorder;
 
 /// How a request is read and answered.
 #[derive(Debug, Clone, Copy)]

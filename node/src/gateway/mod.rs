@@ -52,12 +52,12 @@ use yunbase_base::clock::Clock;
 use yunbase_base::functions::call::FunctionDoor;
 use yunbase_base::ids::request_id;
 use yunbase_base::transact::Transact;
+use yunbase_insight::Recorder;
 use yunbase_net::large::LargeRequests;
 use yunbase_net::limits::Limits;
 use yunbase_realtime::Tickets;
 
 use crate::auth::Auth;
-use crate::insight::Recorder;
 use crate::operators::Operators;
 use crate::storage::FileDoor;
 use crate::storage::transfer::TransferState;

@@ -16,12 +16,12 @@ use yunbase_base::clock::Clock;
 use yunbase_base::seal::Seal;
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb::op::{Op, OpReply};
+use yunbase_insight::Recorder;
 use yunbase_net::large::LargeRequests;
 use yunbase_net::limits::Limits;
 use yunbase_realtime::Tickets;
 
 use super::GatewayState;
-use crate::insight::Recorder;
 
 /// The time at which all tests happen.
 pub(super) const NOW_UNIX_MS: i64 = 1_700_000_000_500;

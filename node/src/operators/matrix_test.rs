@@ -21,15 +21,16 @@ use yunbase_client::proto::{
     SeriesRequest, SlowQueriesRequest, SourceFile, TryRulesRequest,
 };
 use yunbase_docdb::op::{FindOp, IndexField, IndexSpec, Op, OpReply, UpdateOp};
+use yunbase_insight::{Others, Recorder};
 
 use super::access::{Access, Operator};
 use super::door::Door;
 use super::gate::Gate;
 use super::test_bed::{grant, node};
+use crate::api::insight::service::InsightService;
 use crate::api::rules::RulesService;
 use crate::audit::read::AuditQuery;
 use crate::functions::kit::Kit;
-use crate::insight::{InsightService, Others, Recorder};
 
 /// Action, owner, developer, viewer: written down once more, so that a slip in the code's table is found.
 const EXPECTED: &[(&str, bool, bool, bool)] = &[

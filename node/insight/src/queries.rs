@@ -9,23 +9,28 @@ use yunbase_base::audit::record::bounded;
 use yunbase_base::call::is_system;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_client::proto::SlowQuery;
-use yunbase_docdb::op::{Op, OpReply};
-use yunbase_docdb::{Database, Error, Examined, WritePlan};
+use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_docdb_core::{Database, Error, Examined, WritePlan};
 
-use super::form;
-use super::limits::{
+use crate::form;
+use crate::limits::{
     QUERIES_MAX, QUERY_LIFE_MS, REQUEST_ID_BYTES_MAX, SLOW_QUERY, WASTE_FACTOR, WASTED_MIN,
 };
 
 /// A query that this node has carried out.
-pub(crate) struct Ran<'a> {
-    pub(crate) database: &'a Database,
-    pub(crate) env: &'a str,
-    pub(crate) request_id: &'a str,
+pub struct Ran<'a> {
+    /// The database that ran it.
+    pub database: &'a Database,
+    /// Its environment.
+    pub env: &'a str,
+    /// Its request id.
+    pub request_id: &'a str,
     /// When it began, in milliseconds since 1970.
-    pub(crate) at_ms: i64,
-    pub(crate) took: Duration,
-    pub(crate) examined: Examined,
+    pub at_ms: i64,
+    /// How long it ran.
+    pub took: Duration,
+    /// The keys and documents that it read.
+    pub examined: Examined,
 }
 
 /// What a query asked for.
@@ -67,11 +72,11 @@ impl<'a> Asked<'a> {
 
 /// The costly queries of a node.
 #[derive(Default)]
-pub(crate) struct CostlyQueries(Mutex<Vec<SlowQuery>>);
+pub struct CostlyQueries(Mutex<Vec<SlowQuery>>);
 
 impl CostlyQueries {
     /// Notes a read that has ended.
-    pub(crate) fn read(&self, ran: &Ran<'_>, op: &Op, outcome: &Result<OpReply, Error>) {
+    pub fn read(&self, ran: &Ran<'_>, op: &Op, outcome: &Result<OpReply, Error>) {
         let returned = outcome.as_ref().map_or(0, found);
         let Some(asked) = Asked::by(op) else {
             return;
@@ -80,7 +85,7 @@ impl CostlyQueries {
     }
 
     /// Notes a write that had to look for `changed` documents.
-    pub(crate) fn write(&self, ran: &Ran<'_>, plan: &WritePlan, changed: u64) {
+    pub fn write(&self, ran: &Ran<'_>, plan: &WritePlan, changed: u64) {
         let Some(search) = plan.search() else {
             return;
         };
@@ -134,7 +139,7 @@ impl CostlyQueries {
     }
 
     /// Those of an environment, or all if `env` is empty.
-    pub(crate) fn of(&self, env: &str, now_ms: i64) -> Vec<SlowQuery> {
+    pub fn of(&self, env: &str, now_ms: i64) -> Vec<SlowQuery> {
         let queries = self.0.lock();
         let told = queries.iter().filter(|query| {
             (env.is_empty() || query.env == env) && query.last_at_ms > now_ms - QUERY_LIFE_MS
@@ -190,7 +195,7 @@ fn add(queries: &mut Vec<SlowQuery>, query: SlowQuery) {
 }
 
 /// What several nodes have told: those of one form together, the costliest first.
-pub(crate) fn together(told: impl IntoIterator<Item = SlowQuery>, limit: usize) -> Vec<SlowQuery> {
+pub fn together(told: impl IntoIterator<Item = SlowQuery>, limit: usize) -> Vec<SlowQuery> {
     let mut queries = Vec::new();
     for query in told {
         add(&mut queries, query);
@@ -201,5 +206,4 @@ pub(crate) fn together(told: impl IntoIterator<Item = SlowQuery>, limit: usize) 
 }
 
 #[cfg(test)]
-#[path = "queries_test.rs"]
 mod tests;

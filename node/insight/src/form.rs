@@ -4,7 +4,7 @@
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use serde_json::{Map, Value, json};
 
-use super::limits::{FORM_BYTES_MAX, FORM_DEPTH_MAX};
+use crate::limits::{FORM_BYTES_MAX, FORM_DEPTH_MAX};
 
 /// Stands for any value.
 const ANY: &str = "?";

@@ -9,8 +9,8 @@ use yunbase_net::peer_proto::Figures;
 
 /// How many steps of one length are kept.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Tier {
-    pub(crate) step_ms: i64,
+pub struct Tier {
+    pub step_ms: i64,
     pub(crate) steps: usize,
 }
 

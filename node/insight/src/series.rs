@@ -7,16 +7,17 @@ use std::ops::Range;
 use yunbase_client::proto;
 use yunbase_net::peer_proto::{Figures, Levels, StepsRequest};
 
-use super::history::{History, reaching};
-use super::limits::{POINTS, POINTS_MAX, SETTLING_MS, TIERS};
-use super::times;
+use crate::figures::FiguresExt as _;
+use crate::history::{History, reaching};
+use crate::limits::{POINTS, POINTS_MAX, SETTLING_MS, TIERS};
+use crate::times;
 
 /// How far back a question goes that does not say.
 const USUAL_SPAN_MS: i64 = 3_600_000;
 
 /// Even steps of time, aligned to the clock so that all nodes mean the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Grid {
+pub struct Grid {
     pub(crate) first_ms: i64,
     pub(crate) step_ms: i64,
     pub(crate) count: usize,
@@ -24,7 +25,7 @@ pub(crate) struct Grid {
 
 impl Grid {
     /// The steps that answer a question at `now_ms`: no more than asked for, and none shorter than what is kept of that time.
-    pub(crate) fn of(asked: &proto::SeriesRequest, now_ms: i64) -> Self {
+    pub fn of(asked: &proto::SeriesRequest, now_ms: i64) -> Self {
         let points = match asked.points_max {
             0 => POINTS,
             points => points.min(POINTS_MAX),
@@ -56,7 +57,7 @@ impl Grid {
     }
 
     /// As another node is asked for them.
-    pub(crate) fn request(&self, env: &str) -> StepsRequest {
+    pub fn request(&self, env: &str) -> StepsRequest {
         StepsRequest {
             env: env.to_owned(),
             first_ms: self.first_ms,
@@ -169,7 +170,7 @@ fn level(nodes: &[&Figures], of: fn(&Levels) -> u64, together: fn(u64, u64) -> u
 }
 
 /// The series of what `nodes` have told, each of the same steps: of all together, and with `by_node` of each too.
-pub(crate) fn series(
+pub fn series(
     grid: Grid,
     nodes: &BTreeMap<u64, Vec<Figures>>,
     by_node: bool,

@@ -6,8 +6,8 @@ use std::time::Instant;
 use bson::rawdoc;
 use yunbase_base::call::{Call, Caller, Execute as _, ReadLevel};
 use yunbase_base::testing::{Bed, ENV, OTHER_ENV, START_MS};
-use yunbase_docdb::Budget;
-use yunbase_docdb::op::{FindOp, IndexField, IndexSpec, UpdateOp};
+use yunbase_docdb_core::Budget;
+use yunbase_docdb_core::op::{FindOp, IndexField, IndexSpec, UpdateOp};
 
 use super::*;
 

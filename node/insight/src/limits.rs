@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use super::history::Tier;
+use crate::history::Tier;
 
 /// The figures that are kept of the node, and of each environment that is measured: an hour, a day and a week, and some more of
 /// each, since whoever asks for an hour does so a moment later and by another clock. Of an environment that is never idle all of
 /// it takes some 300 KiB.
-pub(crate) const TIERS: &[Tier] = &[
+pub const TIERS: &[Tier] = &[
     Tier {
         step_ms: 5_000,
         steps: 756,
@@ -51,7 +51,7 @@ pub(crate) const WASTED_MIN: u64 = 1_000;
 /// See [`WASTED_MIN`].
 pub(crate) const WASTE_FACTOR: u64 = 100;
 /// Forms of costly queries that are remembered; the least costly make way for others.
-pub(crate) const QUERIES_MAX: usize = 200;
+pub const QUERIES_MAX: usize = 200;
 /// How long a form is remembered that did not come again.
 pub(crate) const QUERY_LIFE_MS: i64 = 86_400_000;
 /// Bytes of a form: a longer one is told with less detail.
@@ -61,18 +61,18 @@ pub(crate) const FORM_DEPTH_MAX: usize = 12;
 /// Bytes of a request id that is remembered: clients may bring their own.
 pub(crate) const REQUEST_ID_BYTES_MAX: usize = 128;
 /// Queries of an answer, where a question says nothing of them.
-pub(crate) const QUERIES: usize = 20;
+pub const QUERIES: usize = 20;
 
 /// Events that a node remembers.
 pub(crate) const EVENTS_KEPT: usize = 500;
 /// Bytes of what an event says beyond its kind: a deploy may be of many functions.
 pub(crate) const DETAIL_BYTES_MAX: usize = 256;
 /// Events of an answer, where a question says nothing of them.
-pub(crate) const EVENTS: usize = 100;
+pub const EVENTS: usize = 100;
 /// Most events of an answer.
-pub(crate) const EVENTS_MAX: usize = 1_000;
+pub const EVENTS_MAX: usize = 1_000;
 /// A node that has been silent for so long counts as unreachable. One that is started anew is back sooner.
-pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(5);
+pub const SILENCE_MAX: Duration = Duration::from_secs(5);
 
 /// How long another node may take to tell what it has.
 pub(crate) const ASK_TIMEOUT: Duration = Duration::from_millis(1_500);

@@ -9,16 +9,17 @@ use yunbase_base::audit::record::bounded;
 use yunbase_base::call::is_housekeeping;
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_client::proto::ClusterEvent;
-use yunbase_docdb::op::Op;
+use yunbase_docdb_core::op::Op;
 use yunbase_net::peer_proto::{Figures, Levels};
 
-use super::called::{CalledFunctions, EndedCall};
-use super::events::{Events, kind};
-use super::history::History;
-use super::limits::{DETAIL_BYTES_MAX, TIERS};
-use super::meters::{Meter, Meters, measured};
-use super::queries::CostlyQueries;
-use super::series::Grid;
+use crate::called::{CalledFunctions, EndedCall};
+use crate::events::{Events, kind};
+use crate::figures::FiguresExt as _;
+use crate::history::History;
+use crate::limits::{DETAIL_BYTES_MAX, TIERS};
+use crate::meters::{Meter, Meters, measured};
+use crate::queries::CostlyQueries;
+use crate::series::Grid;
 
 /// The memory of a node.
 pub struct Recorder {
@@ -26,9 +27,9 @@ pub struct Recorder {
     meters: Meters,
     kept: Mutex<Kept>,
     /// Queries that were costly here.
-    pub(crate) queries: CostlyQueries,
+    pub queries: CostlyQueries,
     /// Functions that were called here.
-    pub(crate) functions: CalledFunctions,
+    pub functions: CalledFunctions,
     events: Events,
     disk_free_bytes: AtomicU64,
 }
@@ -58,31 +59,31 @@ impl Recorder {
     }
 
     /// Which node this is.
-    pub(crate) fn node(&self) -> u64 {
+    pub fn node(&self) -> u64 {
         self.node
     }
 
     /// Where to count the requests of an environment.
-    pub(crate) fn meter(&self, env: &str) -> Arc<Meter> {
+    pub fn meter(&self, env: &str) -> Arc<Meter> {
         self.meters.of(env)
     }
 
     /// Counts an operation on documents, but for the system's own.
-    pub(crate) fn operation_began(&self, env: &str, op: &Op) {
+    pub fn operation_began(&self, env: &str, op: &Op) {
         if !is_housekeeping(env, op) {
             self.meters.of(env).operation_began(op.is_read());
         }
     }
 
     /// Counts a call of a function.
-    pub(crate) fn function_ended(&self, env: &str, ended: &EndedCall<'_>) {
+    pub fn function_ended(&self, env: &str, ended: &EndedCall<'_>) {
         let meter = self.meters.of(env);
         meter.function_ended(ended.took, ended.error.is_some(), ended.is_cold);
         self.functions.count(env, ended);
     }
 
     /// Remembers that a version of functions of `env` became live.
-    pub(crate) fn deployed(&self, env: &str, functions: &str, at_ms: i64) {
+    pub fn deployed(&self, env: &str, functions: &str, at_ms: i64) {
         self.notice(ClusterEvent {
             at_ms,
             kind: kind::DEPLOY.to_owned(),
@@ -93,7 +94,7 @@ impl Recorder {
     }
 
     /// Remembers an event that this node has noticed.
-    pub(crate) fn notice(&self, event: ClusterEvent) {
+    pub fn notice(&self, event: ClusterEvent) {
         self.events.add(ClusterEvent {
             node: self.node,
             detail: bounded(&event.detail, DETAIL_BYTES_MAX),
@@ -102,17 +103,17 @@ impl Recorder {
     }
 
     /// Notes how much room there is where the database is.
-    pub(crate) fn set_disk_free(&self, bytes: u64) {
+    pub fn set_disk_free(&self, bytes: u64) {
         self.disk_free_bytes.store(bytes, Ordering::Relaxed);
     }
 
     /// The last that was noted of it.
-    pub(crate) fn disk_free_bytes(&self) -> u64 {
+    pub fn disk_free_bytes(&self) -> u64 {
         self.disk_free_bytes.load(Ordering::Relaxed)
     }
 
     /// Gives environments that there are now figures of their own, and forgets those that are gone.
-    pub(crate) fn follow(&self, map: &ClusterMap) {
+    pub fn follow(&self, map: &ClusterMap) {
         let environments = measured(map);
         let mut kept = self.kept.lock();
         kept.environments
@@ -121,7 +122,7 @@ impl Recorder {
     }
 
     /// Keeps what was counted between two moments, in milliseconds since 1970, and what there is now.
-    pub(crate) fn keep(&self, from_ms: i64, until_ms: i64, levels: Levels) {
+    pub fn keep(&self, from_ms: i64, until_ms: i64, levels: Levels) {
         let covered_ms = u64::try_from(until_ms - from_ms).unwrap_or(0);
         let (environments, mut whole) = self.meters.take();
         whole.covered_ms = covered_ms;
@@ -138,7 +139,7 @@ impl Recorder {
     }
 
     /// What was done in each of some steps of time, in `env` or by the whole node.
-    pub(crate) fn steps(&self, env: &str, grid: &Grid) -> Vec<Figures> {
+    pub fn steps(&self, env: &str, grid: &Grid) -> Vec<Figures> {
         let kept = self.kept.lock();
         let history = match env {
             "" => Some(&kept.whole),
@@ -150,7 +151,7 @@ impl Recorder {
     }
 
     /// What this node has noticed.
-    pub(crate) fn events(&self) -> Vec<ClusterEvent> {
+    pub fn events(&self) -> Vec<ClusterEvent> {
         self.events.all()
     }
 }
@@ -159,7 +160,7 @@ impl Recorder {
 mod tests {
     use std::time::Duration;
 
-    use yunbase_consensus::GroupId;
+    use yunbase_consensus_types::GroupId;
 
     use super::*;
 

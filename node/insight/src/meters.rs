@@ -9,12 +9,12 @@ use arc_swap::ArcSwap;
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_net::peer_proto::Figures;
 
-use super::limits::ENVIRONMENTS_MAX;
-use super::times::Times;
+use crate::limits::ENVIRONMENTS_MAX;
+use crate::times::Times;
 
 /// Counts of one environment since they were taken last.
 #[derive(Default)]
-pub(crate) struct Meter {
+pub struct Meter {
     errors: AtomicU64,
     reads: AtomicU64,
     writes: AtomicU64,
@@ -31,7 +31,7 @@ fn one_more(count: &AtomicU64) {
 
 impl Meter {
     /// Counts a request that was answered, or refused.
-    pub(crate) fn request_ended(&self, took: Duration, is_error: bool) {
+    pub fn request_ended(&self, took: Duration, is_error: bool) {
         self.request_times.count(took);
         if is_error {
             one_more(&self.errors);
@@ -58,7 +58,7 @@ impl Meter {
     }
 
     /// What was counted since the last call.
-    pub(crate) fn take(&self) -> Figures {
+    pub fn take(&self) -> Figures {
         let take = |count: &AtomicU64| count.swap(0, Ordering::Relaxed);
         Figures {
             covered_ms: 0,
@@ -124,9 +124,10 @@ pub(crate) fn measured(map: &ClusterMap) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use yunbase_consensus::GroupId;
+    use yunbase_consensus_types::GroupId;
 
     use super::*;
+    use crate::figures::FiguresExt as _;
 
     #[test]
     fn each_environment_has_its_own_counts_and_the_rest_one() {

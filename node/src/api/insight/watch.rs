@@ -11,12 +11,12 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_client::proto::ClusterEvent;
 use yunbase_consensus::{DiskRoom, GroupId, Host};
+use yunbase_insight::events::kind;
+use yunbase_insight::limits::{SILENCE_MAX, TIERS};
+use yunbase_insight::recorder::Recorder;
 use yunbase_net::peer_proto::Levels;
 use yunbase_realtime::metrics::Counters;
 
-use super::events::kind;
-use super::limits::{SILENCE_MAX, TIERS};
-use super::recorder::Recorder;
 use crate::router::Router;
 use crate::storage::status::StatusBoard;
 use crate::surface::peer::resident_bytes;

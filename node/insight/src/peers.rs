@@ -20,15 +20,15 @@ use yunbase_net::peer_proto::{
 };
 use yunbase_net::peers::EndpointFactory;
 
-use super::limits::{ASK_TIMEOUT, MESSAGE_BYTES_MAX};
-use super::recorder::Recorder;
-use super::series::Grid;
+use crate::limits::{ASK_TIMEOUT, MESSAGE_BYTES_MAX};
+use crate::recorder::Recorder;
+use crate::series::Grid;
 
 /// Longest that a node may take to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// The other nodes.
-pub(crate) struct Others {
+pub struct Others {
     node: u64,
     map: SharedMap,
     endpoints: EndpointFactory,
@@ -37,7 +37,7 @@ pub(crate) struct Others {
 
 impl Others {
     /// The others as `node` reaches them.
-    pub(crate) fn new(node: u64, map: SharedMap, endpoints: EndpointFactory) -> Self {
+    pub fn new(node: u64, map: SharedMap, endpoints: EndpointFactory) -> Self {
         Self {
             node,
             map,
@@ -61,10 +61,7 @@ impl Others {
     }
 
     /// Puts a question to all other members; answers come with their node.
-    pub(crate) async fn ask<T, F>(
-        &self,
-        question: impl Fn(InsightClient<Channel>) -> F,
-    ) -> Vec<(u64, T)>
+    pub async fn ask<T, F>(&self, question: impl Fn(InsightClient<Channel>) -> F) -> Vec<(u64, T)>
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {
@@ -90,11 +87,11 @@ impl Others {
 }
 
 /// What this node tells the others.
-pub(crate) struct PeerInsight(pub(crate) Arc<Recorder>);
+pub struct PeerInsight(pub Arc<Recorder>);
 
 impl PeerInsight {
     /// The service as tonic mounts it.
-    pub(crate) fn into_server(self) -> InsightServer<Self> {
+    pub fn into_server(self) -> InsightServer<Self> {
         InsightServer::new(self)
     }
 }

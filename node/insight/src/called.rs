@@ -8,24 +8,27 @@ use parking_lot::Mutex;
 use yunbase_client::proto::FunctionFigures;
 use yunbase_net::peer_proto::{CalledFunction, Figures};
 
-use super::history::{History, reaching};
-use super::limits::{FUNCTION_TIERS, FUNCTIONS_MAX};
-use super::times;
+use crate::figures::FiguresExt as _;
+use crate::history::{History, reaching};
+use crate::limits::{FUNCTION_TIERS, FUNCTIONS_MAX};
+use crate::times;
 
 /// How far back a question goes that does not say.
 const USUAL_SPAN_MS: i64 = 3_600_000;
 
 /// A call that has ended.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct EndedCall<'a> {
-    pub(crate) function: &'a str,
+pub struct EndedCall<'a> {
+    /// The name of the function.
+    pub function: &'a str,
     /// Milliseconds since 1970.
-    pub(crate) at_ms: i64,
+    pub at_ms: i64,
     /// `None` of one that no worker took.
-    pub(crate) took: Option<Duration>,
+    pub took: Option<Duration>,
     /// Code of its error.
-    pub(crate) error: Option<&'a str>,
-    pub(crate) is_cold: bool,
+    pub error: Option<&'a str>,
+    /// Whether a worker had to be started.
+    pub is_cold: bool,
 }
 
 struct Called {
@@ -37,7 +40,7 @@ struct Called {
 
 /// The functions, by environment and name.
 #[derive(Default)]
-pub(crate) struct CalledFunctions(Mutex<HashMap<String, HashMap<String, Called>>>);
+pub struct CalledFunctions(Mutex<HashMap<String, HashMap<String, Called>>>);
 
 impl CalledFunctions {
     /// Counts a call.
@@ -61,7 +64,7 @@ impl CalledFunctions {
     }
 
     /// What the functions of an environment have done since `since_ms`; 0 = within the last hour.
-    pub(crate) fn of(&self, env: &str, since_ms: i64, now_ms: i64) -> Vec<CalledFunction> {
+    pub fn of(&self, env: &str, since_ms: i64, now_ms: i64) -> Vec<CalledFunction> {
         let oldest_ms = now_ms - FUNCTION_TIERS[FUNCTION_TIERS.len() - 1].reach_ms();
         let since_ms = match since_ms {
             0 => now_ms - USUAL_SPAN_MS,
@@ -129,7 +132,7 @@ fn make_room(all: &mut HashMap<String, HashMap<String, Called>>) {
 }
 
 /// What several nodes have told: each function once, the most often called first.
-pub(crate) fn together(told: impl IntoIterator<Item = CalledFunction>) -> Vec<FunctionFigures> {
+pub fn together(told: impl IntoIterator<Item = CalledFunction>) -> Vec<FunctionFigures> {
     let mut functions: BTreeMap<String, CalledFunction> = BTreeMap::new();
     for function in told {
         let known = functions.entry(function.name.clone()).or_default();

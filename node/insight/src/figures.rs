@@ -2,12 +2,19 @@
 
 use yunbase_net::peer_proto::{Figures, Levels};
 
-use super::times;
+use crate::times;
 
-impl Figures {
+/// Arithmetic on the generated [`Figures`].
+pub(crate) trait FiguresExt {
     /// Adds what was done by others or in another span. Rates of the whole come out right as long as each part says how much of its
     /// time was counted.
-    pub(crate) fn add(&mut self, other: &Self) {
+    fn add(&mut self, other: &Self);
+    /// Requests that have ended.
+    fn requests(&self) -> u64;
+}
+
+impl FiguresExt for Figures {
+    fn add(&mut self, other: &Self) {
         self.covered_ms += other.covered_ms;
         self.errors += other.errors;
         self.reads += other.reads;
@@ -18,25 +25,22 @@ impl Figures {
         times::add(&mut self.request_times, &other.request_times);
         times::add(&mut self.function_times, &other.function_times);
         self.levels = match (self.levels, other.levels) {
-            (Some(one), Some(other)) => Some(one.or_worse(other)),
+            (Some(one), Some(other)) => Some(worse(one, other)),
             (one, other) => one.or(other),
         };
     }
 
-    /// Requests that have ended.
-    pub(crate) fn requests(&self) -> u64 {
+    fn requests(&self) -> u64 {
         self.request_times.iter().sum()
     }
 }
 
-impl Levels {
-    /// The worse of each: a long step must not hide a bad moment.
-    fn or_worse(self, other: Self) -> Self {
-        Self {
-            watches: self.watches.max(other.watches),
-            resident_bytes: self.resident_bytes.max(other.resident_bytes),
-            disk_free_bytes: self.disk_free_bytes.min(other.disk_free_bytes),
-            lag: self.lag.max(other.lag),
-        }
+/// The worse of each: a long step must not hide a bad moment.
+fn worse(one: Levels, other: Levels) -> Levels {
+    Levels {
+        watches: one.watches.max(other.watches),
+        resident_bytes: one.resident_bytes.max(other.resident_bytes),
+        disk_free_bytes: one.disk_free_bytes.min(other.disk_free_bytes),
+        lag: one.lag.max(other.lag),
     }
 }

@@ -9,15 +9,15 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto;
 use yunbase_client::proto::insight_server::{Insight, InsightServer};
+use yunbase_insight::limits::{EVENTS, EVENTS_MAX, QUERIES, QUERIES_MAX};
+use yunbase_insight::peers::Others;
+use yunbase_insight::recorder::Recorder;
+use yunbase_insight::series::{Grid, series};
+use yunbase_insight::{called, events, queries};
 use yunbase_net::peer_proto::{
     CalledFunctionsRequest, CostlyQueriesRequest, Figures, NoticedRequest,
 };
 
-use super::limits::{EVENTS, EVENTS_MAX, QUERIES, QUERIES_MAX};
-use super::peers::Others;
-use super::recorder::Recorder;
-use super::series::{Grid, series};
-use super::{called, events, queries};
 use crate::operators::access::Access;
 use crate::operators::door::Door;
 
@@ -208,5 +208,4 @@ impl Insight for InsightService {
 }
 
 #[cfg(test)]
-#[path = "service_test.rs"]
 mod tests;

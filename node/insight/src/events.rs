@@ -7,18 +7,24 @@ use parking_lot::Mutex;
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_client::proto::ClusterEvent;
 
-use super::limits::EVENTS_KEPT;
+use crate::limits::EVENTS_KEPT;
 
 /// The kinds of events, as the protocol spells them.
-pub(crate) mod kind {
-    pub(crate) const ELECTION: &str = "election";
+pub mod kind {
+    /// A group has a new leader.
+    pub const ELECTION: &str = "election";
     pub(crate) const NODE_JOINED: &str = "node_joined";
-    pub(crate) const NODE_LEFT: &str = "node_left";
-    pub(crate) const NODE_UNREACHABLE: &str = "node_unreachable";
-    pub(crate) const NODE_BACK: &str = "node_back";
-    pub(crate) const DISK_LOW: &str = "disk_low";
+    /// A node was removed.
+    pub const NODE_LEFT: &str = "node_left";
+    /// A node stopped responding.
+    pub const NODE_UNREACHABLE: &str = "node_unreachable";
+    /// A node responds again.
+    pub const NODE_BACK: &str = "node_back";
+    /// A disk is nearly full.
+    pub const DISK_LOW: &str = "disk_low";
     pub(crate) const DEPLOY: &str = "deploy";
-    pub(crate) const STARTED: &str = "started";
+    /// A node has started.
+    pub const STARTED: &str = "started";
 }
 
 /// The last events that a node has noticed, oldest first.
@@ -40,7 +46,7 @@ impl Events {
 }
 
 /// When the members joined: the cluster itself remembers that.
-pub(crate) fn joined(map: &ClusterMap) -> impl Iterator<Item = ClusterEvent> {
+pub fn joined(map: &ClusterMap) -> impl Iterator<Item = ClusterEvent> {
     map.nodes.iter().map(|(node, record)| ClusterEvent {
         at_ms: record.joined_at_ms,
         node: *node,
@@ -51,11 +57,7 @@ pub(crate) fn joined(map: &ClusterMap) -> impl Iterator<Item = ClusterEvent> {
 }
 
 /// What several nodes have noticed since `since_ms`, each event once, the newest first.
-pub(crate) fn together(
-    mut events: Vec<ClusterEvent>,
-    since_ms: i64,
-    limit: usize,
-) -> Vec<ClusterEvent> {
+pub fn together(mut events: Vec<ClusterEvent>, since_ms: i64, limit: usize) -> Vec<ClusterEvent> {
     events.sort_by_key(|event| event.at_ms);
     let (mut told, mut unreachable) = (HashSet::new(), HashSet::new());
     events.retain(|event| match event.kind.as_str() {

@@ -10,13 +10,13 @@ use yunbase_base::cluster::records::{KeyRecord, NodeRecord};
 use yunbase_base::testing::{Bed, ENV, OTHER_ENV};
 use yunbase_docdb::Examined;
 use yunbase_docdb::op::{FindOp, Op, OpReply};
+use yunbase_insight::EndedCall;
+use yunbase_insight::peers::PeerInsight;
+use yunbase_insight::queries::Ran;
 use yunbase_net::lanes;
 use yunbase_net::peer_proto::Levels;
 
 use super::*;
-use crate::insight::EndedCall;
-use crate::insight::peers::PeerInsight;
-use crate::insight::queries::Ran;
 use crate::operators::test_bed;
 
 /// Opens everything.

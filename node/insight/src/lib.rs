@@ -1,0 +1,26 @@
+//! Recent activity of a node: request figures over time, slow queries, function statistics and cluster events.
+//!
+//! Handlers report each finished request to the [`Recorder`], which counts it without a lock. The counts are sampled
+//! every five seconds into histories of three resolutions. A node that is queried adds the figures of the other nodes
+//! that answer in time.
+//!
+//! All data is in memory, bounded, and lost on restart; long-term figures belong to whatever scrapes `/metrics`. This
+//! crate must never replicate or store anything, and never keeps the values in a query.
+
+pub mod called;
+pub mod events;
+mod figures;
+mod form;
+mod history;
+pub mod limits;
+mod meters;
+pub mod peers;
+pub mod queries;
+pub mod recorder;
+pub mod series;
+mod times;
+
+pub use called::EndedCall;
+pub use peers::{Others, PeerInsight};
+pub use queries::Ran;
+pub use recorder::Recorder;
