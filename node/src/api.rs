@@ -3,3 +3,6 @@
 pub mod insight;
 pub mod realtime;
 pub mod rules;
+
+#[cfg(test)]
+mod role_matrix_test;

@@ -40,8 +40,6 @@
 //! * A retry of the node's own, and a client's under its session, takes effect once.
 
 pub mod api;
-pub mod audit;
-pub mod auth;
 pub mod cluster;
 mod command;
 pub mod config;
@@ -57,7 +55,6 @@ pub mod leader_hints;
 pub mod maintenance;
 pub mod metrics;
 pub mod node;
-pub mod operators;
 pub mod router;
 pub mod sessions;
 pub mod state_bridge;

@@ -7,6 +7,22 @@ pub use yunbase_base::{
 };
 pub use yunbase_net::{multiplex, peer_proto, tls};
 
+pub mod audit {
+    pub use yunbase_auth::audit::*;
+    pub use yunbase_base::audit::record::{self, Entry};
+    pub use yunbase_base::audit::{append_only, limits};
+}
+
+pub mod auth {
+    pub use yunbase_auth::*;
+
+    pub mod records {
+        pub use yunbase_auth::records::*;
+        pub use yunbase_base::call::login_type_of;
+        pub use yunbase_base::collections::SESSIONS;
+    }
+}
+
 pub mod cli {
     pub use crate::command::{config, run, serve};
     pub use yunbase_bench as bench;
@@ -16,6 +32,17 @@ pub mod cli {
 pub mod insight {
     pub use crate::api::insight::service::InsightService;
     pub use yunbase_insight::*;
+}
+
+pub mod operators {
+    pub use yunbase_auth::grpc as door;
+    pub use yunbase_auth::operators::*;
+    pub use yunbase_base::roles;
+
+    pub mod manage {
+        pub use yunbase_auth::operators::manage::*;
+        pub use yunbase_base::roles::LAST_OWNER;
+    }
 }
 
 pub mod realtime {

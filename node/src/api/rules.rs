@@ -11,6 +11,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::timeout_at;
 use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Door;
 use yunbase_base::call::{Call, Caller, EndUser, Execute, Failure, LoginType, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::FILES;
@@ -28,7 +29,6 @@ use yunbase_rules::trial::{Part, Trial, Verdict, explain, test};
 use yunbase_rules::{Action, Asker, Documents};
 
 use crate::data_service::document;
-use crate::operators::door::Door;
 
 const TRY: &str = "/yunbase.v1.Rules/Try";
 /// Largest request: some documents of the size that is tried.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use subtle::ConstantTimeEq as _;
 use tonic::{Request, Response, Status};
+use yunbase_auth::audit::Audit;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::changes::Changes;
@@ -17,7 +18,6 @@ use yunbase_consensus::GroupId;
 use super::digest::{DigestError, ReplicaState};
 use super::inspect::Inspect as _;
 use super::standing::WasRemoved;
-use crate::audit::Audit;
 pub use crate::node::membership::join;
 use yunbase_net::peer_proto::membership_server::Membership;
 use yunbase_net::peer_proto::{

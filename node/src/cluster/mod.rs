@@ -6,7 +6,6 @@ pub mod files_left;
 pub mod founding;
 pub mod inspect;
 pub mod join;
-pub mod keys;
 pub mod reconcile;
 pub mod removal;
 pub mod service;
@@ -14,3 +13,8 @@ pub mod standing;
 
 // Paths of release 0.1.0.
 pub use yunbase_base::cluster::{changes, map, placement, records, refresh, store};
+
+pub mod keys {
+    pub use yunbase_auth::keys::*;
+    pub use yunbase_base::cluster::records::TEMPORARY_KEY_LIFE_MAX;
+}

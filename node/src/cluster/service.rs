@@ -6,6 +6,10 @@ use std::time::Duration;
 
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
+use yunbase_auth::audit::{Audit, OK};
+use yunbase_auth::grpc::Door;
+use yunbase_auth::operators::access::Access;
+use yunbase_auth::{Auth, keys};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Failure, KeyDirectory, REASON, REASON_UNSAFE};
 use yunbase_base::cluster::map::SharedMap;
@@ -25,13 +29,9 @@ use yunbase_consensus::{GroupId, MembershipError};
 use yunbase_net::tls::JoinToken;
 
 use super::digest::ReplicaState;
+use super::founding;
 use super::inspect::{assemble, best_views};
 use super::removal::{self, Removal, RemovalError};
-use super::{founding, keys};
-use crate::audit::{Audit, OK};
-use crate::auth::Auth;
-use crate::operators::access::Access;
-use crate::operators::door::Door;
 use crate::surface::peer::PeerCalls;
 
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -15,13 +15,12 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 pub use keys::{KEYS, Key};
+use yunbase_auth::operators::OperatorLimits;
+use yunbase_auth::operators::manage::{check_name, check_password};
 use yunbase_base::audit::limits::{RETENTION_DAYS_MAX, RETENTION_DAYS_MIN};
 use yunbase_functions::sandbox::Isolation;
 use yunbase_net::client_address::TrustedProxies;
 use yunbase_net::cors::is_origin;
-
-use crate::operators::OperatorLimits;
-use crate::operators::manage::{check_name, check_password};
 
 /// Where a value came from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -14,6 +14,7 @@ use futures::{Stream, StreamExt as _, stream};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::{Admitted, Door};
 use yunbase_base::call::Failure;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto::watched_change::Kind;
@@ -21,9 +22,7 @@ use yunbase_client::proto::{WatchEvent, WatchRequest, WatchedChange};
 use yunbase_net::status::status_of;
 use yunbase_realtime::{Realtime, ResultChange, ResultStream, StreamQuery, Turn, interrupted};
 
-use super::Admitted;
 use super::wire::document;
-use crate::operators::door::Door;
 
 const WATCH: &str = "/yunbase.v1.Data/Watch";
 /// Bytes of documents in one event; a single document may be larger.

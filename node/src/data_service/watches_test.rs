@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bson::doc;
 use tonic::Code;
+use yunbase_auth::operators::Operators;
+use yunbase_auth::operators::test_bed::{grant, node, origin};
 use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::roles::Role;
 use yunbase_base::testing::Bed as Cluster;
@@ -13,8 +15,6 @@ use yunbase_realtime::bed::{Bed, ENV, raw};
 use yunbase_realtime::limits::Limits;
 
 use super::*;
-use crate::operators::Operators;
-use crate::operators::test_bed::{grant, node, origin};
 
 /// One key for all environments, until it is revoked.
 #[derive(Default)]

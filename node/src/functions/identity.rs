@@ -12,6 +12,7 @@ use bytes::Bytes;
 use moka::sync::Cache;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use yunbase_auth::{Auth, KnownAs};
 use yunbase_base::call::{Caller, EndUser, Failure, LoginType, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::functions::call::{FunctionCall, Source};
@@ -19,7 +20,6 @@ use yunbase_base::functions::keys::{FunctionKeys, Right};
 use yunbase_functions::Invocation;
 
 use super::registry::{REGION, Runnable};
-use crate::auth::{Auth, KnownAs};
 
 /// Users whose other ids are remembered, and for how long.
 const KNOWN_MAX: u64 = 10_000;

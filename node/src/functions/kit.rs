@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use tempfile::TempDir;
 use tokio::net::TcpStream;
+use yunbase_auth::grpc::Door;
+use yunbase_auth::operators::Operators;
 use yunbase_base::call::Failure;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::functions::keys::FunctionKeys;
@@ -29,8 +31,6 @@ use super::registry::Registry;
 use super::runs::Runs;
 use super::secrets::Secrets;
 use super::{FunctionService, store};
-use crate::operators::Operators;
-use crate::operators::door::Door;
 use crate::storage::testing::Stage;
 
 #[derive(Debug)]

@@ -12,6 +12,8 @@ use std::time::{Duration, Instant};
 use futures::Stream;
 use futures::stream::{self, StreamExt as _};
 use tonic::{Request, Response, Status};
+use yunbase_auth::audit::OK;
+use yunbase_auth::grpc::{Door, address_of};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::functions::call::{CallFunctions as _, FunctionCall, Source};
@@ -26,8 +28,6 @@ use super::config::refused;
 use super::deploy::{Deployer, Live};
 use super::logs::{Followed, LogQuery};
 use super::record::LogRecord;
-use crate::audit::OK;
-use crate::operators::door::{Door, address_of};
 use wire::{shown_call, shown_version, status_of};
 
 /// Largest message: an event or a result, or a function as a zip file, and some.
@@ -59,7 +59,7 @@ struct Admitted {
     /// May see what functions are told, not only that they exist.
     reads_data: bool,
     /// To ask again later, on a stream.
-    standing: crate::operators::door::Admitted,
+    standing: yunbase_auth::grpc::Admitted,
 }
 
 impl FunctionService {

@@ -8,6 +8,8 @@ use futures::future::BoxFuture;
 use prometheus_client::registry::Registry as MetricsRegistry;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use yunbase_auth::Auth;
+use yunbase_auth::grpc::Door;
 use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
@@ -35,8 +37,6 @@ use super::registry::Registry;
 use super::runs::Runs;
 use super::secrets::Secrets;
 use super::{FunctionService, PeerFunctions, changes, store, timers};
-use crate::auth::Auth;
-use crate::operators::door::Door;
 use crate::storage::Files;
 
 /// The components that [`NodeFunctions`] is built from.

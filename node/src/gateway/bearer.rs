@@ -6,13 +6,13 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use yunbase_auth::operators::access::Access;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_net::codes;
 
 use super::GatewayState;
 use super::environment::{self, Named};
 use super::signature::{Proven, authenticate_api_key};
-use crate::operators::access::Access;
 
 /// Who asks, and of which environment.
 #[derive(Debug, PartialEq, Eq)]

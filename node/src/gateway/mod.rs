@@ -47,6 +47,8 @@ use std::time::Instant;
 
 use axum::Router;
 use axum::routing::{any, post};
+use yunbase_auth::Auth;
+use yunbase_auth::operators::Operators;
 use yunbase_base::call::{Caller, Execute, Failure, KeyDirectory, TokenVerifier};
 use yunbase_base::clock::Clock;
 use yunbase_base::functions::call::FunctionDoor;
@@ -57,8 +59,6 @@ use yunbase_net::large::LargeRequests;
 use yunbase_net::limits::Limits;
 use yunbase_realtime::Tickets;
 
-use crate::auth::Auth;
-use crate::operators::Operators;
 use crate::storage::FileDoor;
 use crate::storage::transfer::TransferState;
 

@@ -1,6 +1,9 @@
 //! Requests of operators at the doors: an access token of one as bearer, in the place of a signature or a key.
 
 use axum::http::request::Parts;
+use yunbase_auth::operators::access::Access;
+use yunbase_auth::operators::gate::Gate;
+use yunbase_auth::operators::is_access_token;
 use yunbase_base::call::{Caller, Failure};
 use yunbase_net::client_address::ClientAddress;
 use yunbase_net::head;
@@ -8,9 +11,6 @@ use yunbase_net::head;
 use super::GatewayState;
 use super::bearer::Identity;
 use super::environment::{self, Named};
-use crate::operators::access::Access;
-use crate::operators::gate::Gate;
-use crate::operators::is_access_token;
 
 /// The operator whose token a request carries, in the environment `named`; `None` when it carries other credentials.
 pub(super) async fn identify(

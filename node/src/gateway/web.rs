@@ -6,6 +6,7 @@
 use std::time::Instant;
 
 use axum::http::request::Parts;
+use yunbase_auth::{Auth, Scope, is_login_action, web_login_action};
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
 use yunbase_net::body::Members;
 use yunbase_net::client_address::ClientAddress;
@@ -17,7 +18,6 @@ use super::envelope::Answer;
 use super::environment::Named;
 use super::params::Params;
 use super::{GatewayState, bearer, functions, operator, storage, ws_sign};
-use crate::auth::{Auth, Scope, is_login_action, web_login_action};
 
 /// Finds out who asks, and carries out the action.
 pub(super) async fn answer(

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use yunbase_auth::Auth;
 use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
@@ -11,7 +12,6 @@ use yunbase_functions::Gateway;
 use yunbase_functions::limits::RunnerLimits;
 use yunbase_net::peers::EndpointFactory;
 
-use crate::auth::Auth;
 use crate::config::Config;
 use crate::functions::{EngineConfig, EngineOptions, FunctionDependencies};
 use crate::router::Router;

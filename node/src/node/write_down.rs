@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use yunbase_auth::Auth;
+use yunbase_auth::operators::Operators;
 use yunbase_base::audit::record::Origin;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
@@ -14,10 +16,8 @@ use yunbase_net::tls::Authority;
 
 use super::chunks::{self, ChunkDisks};
 use super::membership;
-use crate::auth::Auth;
 use crate::cluster::founding;
 use crate::config::Config;
-use crate::operators::Operators;
 
 /// Pause between attempts to write down what a new cluster needs.
 const FOUNDING_PAUSE: Duration = Duration::from_millis(100);

@@ -14,6 +14,7 @@ use futures::stream::{self, Stream, StreamExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError, mpsc};
 use tokio::task::JoinSet;
 use tonic::{Code, Request, Response, Status, Streaming};
+use yunbase_auth::grpc::Door;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::Scope;
 use yunbase_client::proto;
@@ -29,7 +30,6 @@ use super::record::DeletedRecord;
 use super::{
     ChunkUpload, Condition, FilePath, FileRecord, Files, ListQuery, NewFile, StorageError, address,
 };
-use crate::operators::door::Door;
 use limits::{
     CATCH_UP_TIMEOUT, COMMIT_PAUSE_MAX, COMMIT_UNIT_PIECES, COMMIT_UNITS_MAX, MESSAGE_BYTES_MAX,
     REPORT_INTERVAL, SMALL_FILE_BYTES_MAX, VERIFICATIONS_MAX, WRITE_WAIT, WRITES_MAX,

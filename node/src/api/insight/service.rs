@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use prost::Message as _;
 use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Door;
+use yunbase_auth::operators::access::Access;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto;
@@ -17,9 +19,6 @@ use yunbase_insight::{called, events, queries};
 use yunbase_net::peer_proto::{
     CalledFunctionsRequest, CostlyQueriesRequest, Figures, NoticedRequest,
 };
-
-use crate::operators::access::Access;
-use crate::operators::door::Door;
 
 /// Largest request: none holds more than a name and some numbers.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;

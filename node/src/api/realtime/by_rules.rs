@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 
 use bson::{RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
+use yunbase_auth::Auth;
 use yunbase_base::call::{Caller, Failure};
 use yunbase_realtime::access::{Access, Grant, KeysOnly, Standing};
 use yunbase_rules::fill_in;
 use yunbase_rules::refusal::DENIED;
 
-use crate::auth::Auth;
 use crate::router::Router;
 
 /// Longest that a decision may take.

@@ -1,9 +1,9 @@
 //! Trials of rules as the service carries them out, over real documents.
 
+use yunbase_auth::operators::test_bed::node;
 use yunbase_base::testing::{Bed, ENV};
 
 use super::*;
-use crate::operators::test_bed::node;
 
 struct Stage {
     service: RulesService,

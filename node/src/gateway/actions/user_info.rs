@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
+use yunbase_auth::Auth;
 use yunbase_base::call::Failure;
 
 use super::CallContext;
-use crate::auth::Auth;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::Params;
 

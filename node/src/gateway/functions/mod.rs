@@ -14,6 +14,7 @@ use serde_json::value::RawValue;
 
 pub(super) use http_access::serve;
 
+use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_base::ejson::write_json_string;
@@ -30,7 +31,6 @@ use super::envelope::Answer;
 use super::params::{Params, wrong};
 use super::rest::{Proving, credentials, method};
 use super::{GatewayState, operator};
-use crate::operators::gate::Gate;
 
 /// The one action.
 const INVOKE: &str = "functions.invokeFunction";

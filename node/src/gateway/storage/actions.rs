@@ -7,6 +7,7 @@ use futures::future::join_all;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
+use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::Failure;
 use yunbase_base::roles::Action;
 
@@ -15,7 +16,6 @@ use crate::gateway::GatewayState;
 use crate::gateway::actions::{self, CallContext};
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::{Params, wrong};
-use crate::operators::gate::Gate;
 use crate::storage::{StorageError, StorageResult};
 
 const UPLOAD: &str = "storage.getUploadMetadata";

@@ -7,6 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use tonic::transport::{Channel, Endpoint};
+use yunbase_auth::operators::test_bed;
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::cluster::records::KeyRecord;
 use yunbase_base::testing::{Bed as Documents, ENV, OTHER_ENV};
@@ -18,7 +19,6 @@ use yunbase_client::storage::{Condition, FileQuery, NewFile, Storage as Client};
 use yunbase_client::{Error, ErrorKind};
 
 use super::*;
-use crate::operators::test_bed;
 use crate::storage::bed::{Bed, new_file, noise, scope};
 use crate::storage::record::Piece;
 

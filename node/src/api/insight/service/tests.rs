@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use tokio::net::TcpListener;
 use tonic::transport::{Endpoint, Server};
+use yunbase_auth::operators::test_bed;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::cluster::records::{KeyRecord, NodeRecord};
@@ -17,7 +18,6 @@ use yunbase_net::lanes;
 use yunbase_net::peer_proto::Levels;
 
 use super::*;
-use crate::operators::test_bed;
 
 /// Opens everything.
 const KEY: &str = "all.hush";

@@ -1,0 +1,276 @@
+//! The door of the public gRPC surface: from the metadata of a call to who asks, settled once for each stream.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use tonic::metadata::MetadataMap;
+use tonic::{Code, Request, Status};
+use yunbase_base::audit::record::Origin;
+use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::roles::{Action, Place};
+use yunbase_client::auth::Authorization;
+use yunbase_net::client_address::ClientAddress;
+
+use crate::operators::access::Access;
+use crate::operators::{Operators, is_access_token};
+use crate::{AuthError, Reason};
+
+/// Longest that a call waits for this node to catch up with the cluster.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Oldest (and furthest ahead) a signature may be: bounds how long a recorded one is worth anything,
+/// and how wrong a client's clock may be.
+const SIGNATURE_AGE_S_MAX: u64 = 300;
+
+/// Stands in for the secret of an unknown key, so that refusing takes the same time.
+const NO_SECRET: &str = "no such key";
+
+/// An authenticated caller and the one environment that its key opens.
+#[derive(Debug, Clone)]
+pub struct Admitted {
+    /// Who calls.
+    pub caller: Caller,
+    /// `None` = all environments.
+    pub env: Option<String>,
+    /// What it may do.
+    pub access: Access,
+    /// Where the call came from.
+    pub address: Option<IpAddr>,
+}
+
+impl Admitted {
+    /// Checks that the key opens `env` and that it exists.
+    pub fn check_env(&self, keys: &dyn KeyDirectory, env: &str) -> Result<(), Failure> {
+        if self.env.as_ref().is_some_and(|own| own != env) {
+            return Err(Failure::new(
+                "PERMISSION_DENIED",
+                format!("this key is not authorized for environment `{env}`"),
+                Retry::Never,
+            ));
+        }
+        // The cluster's own documents are not for callers: its services manage them.
+        if env == CLUSTER_ENV || !keys.has_env(env) {
+            return Err(Failure::new(
+                "INVALID_ENV",
+                format!("environment `{env}` does not exist"),
+                Retry::Never,
+            ));
+        }
+        Ok(())
+    }
+
+    /// For the audit log: this caller, under `request_id`.
+    pub fn origin(&self, request_id: &str) -> Origin {
+        self.access.origin(self.address, request_id)
+    }
+}
+
+/// Lets callers in by key or as operators.
+#[derive(Clone)]
+pub struct Door {
+    keys: Arc<dyn KeyDirectory>,
+    operators: Arc<Operators>,
+}
+
+impl Door {
+    /// A door that knows `keys` and `operators`.
+    pub fn new(keys: Arc<dyn KeyDirectory>, operators: Arc<Operators>) -> Self {
+        Self { keys, operators }
+    }
+
+    /// The operators.
+    pub fn operators(&self) -> &Arc<Operators> {
+        &self.operators
+    }
+
+    /// The keys and environments.
+    pub fn keys(&self) -> &Arc<dyn KeyDirectory> {
+        &self.keys
+    }
+
+    /// Lets this node learn of the keys and environments that any node has acknowledged before.
+    pub async fn catch_up(&self) {
+        self.keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
+    }
+
+    /// Who makes a call of `method`. A key that this node has not heard of yet gets a second look.
+    pub async fn admit<T>(&self, request: &Request<T>, method: &str) -> Result<Admitted, Status> {
+        let metadata = request.metadata();
+        let address = address_of(request);
+        if let Some(token) = operator_token(request) {
+            let operator = self
+                .operators
+                .authenticate(token)
+                .await
+                .map_err(|error| not_admitted(&error))?;
+            return Ok(Admitted {
+                // Behind the doors an operator is an administrator that its gate has let through.
+                caller: Caller::Administrator {
+                    key_id: Access::Operator(operator.clone()).by(),
+                },
+                env: None,
+                access: Access::Operator(operator),
+                address,
+            });
+        }
+        if key_id(metadata).is_some_and(|id| self.keys.find(id).is_none()) {
+            self.catch_up().await;
+        }
+        let admitted = admit(&self.keys, metadata, method)?;
+        Ok(Admitted {
+            address,
+            ..admitted
+        })
+    }
+
+    /// The caller of a request on a stream that was opened a while ago: an operator whose sign-in has ended since is
+    /// refused, as is a key that was revoked, and roles are those of this moment.
+    pub async fn again(&self, admitted: &mut Admitted) -> Result<(), Failure> {
+        match &admitted.access {
+            Access::Operator(operator) => {
+                admitted.access = Access::Operator(self.operators.again(operator).await?);
+            }
+            Access::Key { id, .. } => {
+                let key = self.keys.find(id);
+                if !key.is_some_and(|key| key.in_force(now_ms())) {
+                    let message = "the key has been revoked";
+                    return Err(Failure::new("INVALID_ACCESS_TOKEN", message, Retry::Never));
+                }
+            }
+            Access::User => {}
+        }
+        Ok(())
+    }
+
+    /// Whether the caller of a stream may still do `action` in `env`.
+    pub async fn still(
+        &self,
+        admitted: &mut Admitted,
+        action: Action,
+        env: &str,
+    ) -> Result<(), Failure> {
+        self.again(admitted).await?;
+        admitted.access.check(action, Place::Environment(env))?;
+        admitted.check_env(&*self.keys, env)
+    }
+
+    /// Who makes a call of `method`, if it may do `action` at `place`; a refused change is written down.
+    pub async fn authorize<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        place: Place<'_>,
+    ) -> Result<(Admitted, Origin), Status> {
+        let admitted = self.admit(request, method).await?;
+        let origin = admitted.origin(&yunbase_base::ids::request_id());
+        if let Err(failure) = admitted.access.check(action, place) {
+            if let Access::Operator(operator) = &admitted.access {
+                let env = match place {
+                    Place::Environment(env) => Some(env),
+                    Place::Cluster | Place::Anywhere => None,
+                };
+                self.operators
+                    .refused(&origin, operator, action, env, &failure)
+                    .await;
+            }
+            return Err(Status::permission_denied(failure.message));
+        }
+        Ok((admitted, origin))
+    }
+}
+
+/// The access token of an operator that a call carries.
+fn operator_token<T>(request: &Request<T>) -> Option<&str> {
+    let value = request.metadata().get("authorization")?.to_str().ok()?;
+    match Authorization::parse(value).ok()? {
+        Authorization::Bearer(token) if is_access_token(token) => Some(token),
+        _ => None,
+    }
+}
+
+/// Where a call came from.
+pub fn address_of<T>(request: &Request<T>) -> Option<IpAddr> {
+    let address = request.extensions().get::<ClientAddress>();
+    address.map(|ClientAddress(address)| *address)
+}
+
+fn not_admitted(error: &AuthError) -> Status {
+    let code = match error.reason {
+        Reason::Unavailable => Code::Unavailable,
+        Reason::Internal => Code::Internal,
+        _ => Code::Unauthenticated,
+    };
+    Status::new(code, error.message.clone())
+}
+
+/// The public half of the key that a call names, proven or not.
+fn key_id(metadata: &MetadataMap) -> Option<&str> {
+    let value = metadata.get("authorization")?.to_str().ok()?;
+    match Authorization::parse(value).ok()? {
+        Authorization::Bearer(token) => token.split_once('.').map(|(id, _)| id),
+        Authorization::Signed(signed) => Some(signed.secret_id),
+    }
+}
+
+/// Verifies the `authorization` metadata of a call of `method`.
+pub fn admit(
+    keys: &Arc<dyn KeyDirectory>,
+    metadata: &MetadataMap,
+    method: &str,
+) -> Result<Admitted, Status> {
+    let value = metadata
+        .get("authorization")
+        .and_then(|value| value.to_str().ok())
+        .ok_or_else(|| Status::unauthenticated("the request has no `authorization` metadata"))?;
+    let parsed =
+        Authorization::parse(value).map_err(|error| Status::unauthenticated(error.to_string()))?;
+    let refused = || Status::unauthenticated("the key or its signature is not valid");
+    let (key, proven) = match &parsed {
+        Authorization::Bearer(token) => {
+            let (id, secret) = token.split_once('.').ok_or_else(refused)?;
+            let key = keys.find(id);
+            let known = key.as_ref().map_or(NO_SECRET, |key| key.secret.as_str());
+            let equal = bool::from(subtle::ConstantTimeEq::ct_eq(
+                known.as_bytes(),
+                secret.as_bytes(),
+            ));
+            (key, equal)
+        }
+        Authorization::Signed(signed) => {
+            let now_s = SystemTime::now()
+                .duration_since(UNIX_EPOCH)
+                .map_or(0, |elapsed| elapsed.as_secs());
+            if now_s.abs_diff(signed.timestamp_s) > SIGNATURE_AGE_S_MAX {
+                return Err(Status::unauthenticated(
+                    "the signature has expired; check the client's clock",
+                ));
+            }
+            let key = keys.find(signed.secret_id);
+            let known = key.as_ref().map_or(NO_SECRET, |key| key.secret.as_str());
+            let valid = signed.verify(known, method);
+            (key, valid)
+        }
+    };
+    match key {
+        // There is no place for its token here, and without it a temporary key must open nothing.
+        Some(key) if proven && key.session_token.is_some() => Err(Status::unauthenticated(
+            "a temporary key is valid only for `POST /admin`; use a permanent key",
+        )),
+        Some(key) if proven => Ok(Admitted {
+            caller: Caller::Administrator {
+                key_id: key.id.clone(),
+            },
+            env: key.env.clone(),
+            access: Access::Key {
+                id: key.id,
+                env: key.env,
+            },
+            address: None,
+        }),
+        _ => Err(refused()),
+    }
+}

@@ -1,0 +1,176 @@
+//! Authentication and authorization: end users, [`operators`], secret [`keys`], the [`grpc`] authenticator and the
+//! [`audit`] log.
+//!
+//! Users, sessions, signing keys and counters are documents in system collections, so all nodes agree on them at each
+//! commit. Memory holds only caches of immutable data. This crate must never log a password, token, session key or secret.
+//!
+//! | modules | purpose |
+//! |---|---|
+//! | `users`, `sessions`, `records`, `store` | end users, their sessions and single-use refresh tokens |
+//! | `jws`, `signing_keys`, `access_token` | ES256 access tokens and key rotation |
+//! | `sign_in`, `tickets`, `wechat` | anonymous, password, custom and WeChat sign-in |
+//! | `passwords`, `throttle` | argon2id with bounded concurrency; delays after wrong passwords |
+//! | `rest`, `web_actions` | `/auth/v1`, `/auth/v2`, and the login actions of js-sdk 1 |
+//! | `admin`, `service` | user administration and its gRPC service |
+
+mod access_token;
+pub mod admin;
+pub mod audit;
+mod error;
+pub mod grpc;
+mod jws;
+pub mod keys;
+mod known_as;
+mod limits;
+pub mod operators;
+mod passwords;
+mod random;
+pub mod records;
+pub mod rest;
+pub mod service;
+mod sessions;
+mod sign_in;
+mod signing_keys;
+mod store;
+pub mod sweep;
+mod throttle;
+mod tickets;
+mod users;
+mod web_actions;
+pub(crate) mod wechat;
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use moka::sync::Cache;
+
+pub use access_token::AccessTokens;
+pub use error::{AuthError, AuthResult, Reason};
+pub use known_as::KnownAs;
+pub use limits::AuthLimits;
+pub use random::{Random, SystemRandom};
+pub use sessions::Credentials;
+pub(crate) use sessions::{RefreshToken, equal, hash, keyed};
+pub use store::Scope;
+pub(crate) use throttle::Counted;
+pub use web_actions::{is_login_action, web_login_action};
+
+pub(crate) use passwords::Passwords;
+pub(crate) use random::bytes as random_bytes;
+use yunbase_base::call::{Execute, KeyDirectory as _};
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+
+use records::{AuthSettings, SETTINGS, SETTINGS_ID};
+use signing_keys::SigningKeys;
+use store::SystemStore;
+use wechat::WechatClient;
+
+/// Login of all environments, as one node carries it out.
+pub struct Auth {
+    store: SystemStore,
+    map: SharedMap,
+    clock: Arc<dyn Clock>,
+    random: Arc<dyn Random>,
+    limits: AuthLimits,
+    passwords: Passwords,
+    signing: SigningKeys,
+    wechat: WechatClient,
+    secrets: Cache<String, Arc<[u8]>>,
+}
+
+impl Auth {
+    /// Login over the documents that `execute` reaches and the cluster that `map` shows.
+    pub fn new(
+        execute: Arc<dyn Execute>,
+        map: SharedMap,
+        clock: Arc<dyn Clock>,
+        random: Arc<dyn Random>,
+        limits: AuthLimits,
+    ) -> Result<Self, rustls::Error> {
+        Ok(Self {
+            store: SystemStore::new(execute),
+            map,
+            clock,
+            passwords: Passwords::new(&limits, random.clone()),
+            signing: SigningKeys::new(limits.cache_entries_max),
+            wechat: WechatClient::new(&limits)?,
+            secrets: Cache::new(limits.cache_entries_max),
+            random,
+            limits,
+        })
+    }
+
+    /// A scope for work on `env` that has `timeout` left; refuses environments that do not exist or are not for users.
+    pub fn scope(
+        &self,
+        env: &str,
+        request_id: &str,
+        timeout: Duration,
+        address: Option<IpAddr>,
+    ) -> AuthResult<Scope> {
+        if env == CLUSTER_ENV || !self.map.has_env(env) {
+            return Err(AuthError::argument(
+                "the environment does not exist; check the client's `env`",
+            ));
+        }
+        Ok(Scope {
+            env: env.to_owned(),
+            deadline: Instant::now() + timeout,
+            request_id: request_id.to_owned(),
+            now_ms: self.clock.now_unix_ms(),
+            address: address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED)),
+        })
+    }
+
+    /// What passwords are hashed and checked with: one bound for all that this node works on.
+    pub(crate) fn passwords(&self) -> &Passwords {
+        &self.passwords
+    }
+
+    /// Where unguessable values come from.
+    pub(crate) fn random(&self) -> &dyn Random {
+        &*self.random
+    }
+
+    /// Makes what login of a new environment needs, so that its first sign-in finds it everywhere.
+    pub async fn prepare(&self, scope: &Scope) -> AuthResult<()> {
+        self.secret(scope).await?;
+        self.signing_key(scope).await.map(drop)
+    }
+
+    /// The secret of the environment's login; drawn once in its life.
+    async fn secret(&self, scope: &Scope) -> AuthResult<Arc<[u8]>> {
+        if let Some(secret) = self.secrets.get(&scope.env) {
+            return Ok(secret);
+        }
+        let known: Option<AuthSettings> = self.store.get(scope, SETTINGS, SETTINGS_ID).await?;
+        let settings = match known {
+            Some(settings) => settings,
+            None => {
+                let drawn = AuthSettings {
+                    id: SETTINGS_ID.to_owned(),
+                    secret: random::bytes::<32>(&*self.random).to_vec(),
+                };
+                if self.store.insert(scope, SETTINGS, &drawn).await? {
+                    drawn
+                } else {
+                    let other = self.store.get(scope, SETTINGS, SETTINGS_ID).await?;
+                    other.ok_or_else(|| AuthError::internal("the login settings were not found"))?
+                }
+            }
+        };
+        let secret: Arc<[u8]> = settings.secret.into();
+        self.secrets.insert(scope.env.clone(), secret.clone());
+        Ok(secret)
+    }
+}
+
+#[cfg(test)]
+mod attempts_test;
+#[cfg(test)]
+mod flows_test;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;

@@ -1,0 +1,290 @@
+//! Sign-in of a browser by a phone that is signed in.
+//!
+//! The browser begins a scan and shows its code; a signed-in operator scans that, sees who asks, and confirms; the browser,
+//! which alone knows the scan's secret, takes a sign-in of that operator. Any node carries out any step, since a scan is a
+//! document: the commit that removes it begins the sign-in, so there is one at most, and only while the sign-in that has
+//! confirmed is still in force. It ends no later than that one would.
+//!
+//! Scans have numbered places, some for each bucket of addresses, so that strangers cannot make more of them than there are
+//! places. Code and secret name the place, and are random and kept as hashes.
+
+use std::net::IpAddr;
+
+use bson::doc;
+use tokio::time::{Instant, sleep, timeout_at};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::cluster::changes::{Changes, Kept};
+
+use super::access::{Operator, by_operator};
+use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS, OPERATORS, ScanAnswer, ScanRecord};
+use super::sessions::signed_in;
+use super::{Operators, SignedIn, busy};
+use crate::{AuthError, AuthResult, Counted, Reason, equal, hash, random_bytes};
+
+/// What the browser gets that begins a scan.
+pub struct Begun {
+    /// To be shown and scanned.
+    pub code: String,
+    /// Takes the sign-in; for the browser alone.
+    pub secret: String,
+    /// When the scan ends, in milliseconds since 1970.
+    pub until_ms: i64,
+}
+
+/// What a browser gets that asks for its sign-in.
+pub enum Taken {
+    /// Nobody has answered yet.
+    Waiting,
+    /// It is not let in.
+    Refused,
+    /// It is.
+    SignedIn(Box<SignedIn>),
+}
+
+/// Random bytes of a code and of a secret: too many to be guessed while a scan lives.
+type Secret = [u8; 16];
+
+fn text(place: &str, secret: &Secret) -> String {
+    format!("{place}.{}", hex::encode(secret))
+}
+
+fn parse(text: &str) -> Option<(&str, Secret)> {
+    let (place, secret) = text.split_once('.')?;
+    let mut bytes = Secret::default();
+    hex::decode_to_slice(secret, &mut bytes).ok()?;
+    Some((place, bytes))
+}
+
+fn ended() -> AuthError {
+    AuthError::new(
+        Reason::NotFound,
+        "the QR code is unknown or has expired; display a new code in the browser",
+    )
+}
+
+fn answered() -> AuthError {
+    AuthError::new(
+        Reason::FailedPrecondition,
+        "the QR code has already been used; display a new code in the browser",
+    )
+}
+
+impl Operators {
+    /// Begins a scan for a browser that calls itself `browser`.
+    pub async fn begin_scan(
+        &self,
+        origin: &Origin,
+        address: Option<IpAddr>,
+        browser: &str,
+    ) -> AuthResult<Begun> {
+        if browser.chars().count() > self.limits.browser_chars_max {
+            return Err(AuthError::argument(format!(
+                "a browser name may have at most {} characters",
+                self.limits.browser_chars_max
+            )));
+        }
+        let scope = self.scope(&origin.request_id, address);
+        let counted = Counted::Address(scope.address);
+        let buckets = self.limits.scan_buckets;
+        let bucket = self.auth.bucket(&scope, &counted, buckets).await?;
+        let places: Vec<String> = (0..self.limits.scans_per_bucket)
+            .map(|number| format!("{bucket}-{number}"))
+            .collect();
+        let random = self.auth.random();
+        let (code, secret): (Secret, Secret) = (random_bytes(random), random_bytes(random));
+        for _ in 0..self.limits.rounds_max {
+            let now_ms = self.clock.now_unix_ms();
+            let filter = doc! { "_id": { "$in": &places } };
+            let known: Vec<Kept<ScanRecord>> = self.store.kept(OPERATOR_SCANS, filter).await?;
+            let at = |place: &String| known.iter().find(|scan| scan.record.id == *place);
+            let is_free =
+                |place: &&String| at(place).is_none_or(|scan| scan.record.until_ms <= now_ms);
+            let free: Vec<&String> = places.iter().filter(is_free).collect();
+            // Any of them, so that those who begin at the same moment seldom want the same.
+            let [draw] = random_bytes::<1>(random);
+            let place = free.get(usize::from(draw) % free.len().max(1));
+            let Some(&place) = place else {
+                return Err(AuthError::new(
+                    Reason::ResourceExhausted,
+                    "too many QR code sign-ins are pending from your network; sign in with a password, or wait two minutes",
+                ));
+            };
+            let scan = ScanRecord {
+                id: place.clone(),
+                code_hash: hash(&code),
+                secret_hash: hash(&secret),
+                browser: browser.to_owned(),
+                from: origin.from.clone(),
+                begun_at_ms: now_ms,
+                until_ms: now_ms + self.limits.scan_ms,
+                answer: None,
+            };
+            let mut changes = Changes::default();
+            match at(place) {
+                Some(old) => {
+                    changes.expect(OPERATOR_SCANS, old)?;
+                    changes.put(OPERATOR_SCANS, place, &scan)?;
+                }
+                None => changes.add(OPERATOR_SCANS, place, &scan)?,
+            }
+            if self.store.commit(changes).await? {
+                return Ok(Begun {
+                    code: text(place, &code),
+                    secret: text(place, &secret),
+                    until_ms: scan.until_ms,
+                });
+            }
+        }
+        busy()
+    }
+
+    /// Whom a confirmation would let in.
+    pub async fn describe_scan(&self, code: &str) -> AuthResult<ScanRecord> {
+        let scan = self.scan_to_answer(code).await?;
+        Ok(scan.record)
+    }
+
+    /// Lets the browser in as `operator`, or refuses it; either once.
+    pub async fn answer_scan(
+        &self,
+        origin: &Origin,
+        operator: &Operator,
+        code: &str,
+        refuse: bool,
+    ) -> AuthResult<()> {
+        let scan = self.scan_to_answer(code).await?;
+        let (action, answer) = if refuse {
+            ("operator.scan_refuse", ScanAnswer::Refused)
+        } else {
+            let session = operator.session.clone();
+            ("operator.scan_confirm", ScanAnswer::Confirmed(session))
+        };
+        let ScanRecord { browser, from, .. } = &scan.record;
+        let act = Act::new(action, &operator.name).with(format!("from {from}: {browser}"));
+        let answer = ScanRecord {
+            answer: Some(answer),
+            ..scan.record.clone()
+        };
+        let mut changes = Changes::default();
+        changes.expect(OPERATOR_SCANS, &scan)?;
+        changes.put(OPERATOR_SCANS, &answer.id, &answer)?;
+        changes.tell(self.audit.entry(origin, &act)?);
+        if self.store.commit(changes).await? {
+            return Ok(());
+        }
+        Err(answered())
+    }
+
+    /// The sign-in for the browser that knows `secret`, once; waits a while for somebody to answer.
+    pub async fn take_scan(&self, origin: &Origin, secret: &str) -> AuthResult<Taken> {
+        // Without a place a browser asks again sooner: nobody keeps others out by waiting many times.
+        let place = self.scans_waiting.try_acquire().ok();
+        let wait = if place.is_some() {
+            self.limits.scan_wait
+        } else {
+            self.limits.scan_look_interval
+        };
+        let given_up = Instant::now() + wait;
+        loop {
+            let scan = self.scan(secret, |scan| &scan.secret_hash).await?;
+            match &scan.record.answer {
+                Some(ScanAnswer::Refused) => return Ok(Taken::Refused),
+                Some(ScanAnswer::Confirmed(session)) => {
+                    if let Some(taken) = self.let_in(origin, &scan, session).await? {
+                        return Ok(taken);
+                    }
+                }
+                // That it is over in time is what makes the browser ask again, and no error.
+                None => {
+                    let _ = timeout_at(given_up, self.scan_changed(&scan.record)).await;
+                }
+            }
+            // Nobody has answered in time: no error for a browser that has asked in time.
+            let is_over = scan.record.until_ms <= self.clock.now_unix_ms();
+            if is_over || Instant::now() >= given_up {
+                return Ok(Taken::Waiting);
+            }
+        }
+    }
+
+    /// Begins the sign-in that `session` has confirmed. `None`: something has changed meanwhile, so it has to be looked at anew.
+    async fn let_in(
+        &self,
+        origin: &Origin,
+        scan: &Kept<ScanRecord>,
+        session: &str,
+    ) -> AuthResult<Option<Taken>> {
+        let in_force = async {
+            let confirming = self.live_session(session).await?;
+            let operator = self.in_force(&confirming.record).await?;
+            Ok((confirming, operator))
+        };
+        let (confirming, operator) = match in_force.await {
+            Ok(found) => found,
+            // Whoever has confirmed could not sign in any more.
+            Err(AuthError {
+                reason: Reason::Unauthenticated,
+                ..
+            }) => return Ok(Some(Taken::Refused)),
+            Err(error) => return Err(error),
+        };
+        let name = operator.record.name.clone();
+        let origin = Origin {
+            by: by_operator(&name),
+            ..origin.clone()
+        };
+        let (mut session, refresh) = self.new_session(&operator.record, &origin.from);
+        // Or whoever gets hold of one sign-in could go on for ever without a password.
+        session.ends_at_ms = session.ends_at_ms.min(confirming.record.ends_at_ms);
+        session.expires_at_ms = session.expires_at_ms.min(session.ends_at_ms);
+        let act = Act::new("operator.sign_in", &name).with("by QR code");
+        let mut changes = Changes::default();
+        changes.expect(OPERATOR_SCANS, scan)?;
+        changes.remove(OPERATOR_SCANS, &scan.record.id);
+        changes.expect(OPERATOR_SESSIONS, &confirming)?;
+        changes.expect(OPERATORS, &operator)?;
+        changes.add(OPERATOR_SESSIONS, &session.id, &session)?;
+        changes.tell(self.audit.entry(&origin, &act)?);
+        if !self.store.commit(changes).await? {
+            return Ok(None);
+        }
+        self.end_surplus(&name).await?;
+        let signed_in = signed_in(operator.record, &session, &refresh);
+        Ok(Some(Taken::SignedIn(Box::new(signed_in))))
+    }
+
+    /// Returns when this node's own replica has something else in the place of `scan`, or its time is over.
+    async fn scan_changed(&self, scan: &ScanRecord) {
+        while self.clock.now_unix_ms() < scan.until_ms {
+            sleep(self.limits.scan_look_interval).await;
+            let seen = self.store.glance(OPERATOR_SCANS, &scan.id).await;
+            if seen.is_ok_and(|seen: Option<ScanRecord>| seen.as_ref() != Some(scan)) {
+                return;
+            }
+        }
+    }
+
+    async fn scan_to_answer(&self, code: &str) -> AuthResult<Kept<ScanRecord>> {
+        let scan = self.scan(code, |scan| &scan.code_hash).await?;
+        match scan.record.answer {
+            None => Ok(scan),
+            Some(_) => Err(answered()),
+        }
+    }
+
+    /// The scan that `presented` names, if it proves the secret whose hash `hash_of` picks.
+    async fn scan(
+        &self,
+        presented: &str,
+        hash_of: fn(&ScanRecord) -> &Vec<u8>,
+    ) -> AuthResult<Kept<ScanRecord>> {
+        let (place, secret) = parse(presented).ok_or_else(ended)?;
+        let known: Option<Kept<ScanRecord>> = self.store.kept_one(OPERATOR_SCANS, place).await?;
+        let scan = known.ok_or_else(ended)?;
+        let is_proven = equal(&hash(&secret), hash_of(&scan.record));
+        if !is_proven || scan.record.until_ms <= self.clock.now_unix_ms() {
+            return Err(ended());
+        }
+        Ok(scan)
+    }
+}

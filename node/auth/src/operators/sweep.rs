@@ -1,0 +1,51 @@
+//! Removes sign-ins and scans of operators that have ended, and old counters of wrong passwords: the node that leads the
+//! cluster's own group does so. Everything that is swept is refused by its own time anyway.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bson::{Document, doc};
+use tokio::sync::watch;
+use yunbase_base::cluster::changes::Kept;
+use yunbase_base::leadership::Lead;
+use yunbase_consensus_types::GroupId;
+
+use super::Operators;
+use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS};
+use crate::AuthResult;
+
+/// How often.
+const INTERVAL: Duration = Duration::from_secs(600);
+
+/// Runs until `stop` says so.
+pub async fn run(operators: Arc<Operators>, lead: Arc<dyn Lead>, mut stop: watch::Receiver<bool>) {
+    loop {
+        tokio::select! {
+            () = tokio::time::sleep(INTERVAL) => {}
+            _ = stop.wait_for(|stopping| *stopping) => return,
+        }
+        let leads = lead.leads_group(GroupId(0));
+        if leads && let Err(error) = operators.sweep().await {
+            tracing::warn!(%error, "failed to remove expired operator sessions");
+        }
+    }
+}
+
+impl Operators {
+    /// Removes what has ended.
+    pub(super) async fn sweep(&self) -> AuthResult<()> {
+        let now_ms = self.clock.now_unix_ms();
+        let ended = doc! { "$lte": now_ms };
+        for (collection, filter) in [
+            (OPERATOR_SESSIONS, doc! { "expires_at_ms": &ended }),
+            (OPERATOR_SCANS, doc! { "until_ms": &ended }),
+        ] {
+            // Asked for first: a collection comes to be with its first document.
+            let any: Vec<Kept<Document>> = self.store.kept(collection, filter.clone()).await?;
+            if !any.is_empty() {
+                self.store.remove_all(collection, filter).await?;
+            }
+        }
+        self.auth.sweep(&self.scope("sweep", None)).await
+    }
+}

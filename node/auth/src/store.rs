@@ -1,0 +1,212 @@
+//! The system collections of an environment as login uses them: within the time of the request, refused in its terms.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bson::{Document, RawDocumentBuf};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use yunbase_base::call::{Execute, Failure, ReadLevel};
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::system_store::{self, Index, Layout, is_missing, record};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+
+use crate::error::{AuthError, AuthResult};
+use crate::records::{GRANTS, IDENTITIES, THROTTLE, USERS};
+
+/// Most documents that one question to the store asks for.
+pub(super) const PAGE_MAX: u64 = 1000;
+
+/// Where and how long one login request works.
+#[derive(Debug, Clone)]
+pub struct Scope {
+    /// The environment.
+    pub env: String,
+    /// When the caller stops waiting.
+    pub deadline: Instant,
+    /// Travels through logs.
+    pub request_id: String,
+    /// The one time of this request.
+    pub now_ms: i64,
+    /// Where the request came from; unspecified where it did not come from outside.
+    pub address: IpAddr,
+}
+
+impl Scope {
+    /// The same for the common store, in `env`.
+    fn within(&self, env: &str) -> system_store::Scope {
+        system_store::Scope {
+            env: env.to_owned(),
+            request_id: self.request_id.clone(),
+        }
+    }
+}
+
+/// Typed access to system collections.
+#[derive(Clone)]
+pub(super) struct SystemStore(system_store::SystemStore);
+
+/// Which documents to read, and how many.
+#[derive(Debug, Default)]
+pub(super) struct Search {
+    /// Empty = all.
+    pub filter: Document,
+    /// Empty = by `_id`.
+    pub sort: Document,
+    /// Matches to leave out first.
+    pub skip: u64,
+    /// Most documents.
+    pub limit: u64,
+}
+
+impl SystemStore {
+    /// A store over `execute`.
+    pub(super) fn new(execute: Arc<dyn Execute>) -> Self {
+        // Each request brings its own time.
+        let common = system_store::SystemStore::new(execute, Duration::ZERO, Arc::new(layout));
+        Self(common)
+    }
+
+    /// Carries out `op` as the node itself, in `env`.
+    pub(super) async fn run(&self, scope: &Scope, env: &str, op: Op) -> Result<OpReply, Failure> {
+        let store = self.0.until(scope.deadline);
+        store.run(&scope.within(env), op).await
+    }
+
+    /// The record with `id`.
+    pub(super) async fn get<T: DeserializeOwned>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        id: &str,
+    ) -> AuthResult<Option<T>> {
+        let store = self.0.until(scope.deadline);
+        let kept = store.get(&scope.within(&scope.env), collection, id).await?;
+        Ok(kept.map(|kept| kept.record))
+    }
+
+    /// The records that `search` asks for.
+    pub(super) async fn find<T: DeserializeOwned>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        search: Search,
+    ) -> AuthResult<Vec<T>> {
+        let find = FindOp {
+            filter: raw(&search.filter)?,
+            sort: raw(&search.sort)?,
+            skip: search.skip,
+            limit: Some(search.limit.min(PAGE_MAX)),
+            ..FindOp::default()
+        };
+        let (store, within) = (self.0.until(scope.deadline), scope.within(&scope.env));
+        let found = store.find(&within, collection, find, ReadLevel::Linearizable);
+        let (documents, _) = found.await?;
+        Ok(documents.iter().map(record).collect::<Result<_, _>>()?)
+    }
+
+    /// Inserts a record; `false` when one with its `_id` exists already.
+    pub(super) async fn insert<T: Serialize>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        record: &T,
+    ) -> AuthResult<bool> {
+        let (store, within) = (self.0.until(scope.deadline), scope.within(&scope.env));
+        Ok(store.insert(&within, collection, record).await?)
+    }
+
+    /// Changes the one record that matches and returns it as it is then; `None` when none matches.
+    pub(super) async fn update<T: DeserializeOwned>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        filter: Document,
+        update: Document,
+    ) -> AuthResult<Option<T>> {
+        let update = UpdateOp {
+            filter: raw(&filter)?,
+            update: raw(&update)?,
+            return_document: true,
+            ..UpdateOp::default()
+        };
+        let op = Op::Update {
+            collection: collection.to_owned(),
+            update,
+        };
+        match self.run(scope, &scope.env, op).await {
+            Ok(OpReply::Updated { document, .. }) => {
+                Ok(document.as_ref().map(record).transpose()?)
+            }
+            Ok(other) => Err(unexpected(&other)),
+            Err(failure) if is_missing(&failure) => Ok(None),
+            Err(failure) => Err(failure.into()),
+        }
+    }
+
+    /// Puts a record in the place of the one with its `_id`, or adds it.
+    pub(super) async fn put<T: Serialize>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        id: &str,
+        record: &T,
+    ) -> AuthResult<()> {
+        let (store, within) = (self.0.until(scope.deadline), scope.within(&scope.env));
+        let filter = bson::doc! { "_id": id };
+        let put = store.replace(&within, collection, id, filter, record, true);
+        put.await?;
+        Ok(())
+    }
+
+    /// Removes the first record that matches, or all; says how many.
+    pub(super) async fn remove(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        filter: Document,
+        multi: bool,
+    ) -> AuthResult<u64> {
+        let op = Op::Remove {
+            collection: collection.to_owned(),
+            filter: raw(&filter)?,
+            multi,
+        };
+        match self.run(scope, &scope.env, op).await {
+            Ok(OpReply::Removed { removed }) => Ok(removed),
+            Ok(other) => Err(unexpected(&other)),
+            Err(failure) if is_missing(&failure) => Ok(0),
+            Err(failure) => Err(failure.into()),
+        }
+    }
+}
+
+/// The fields that a collection is searched by besides `_id`.
+fn layout(collection: &str) -> Layout {
+    let by_end = || Index::of("expires_at_ms_1", &["expires_at_ms"]);
+    let by_user = || Index::of("uid_1", &["uid"]);
+    Layout {
+        indexes: match collection {
+            USERS => vec![
+                Index::of("openid_1", &["openid"]),
+                Index::of("unionid_1", &["unionid"]),
+            ],
+            SESSIONS => vec![by_user(), by_end()],
+            IDENTITIES => vec![by_user()],
+            GRANTS => vec![by_end()],
+            THROTTLE => vec![Index::of("last_ms_1", &["last_ms"])],
+            _ => Vec::new(),
+        },
+        total: None,
+    }
+}
+
+pub(super) fn raw<T: Serialize>(record: &T) -> AuthResult<RawDocumentBuf> {
+    Ok(system_store::raw(record)?)
+}
+
+/// The reply itself may hold secrets, so only its kind is told.
+pub(super) fn unexpected(_reply: &OpReply) -> AuthError {
+    system_store::unexpected().into()
+}
