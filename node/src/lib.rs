@@ -56,9 +56,9 @@ pub mod maintenance;
 pub mod metrics;
 pub mod node;
 pub mod router;
+pub mod s3;
 pub mod sessions;
 pub mod state_bridge;
-pub mod storage;
 pub mod surface;
 pub mod transactions;
 

@@ -54,3 +54,20 @@ pub mod rules {
     pub use crate::api::rules as service;
     pub use yunbase_rules::*;
 }
+
+pub mod storage {
+    pub use crate::api::storage as service;
+    pub use crate::s3;
+    pub use yunbase_base::system_store::Scope;
+    pub use yunbase_files::*;
+
+    pub mod files {
+        pub use yunbase_base::system_store::Scope;
+        pub use yunbase_files::files::*;
+    }
+
+    pub mod record {
+        pub use yunbase_base::collections::FILES;
+        pub use yunbase_files::record::*;
+    }
+}

@@ -14,6 +14,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_base::testing::{Bed as Documents, ENV};
+use yunbase_files::testing::Stage;
 use yunbase_functions::Gateway;
 use yunbase_functions::limits::RunnerLimits;
 use yunbase_functions::sandbox::Isolation;
@@ -31,7 +32,6 @@ use super::registry::Registry;
 use super::runs::Runs;
 use super::secrets::Secrets;
 use super::{FunctionService, store};
-use crate::storage::testing::Stage;
 
 #[derive(Debug)]
 struct Nobody;

@@ -16,11 +16,11 @@ use futures::StreamExt as _;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_files::Files;
+use yunbase_files::record::Content;
 use yunbase_functions::package::{self, PackageError, PackageLimits, Summary};
 
 use super::record::VersionRecord;
-use crate::storage::Files;
-use crate::storage::record::Content;
 pub(crate) use source::NewCode;
 
 /// A package that was not called for so long is removed; the next call fetches it again.

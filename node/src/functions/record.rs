@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use yunbase_base::functions::call::Source;
+use yunbase_files::record::Content;
 use yunbase_functions::LogLine;
-
-use crate::storage::record::Content;
 
 /// Functions: [`FunctionRecord`], by name.
 pub const FUNCTIONS: &str = "_sys.functions";

@@ -17,6 +17,7 @@ use yunbase_base::functions::call::{CallFunctions, FunctionDoor};
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::functions::paths::Paths;
 use yunbase_base::leadership::Lead;
+use yunbase_files::Files;
 use yunbase_functions::Gateway;
 use yunbase_insight::Recorder;
 use yunbase_net::peer_proto::FunctionsReport;
@@ -37,7 +38,6 @@ use super::registry::Registry;
 use super::runs::Runs;
 use super::secrets::Secrets;
 use super::{FunctionService, PeerFunctions, changes, store, timers};
-use crate::storage::Files;
 
 /// The components that [`NodeFunctions`] is built from.
 pub struct FunctionDependencies {

@@ -54,13 +54,12 @@ use yunbase_base::clock::Clock;
 use yunbase_base::functions::call::FunctionDoor;
 use yunbase_base::ids::request_id;
 use yunbase_base::transact::Transact;
+use yunbase_files::FileDoor;
+use yunbase_files::transfer::TransferState;
 use yunbase_insight::Recorder;
 use yunbase_net::large::LargeRequests;
 use yunbase_net::limits::Limits;
 use yunbase_realtime::Tickets;
-
-use crate::storage::FileDoor;
-use crate::storage::transfer::TransferState;
 
 /// What the gateway needs from the node around it.
 #[derive(Clone)]

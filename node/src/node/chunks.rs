@@ -12,17 +12,17 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::{DataDir, Identity};
 use yunbase_chunkstore::background::{self, Pace};
 use yunbase_chunkstore::{Store, StoreOptions, initialize_disk};
+use yunbase_files::blobs::layout::SharedLayout;
+use yunbase_files::blobs::peers::ChunkPeers;
+use yunbase_files::blobs::{BlobLimits, Blobs, releases, repairs};
+use yunbase_files::status::StatusBoard;
+use yunbase_files::{Files, StorageLimits};
 use yunbase_net::lanes;
 use yunbase_net::peers::PeerAddresses;
 
 use crate::config::Config;
 use crate::gateway;
 use crate::router::Router;
-use crate::storage::blobs::layout::SharedLayout;
-use crate::storage::blobs::peers::ChunkPeers;
-use crate::storage::blobs::{BlobLimits, Blobs, releases, repairs};
-use crate::storage::status::StatusBoard;
-use crate::storage::{Files, StorageLimits};
 
 /// Damaged chunks that a scrub may report before somebody listens.
 const CORRUPT_QUEUE: usize = 1024;

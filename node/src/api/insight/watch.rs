@@ -11,6 +11,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_client::proto::ClusterEvent;
 use yunbase_consensus::{DiskRoom, GroupId, Host};
+use yunbase_files::status::StatusBoard;
 use yunbase_insight::events::kind;
 use yunbase_insight::limits::{SILENCE_MAX, TIERS};
 use yunbase_insight::recorder::Recorder;
@@ -18,7 +19,6 @@ use yunbase_net::peer_proto::Levels;
 use yunbase_realtime::metrics::Counters;
 
 use crate::router::Router;
-use crate::storage::status::StatusBoard;
 use crate::surface::peer::resident_bytes;
 
 /// Milliseconds between two looks.

@@ -3,10 +3,10 @@
 use yunbase_base::call::Failure;
 use yunbase_base::collections::FILES;
 use yunbase_base::system_store::{Changes, Scope};
+use yunbase_files::record::{Content, FileRecord};
 use yunbase_functions::package::Summary;
 
 use super::{Deployer, refused};
-use crate::storage::record::{Content, FileRecord};
 
 /// The code of a version to be.
 #[derive(Debug, Clone)]

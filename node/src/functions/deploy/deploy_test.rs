@@ -2,12 +2,12 @@
 
 use yunbase_base::collections::FILES;
 use yunbase_base::testing::ENV;
+use yunbase_files::{Condition, FilePath, NewFile};
 use yunbase_functions::package::{PackageLimits, pack};
 
 use super::*;
 use crate::functions::kit::{Kit, scope};
 use crate::functions::registry::Runnable;
-use crate::storage::{Condition, FilePath, NewFile};
 
 const NAME: &str = "pay";
 

@@ -8,11 +8,11 @@ use std::io::{BufWriter, Cursor};
 use bytes::Bytes;
 use tokio::sync::SemaphorePermit;
 use yunbase_base::call::Failure;
+use yunbase_files::blobs::{WriteOptions, Written};
 use yunbase_functions::package::{self, Edits, SourceFiles, Summary};
 
 use super::{Packages, bytes_of, failed, on_thread, refused};
 use crate::functions::record::VersionRecord;
-use crate::storage::blobs::{WriteOptions, Written};
 
 /// Packages that are read or made for people at once. Each takes its size on the disk; the others wait for a turn.
 pub(super) const TURNS_MAX: usize = 4;

@@ -10,13 +10,13 @@ use serde_json::{Map, Value, json};
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::Failure;
 use yunbase_base::roles::Action;
+use yunbase_files::{StorageError, StorageResult};
 
 use super::{Copying, FILES_MAX, FileCalls, authority, outage};
 use crate::gateway::GatewayState;
 use crate::gateway::actions::{self, CallContext};
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::{Params, wrong};
-use crate::storage::{StorageError, StorageResult};
 
 const UPLOAD: &str = "storage.getUploadMetadata";
 const LINK: &str = "storage.batchGetDownloadUrl";

@@ -5,12 +5,12 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 use yunbase_base::call::{Caller, EndUser, Failure, LoginType};
+use yunbase_files::{FilePath, FileRecord, StorageError, StorageResult};
 use yunbase_rules::{Action, Rules};
 
 use super::FileCalls;
 use super::actions::{failed, list, succeeded};
 use crate::gateway::params::{Params, wrong};
-use crate::storage::{FilePath, FileRecord, StorageError, StorageResult};
 
 /// A file and what is wanted of it.
 #[derive(Deserialize)]

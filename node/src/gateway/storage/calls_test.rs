@@ -10,12 +10,12 @@ use bson::doc;
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use tower::ServiceExt;
+use yunbase_files::testing::Stage;
+use yunbase_files::transfer::{self, TransferState};
 use yunbase_net::limits::Limits;
 
 use crate::gateway::stand_in::{Keys, StandIn, access_token};
 use crate::gateway::{GatewayState, router};
-use crate::storage::testing::Stage;
-use crate::storage::transfer::{self, TransferState};
 
 pub(super) const ENV: &str = "env-1";
 pub(super) const ROOT: &str = "AKIDEXAMPLE.SKEXAMPLE";

@@ -1,7 +1,7 @@
 //! Files at the doors: what the actions of `/admin` and `/web` and the REST below `/v1/storages` have in common.
 //!
 //! A door gives out addresses and tickets, made for one file and a time, and whoever comes with one of them to
-//! [`crate::storage::transfer`] is served without any further question. No content passes here, but for that of the bucket
+//! [`yunbase_files::transfer`] is served without any further question. No content passes here, but for that of the bucket
 //! API of js-sdk 3, which this module lets through to the same place.
 //!
 //! Each file of a request has an outcome of its own; only when the database cannot be asked at all does a request for
@@ -26,16 +26,16 @@ pub(super) use rest::answer;
 
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::system_store::Scope;
+use yunbase_files::files::{ATTEMPTS_MAX, busy};
+use yunbase_files::links::{TicketCondition, UploadTicket};
+use yunbase_files::{
+    Condition, FileDoor, FileId, FilePath, FileRecord, NewFile, StorageError, StorageResult,
+    address,
+};
 use yunbase_net::{codes, head};
 use yunbase_rules::Action;
 
 use super::GatewayState;
-use crate::storage::files::{ATTEMPTS_MAX, busy};
-use crate::storage::links::{TicketCondition, UploadTicket};
-use crate::storage::{
-    Condition, FileDoor, FileId, FilePath, FileRecord, NewFile, StorageError, StorageResult,
-    address,
-};
 
 /// Most files that one request may be about, as the clients know.
 const FILES_MAX: usize = 50;

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_base::roles::Action;
+use yunbase_files::StorageError;
 use yunbase_net::body::Members;
 use yunbase_net::{codes, head};
 
@@ -22,7 +23,6 @@ use crate::gateway::envelope::Answer;
 use crate::gateway::params::wrong;
 use crate::gateway::rest::{Proving, credentials, method};
 use crate::gateway::{GatewayState, operator};
-use crate::storage::StorageError;
 
 /// What all paths begin with.
 pub(super) const PREFIX: &str = "/v1/storages/";

@@ -7,9 +7,9 @@ use axum::body::Body;
 use axum::http::{Request, request};
 use bson::doc;
 use serde_json::{Value, json};
+use yunbase_files::testing::Stage;
 
 use super::super::calls_test::{ENV, ROOT, send, user};
-use crate::storage::testing::Stage;
 
 const JSON: &str = "application/json";
 

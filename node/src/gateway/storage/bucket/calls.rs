@@ -8,6 +8,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::roles::Action;
+use yunbase_files::transfer::user_metadata;
+use yunbase_files::{FilePath, StorageError, StorageResult, address};
 use yunbase_net::codes;
 
 use super::super::actions::life_of;
@@ -21,8 +23,6 @@ use crate::gateway::door::Trace;
 use crate::gateway::envelope::Answer;
 use crate::gateway::params::wrong;
 use crate::gateway::{GatewayState, operator};
-use crate::storage::transfer::user_metadata;
-use crate::storage::{FilePath, StorageError, StorageResult, address};
 
 /// Files of one deletion; the package sends no more.
 const REMOVED_MAX: usize = 100;

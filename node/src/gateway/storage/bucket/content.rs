@@ -13,6 +13,9 @@ use serde_json::json;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
+use yunbase_files::links::UploadTicket;
+use yunbase_files::transfer::TransferState;
+use yunbase_files::{FileId, FilePath, FileRecord, StorageResult};
 use yunbase_net::body::Members;
 use yunbase_net::{codes, head};
 
@@ -23,9 +26,6 @@ use crate::gateway::door::Trace;
 use crate::gateway::envelope::Answer;
 use crate::gateway::rest::{Proving, credentials, respond};
 use crate::gateway::{GatewayState, operator};
-use crate::storage::links::UploadTicket;
-use crate::storage::transfer::TransferState;
-use crate::storage::{FileId, FilePath, FileRecord, StorageResult};
 
 /// The parameter with the token of an upload that carries no credentials.
 const TOKEN: &str = "token";

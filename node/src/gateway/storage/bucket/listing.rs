@@ -7,14 +7,14 @@ use futures::future::join_all;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use yunbase_base::call::{Caller, EndUser, Failure};
+use yunbase_files::limits::LIST_FILES_MAX;
+use yunbase_files::{FileRecord, ListQuery, Listing, StorageError, StorageResult};
 use yunbase_rules::Action;
 use yunbase_rules::access::Permission;
 
 use super::super::{FILES_MAX, FileCalls};
 use super::{failure_of, rows};
 use crate::gateway::params::wrong;
-use crate::storage::limits::LIST_FILES_MAX;
-use crate::storage::{FileRecord, ListQuery, Listing, StorageError, StorageResult};
 
 /// A list as it is asked for.
 #[derive(Deserialize)]

@@ -27,10 +27,10 @@ pub(in crate::gateway) use content::{admit, is_content};
 pub(super) use route::is_part;
 
 use yunbase_base::call::{Failure, Retry};
+use yunbase_files::StorageError;
 use yunbase_net::codes;
 
 use super::FileCalls;
-use crate::storage::StorageError;
 
 /// Allows a file that is there to be replaced.
 const UPSERT: &str = "x-upsert";

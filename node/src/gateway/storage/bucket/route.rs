@@ -5,12 +5,12 @@
 
 use percent_encoding::percent_decode_str;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_files::FilePath;
 use yunbase_net::codes;
 
 use super::super::rest::PREFIX;
 use super::failure_of;
 use crate::gateway::params::wrong;
-use crate::storage::FilePath;
 
 /// A file of a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use yunbase_base::call::Caller;
+use yunbase_files::record::CACHE_CONTROL;
+use yunbase_files::{FileRecord, StorageResult};
 
 use super::super::FileCalls;
-use crate::storage::record::CACHE_CONTROL;
-use crate::storage::{FileRecord, StorageResult};
 
 /// The only bucket of the environment. `public` says whether everyone reads every file, which the rules of files decide.
 pub(super) async fn bucket(

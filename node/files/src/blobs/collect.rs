@@ -1,0 +1,351 @@
+//! Deletes chunks that nothing names any more, and copies that belong elsewhere (`surplus`).
+//!
+//! Each node looks after its own store: it takes some of its chunks as candidates, reads every manifest of every environment,
+//! crosses out what is named, and has the rest collected. What may go wrong in between, and what closes it:
+//!
+//! * **A manifest is committed after it was looked for.** Its chunks were stored, or kept, a short time before: the store
+//!   collects nothing that was put less than the grace period before the pass began, nor what an upload has pinned.
+//! * **A manifest names chunks that were there for long**: a copy of a file, parts that become a file, chunks that an
+//!   upload found to be there. Whoever commits one pins all its chunks first, which counts as a put.
+//! * **A file is replaced while somebody downloads it.** What is found for the first time is only remembered (`found`): it is
+//!   deleted when it still has no name as long after as a download may take.
+//! * **A record moves while it is read**: parts become a file, a file is deleted and can be restored. Collections are read in
+//!   the order of such moves, so what has left one is found in the next; and what became a file was pinned.
+//! * **A manifest cannot be read**, or an environment does not answer: the pass ends without collecting anything.
+//! * **A list of chunks is lost**: every node answers, and none has it. Nobody will ever read that part of the file again, so the
+//!   pass goes on without it. Were it to wait, one such file would keep all nodes from collecting anything for ever.
+//! * **An environment is not known here yet**: it is younger than the grace period, or the cluster map is older; a map that is
+//!   that old belongs to a node that is cut off, which cannot read manifests either.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::mutant;
+use yunbase_chunkstore::placement::Layout;
+use yunbase_chunkstore::{ChunkHash, Listed};
+
+use super::Blobs;
+use super::found::Found;
+use super::surplus::Surplus;
+use crate::error::{StorageError, StorageResult};
+use crate::manifests::Manifests;
+
+/// Chunks that the store lists, or collects, at once.
+const STEP: usize = 4096;
+/// Pause of the first pass after the start: pins from before it must have ended.
+const FIRST_PAUSE: Duration = Duration::from_secs(5);
+/// Whoever sets a shorter grace period wants to see chunks go, as tests do, and has no downloads that take long.
+const GRACE_OF_TESTS: Duration = Duration::from_secs(300);
+
+/// Finds chunks that nothing names.
+pub struct Collector {
+    blobs: Blobs,
+    manifests: Manifests,
+    map: SharedMap,
+    clock: Arc<dyn Clock>,
+    grace: Duration,
+    /// How long chunks must have been without a name.
+    unnamed_for: Duration,
+    /// What the last pass found that could have deleted something.
+    found: Mutex<Arc<Found>>,
+    surplus: Surplus,
+}
+
+/// Chunks that nothing names.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Unnamed {
+    /// Neither the grace period nor a download keeps them: the next pass deletes them.
+    pub past_grace: u64,
+    /// The others: put a short time ago, or without a name for a short time only.
+    pub within_grace: u64,
+}
+
+/// Which of the chunks of this node are looked at.
+#[derive(Default)]
+struct Wanted {
+    /// Those that are past their grace then, in milliseconds since 1970.
+    past_grace_at_ms: Option<u64>,
+    /// Those that belong elsewhere in this layout.
+    surplus_in: Option<Arc<Layout>>,
+}
+
+impl Collector {
+    /// A collector of the chunks of this node, which are kept for `grace` whoever says that nothing names them.
+    pub fn new(
+        blobs: Blobs,
+        manifests: Manifests,
+        map: SharedMap,
+        clock: Arc<dyn Clock>,
+        grace: Duration,
+    ) -> Self {
+        let limits = &blobs.inner.limits;
+        let unnamed_for = match grace < GRACE_OF_TESTS {
+            true => Duration::ZERO,
+            false => limits.download_time.min(grace),
+        };
+        Self {
+            surplus: Surplus::new(limits.repair_bytes_per_second),
+            blobs,
+            manifests,
+            map,
+            clock,
+            grace,
+            unnamed_for,
+            found: Mutex::default(),
+        }
+    }
+
+    fn now_ms(&self) -> u64 {
+        u64::try_from(self.clock.now_unix_ms()).unwrap_or(0)
+    }
+
+    /// Collects until the node stops.
+    pub async fn run(self: Arc<Self>, mut stopping: watch::Receiver<bool>) {
+        let work = async {
+            tokio::time::sleep(FIRST_PAUSE).await;
+            loop {
+                match self.pass().await {
+                    Ok(0) => {}
+                    Ok(deleted) => {
+                        tracing::info!(deleted, "deleted unreferenced chunks");
+                    }
+                    Err(error) => tracing::info!(%error, "chunk garbage collection failed"),
+                }
+                tokio::time::sleep(self.blobs.inner.limits.collect_interval).await;
+            }
+        };
+        tokio::select! {
+            () = work => {}
+            _ = stopping.wait_for(|stopping| *stopping) => {}
+        }
+    }
+
+    /// One pass over all chunks of this node; says how many were deleted that nothing named.
+    pub async fn pass(&self) -> StorageResult<u64> {
+        let began_ms = self.now_ms();
+        let mut known = self.found.lock().clone();
+        if known.ended_ms > began_ms {
+            // The clock was put back: how long ago that was is not known any more.
+            known = Arc::default();
+        }
+        let is_due = self.is_due(&known, began_ms);
+        let layout = self.surplus.settled_layout(&self.blobs, began_ms);
+        if !is_due && layout.is_none() {
+            return Ok(0);
+        }
+        let mut found = Found::default();
+        let (mut deleted, mut removed) = (0, 0);
+        let mut after = None;
+        loop {
+            let began_ms = self.now_ms();
+            let wanted = Wanted {
+                past_grace_at_ms: Some(began_ms),
+                // What nothing names is deleted wherever it belongs.
+                surplus_in: layout.clone().filter(|_| !is_due),
+            };
+            let (candidates, next) = self.candidates(after, &wanted).await?;
+            let mut surplus: Vec<ChunkHash> = match &layout {
+                Some(layout) => {
+                    let node = self.blobs.inner.node;
+                    let names = candidates.iter().copied();
+                    names.filter(|hash| !layout.holds(node, hash)).collect()
+                }
+                None => Vec::new(),
+            };
+            let unnamed = self.unnamed(candidates).await?;
+            surplus.retain(|hash| !unnamed.contains(hash));
+            if is_due {
+                deleted += self.delete(unnamed, began_ms, &known, &mut found).await?;
+            }
+            if let Some(layout) = &layout {
+                let surplus = self.surplus.remove(&self.blobs, layout, &surplus, began_ms);
+                removed += surplus.await?;
+            }
+            match next {
+                Some(next) => after = Some(next),
+                None => break,
+            }
+        }
+        if is_due {
+            found.ended_ms = self.now_ms();
+            *self.found.lock() = Arc::new(found);
+        }
+        if removed > 0 {
+            tracing::info!(removed, "removed chunk replicas that belong on other nodes");
+        }
+        Ok(deleted)
+    }
+
+    /// Whether a pass that begins then may delete what was found.
+    fn is_due(&self, found: &Found, began_ms: u64) -> bool {
+        let unnamed_for_ms = self.unnamed_for.as_millis() as u64;
+        found.ended_ms.saturating_add(unnamed_for_ms) <= began_ms
+    }
+
+    /// Whether a chunk without a name had none in the last pass either.
+    fn was_found(&self, found: &Found, hash: &ChunkHash) -> bool {
+        self.unnamed_for.is_zero() || found.has(hash)
+    }
+
+    /// Deletes those of `unnamed` that were found before, and notes the others.
+    async fn delete(
+        &self,
+        unnamed: HashSet<ChunkHash>,
+        began_ms: u64,
+        known: &Found,
+        found: &mut Found,
+    ) -> StorageResult<u64> {
+        let (known_ones, new): (Vec<ChunkHash>, Vec<ChunkHash>) = unnamed
+            .into_iter()
+            .partition(|hash| self.was_found(known, hash));
+        found.add(new.into_iter());
+        // What was put after it was found had a name in between, and may have lost it a moment ago.
+        let as_of_ms = match self.unnamed_for.is_zero() {
+            true => began_ms,
+            false => {
+                let grace_ms = self.grace.as_millis() as u64;
+                began_ms.min(known.ended_ms.saturating_add(grace_ms))
+            }
+        };
+        let mut deleted = 0;
+        for part in known_ones.chunks(STEP) {
+            let collected = self.blobs.inner.store.collect(part, as_of_ms).await;
+            let collected =
+                collected.map_err(|error| StorageError::Unavailable(error.to_string()))?;
+            deleted += collected.deleted as u64;
+        }
+        Ok(deleted)
+    }
+
+    /// Chunks that nothing names at this moment.
+    pub async fn count(&self) -> StorageResult<Unnamed> {
+        let mut counted = Unnamed::default();
+        let found = self.found.lock().clone();
+        let mut after = None;
+        loop {
+            let began_ms = self.now_ms();
+            let is_due = self.is_due(&found, began_ms);
+            let (all, next) = self.candidates(after, &Wanted::default()).await?;
+            let unnamed = self.unnamed(all).await?;
+            let names: Vec<ChunkHash> = unnamed.into_iter().collect();
+            for part in names.chunks(STEP) {
+                let infos = self.blobs.inner.store.infos(part.to_vec()).await;
+                let infos = infos.map_err(|error| StorageError::Unavailable(error.to_string()))?;
+                for (hash, info) in part.iter().zip(infos) {
+                    let Some(info) = info else {
+                        continue;
+                    };
+                    let is_past = self.is_past_grace(info.put_ms, began_ms);
+                    if is_past && is_due && self.was_found(&found, hash) {
+                        counted.past_grace += 1;
+                    } else {
+                        counted.within_grace += 1;
+                    }
+                }
+            }
+            match next {
+                Some(next) => after = Some(next),
+                None => return Ok(counted),
+            }
+        }
+    }
+
+    fn is_past_grace(&self, put_ms: u64, now_ms: u64) -> bool {
+        let past = put_ms.saturating_add(self.grace.as_millis() as u64) <= now_ms;
+        past || mutant::has("collect-pinned")
+    }
+
+    fn is_wanted(&self, listed: &Listed, wanted: &Wanted) -> bool {
+        let is_old = |now_ms| self.is_past_grace(listed.info.put_ms, now_ms);
+        let is_surplus = |layout: &Arc<Layout>| !layout.holds(self.blobs.inner.node, &listed.hash);
+        wanted.past_grace_at_ms.is_none_or(is_old)
+            && wanted.surplus_in.as_ref().is_none_or(is_surplus)
+    }
+
+    /// Some chunks behind `after`, and where to go on.
+    async fn candidates(
+        &self,
+        mut after: Option<ChunkHash>,
+        wanted: &Wanted,
+    ) -> StorageResult<(HashSet<ChunkHash>, Option<ChunkHash>)> {
+        let mut candidates = HashSet::new();
+        while candidates.len() < self.blobs.inner.limits.candidates_max {
+            let listed = self.blobs.inner.store.list(after, STEP).await;
+            let listed = listed.map_err(|error| StorageError::Unavailable(error.to_string()))?;
+            let Some(last) = listed.last() else {
+                return Ok((candidates, None));
+            };
+            after = Some(last.hash);
+            let is_wanted = |listed: &&Listed| self.is_wanted(listed, wanted);
+            let chosen = listed.iter().filter(is_wanted);
+            candidates.extend(chosen.map(|listed| listed.hash));
+        }
+        Ok((candidates, after))
+    }
+
+    /// Those of `candidates` that no manifest of any environment names.
+    async fn unnamed(
+        &self,
+        mut candidates: HashSet<ChunkHash>,
+    ) -> StorageResult<HashSet<ChunkHash>> {
+        if candidates.is_empty() {
+            return Ok(candidates);
+        }
+        let mut lost = 0_u64;
+        let environments: Vec<String> = self.map.get().environments.keys().cloned().collect();
+        for env in environments {
+            let mut contents = self.manifests.contents(&env);
+            while let Some(page) = contents.next().await? {
+                for (_, content) in page {
+                    let mut parts = self.blobs.parts(&content)?;
+                    loop {
+                        let list = parts.next_list();
+                        let named = match parts.next().await {
+                            Ok(None) => break,
+                            Ok(Some((_, pieces))) => pieces,
+                            Err(error) => {
+                                self.check_lost(list, error).await?;
+                                lost += 1;
+                                Vec::new()
+                            }
+                        };
+                        for hash in named.iter().map(|piece| piece.hash).chain(list) {
+                            candidates.remove(&hash);
+                        }
+                    }
+                }
+            }
+        }
+        if lost > 0 {
+            tracing::warn!(
+                lists = lost,
+                "no node has an intact copy of some chunk lists: parts of files are lost, and \
+                 chunks referenced only by these lists are deleted; run `yunbase storage verify` \
+                 to list the affected files"
+            );
+        }
+        Ok(candidates)
+    }
+
+    /// Returns the error that a list of chunks met with, unless the list is lost: every node answers, and none has an intact
+    /// copy. It is asked for once more, since what is deleted does not come back, and since one that can be read and not
+    /// understood is none that is lost.
+    async fn check_lost(&self, list: Option<ChunkHash>, error: StorageError) -> StorageResult<()> {
+        let (StorageError::Damaged(_), Some(list)) = (&error, list) else {
+            return Err(error);
+        };
+        match self.blobs.fetch(&[list]).await {
+            Err(StorageError::Damaged(_)) => Ok(()),
+            Err(other) => Err(other),
+            Ok(_) => Err(error),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

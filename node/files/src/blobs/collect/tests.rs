@@ -1,0 +1,166 @@
+//! What a collection deletes and what it leaves, on several nodes in one process.
+
+use yunbase_base::collections::FILES;
+
+use super::*;
+use crate::FileRecord;
+use crate::bed::{Bed, GRACE, LEASE, new_file, noise, read, scope};
+use crate::blobs::BlobLimits;
+use crate::limits::INLINE_CHUNKS_MAX;
+
+const HOUR: Duration = Duration::from_secs(3600);
+
+async fn put(bed: &Bed, path: &str, content: &[u8]) -> FileRecord {
+    let files = &bed.nodes[0].files;
+    let stored = files.put(&scope(), new_file(path), content).await;
+    stored.expect("stored")
+}
+
+fn chunks_of(record: &FileRecord) -> Vec<ChunkHash> {
+    let pieces = record.content.pieces().expect("a manifest");
+    pieces.iter().map(|piece| piece.hash).collect()
+}
+
+/// How many of these chunks each node has.
+async fn counts(bed: &Bed, hashes: &[ChunkHash]) -> Vec<usize> {
+    let mut counts = Vec::new();
+    for node in &bed.nodes {
+        let infos = node.files.blobs().store().infos(hashes.to_vec()).await;
+        counts.push(infos.expect("looked up").iter().flatten().count());
+    }
+    counts
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn copies_that_belong_elsewhere_are_removed_once_all_holders_have_theirs() {
+    let bed = Bed::new(4).await;
+    bed.set_members(1..=3);
+    let content = noise(2_000_000, 1);
+    let record = put(&bed, "f", &content).await;
+    bed.audit().await;
+    let hashes = chunks_of(&record);
+    let all = hashes.len();
+    assert_eq!(counts(&bed, &hashes).await, [all, all, all, 0]);
+
+    // Another node joins. As long as it has not got its share, nobody may let go of it.
+    bed.set_members(1..=4);
+    bed.collect().await;
+    bed.clock
+        .pass(BlobLimits::default().layout_calm + GRACE + LEASE);
+    bed.collect().await;
+    assert_eq!(counts(&bed, &hashes).await, [all, all, all, 0]);
+    let found = bed.audit().await;
+    assert!(found.missing_copies > 0, "{found:?}");
+    assert_eq!(found.missing_copies, found.repaired_copies);
+
+    // Before members have been the same for a while nothing is removed either.
+    bed.set_members(1..=3);
+    bed.collect().await;
+    bed.set_members(1..=4);
+    bed.collect().await;
+    assert_eq!(counts(&bed, &hashes).await[..3], [all, all, all]);
+    bed.clock.pass(BlobLimits::default().layout_calm);
+    assert_eq!(bed.collect().await, 0, "all of them have a name");
+    let layout = bed.nodes[0].files.blobs().layout().get();
+    let share = |node: u64| {
+        let belong = hashes.iter().filter(|hash| layout.holds(node, hash));
+        belong.count()
+    };
+    let expected: Vec<usize> = (1..=4).map(share).collect();
+    assert_eq!(counts(&bed, &hashes).await, expected);
+    assert_eq!(expected.iter().sum::<usize>(), 3 * all);
+    for node in &bed.nodes {
+        let whole = read(&node.files, &record).await;
+        assert_eq!(whole.as_deref(), Ok(&content[..]));
+    }
+    assert!(bed.audit().await.is_clean());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_list_of_chunks_keeps_nothing_else_from_being_collected() {
+    let mut bed = Bed::new(3).await;
+    let small = put(&bed, "small", b"small").await;
+    let files = bed.nodes[0].files.clone();
+    // So many chunks that a list names them, although they are all the same.
+    let pinned = files.blobs().begin();
+    let mut content = files.blobs().build(pinned.upload());
+    let piece = small.content.pieces().expect("a manifest")[0];
+    for _ in 0..=INLINE_CHUNKS_MAX {
+        content.push(piece).await.expect("added");
+    }
+    let built = content.finish().await.expect("a content");
+    assert!(built.content.are_lists);
+    let list = built.content.pieces().expect("a manifest")[0].hash;
+    let large = FileRecord {
+        path: "large".to_owned(),
+        size: built.bytes as i64,
+        content: built.content,
+        ..small.clone()
+    };
+    let store = &files.inner().store;
+    assert_eq!(store.insert(&scope(), FILES, &large).await, Ok(true));
+    drop(pinned);
+    let garbage = chunks_of(&put(&bed, "other", &noise(300_000, 2)).await);
+    put(&bed, "other", b"replaced").await;
+    // The last copy may still be on its way. Nobody reads the list: it would stay in memory.
+    while counts(&bed, &[list]).await != [1, 1, 1] {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    while counts(&bed, &[list]).await != [0, 0, 0] {
+        bed.clock.pass(GRACE + LEASE);
+        for node in &bed.nodes {
+            let store = node.files.blobs().store();
+            store.collect(&[list], u64::MAX).await.expect("collected");
+        }
+    }
+
+    // A node that does not answer may have the list.
+    bed.stop(2).await;
+    let unknown = files.collector().pass().await;
+    assert!(
+        matches!(unknown, Err(StorageError::Unavailable(_))),
+        "{unknown:?}"
+    );
+    bed.restart(2, false).await;
+    bed.clock.pass(GRACE + LEASE);
+    assert!(bed.collect().await > 0);
+    assert_eq!(counts(&bed, &garbage).await, [0, 0, 0]);
+    let whole = read(&files, &small).await;
+    assert_eq!(whole.as_deref(), Ok(&b"small"[..]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_download_goes_on_when_its_old_file_is_replaced() {
+    let bed = Bed::new(1).await;
+    let files = &bed.nodes[0].files;
+    // With the grace period of a real node.
+    let short = files.collector();
+    let collector = Collector::new(
+        short.blobs.clone(),
+        short.manifests.clone(),
+        short.map.clone(),
+        short.clock.clone(),
+        24 * HOUR,
+    );
+    let content = noise(1_000_000, 1);
+    let old = put(&bed, "f", &content).await;
+    bed.clock.pass(48 * HOUR);
+    assert_eq!(collector.pass().await, Ok(0));
+    bed.clock.pass(7 * HOUR);
+    put(&bed, "f", b"new").await;
+    for _ in 0..6 {
+        assert_eq!(collector.pass().await, Ok(0));
+        let counted = collector.count().await.expect("counted");
+        assert_eq!(counted.past_grace, 0);
+        let whole = read(files, &old).await;
+        assert_eq!(whole.as_deref(), Ok(&content[..]));
+        bed.clock.pass(HOUR);
+    }
+    let chunks = chunks_of(&old).len() as u64;
+    let counted = collector.count().await.expect("counted");
+    assert_eq!((counted.past_grace, counted.within_grace), (chunks, 0));
+    assert_eq!(collector.pass().await, Ok(chunks));
+    assert!(read(files, &old).await.is_err());
+    let counted = collector.count().await.expect("counted");
+    assert_eq!(counted, Unnamed::default());
+}

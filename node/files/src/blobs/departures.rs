@@ -1,0 +1,244 @@
+//! Whether files can do without nodes that are leaving: what audits say of it, and when the next one is due.
+//!
+//! A node that is leaving holds nothing any more as far as the layout goes, so an audit brings what it has to those that stay. It
+//! may go when an audit of each group has found or made every copy. What may go wrong in between, and what closes it:
+//!
+//! * **A manifest is committed behind the place that the audit has reached.** If its upload began when its node knew who is
+//!   leaving, its chunks are durable without them (`spread`). Uploads that began earlier are asked for at the beginning of the
+//!   audit (`uploads`): while any of them goes on, it does not count, and another one follows when they have ended.
+//! * **Only the leaving node has a chunk, and does not answer for a moment.** Then the chunk counts as one that is still to be
+//!   copied. It is given up, as lost, when the node has kept silent for [`SILENCE_MAX`]: it is dead, and a dead node must be
+//!   removable whatever it had.
+//! * **The leader of a group changes.** The new one knows of no audit, and begins one.
+//!
+//! Not closed is a commit that takes effect after its caller has given it up. Its chunks have a copy on another node at least,
+//! and the audit that follows every removal makes the others.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::{Duration, Instant};
+
+use yunbase_consensus_types::GroupId;
+use yunbase_net::peer_proto::GroupFiles;
+
+/// How long a node that is leaving must have kept silent before nobody waits for what only it may have: longer than a restart
+/// takes.
+const SILENCE_MAX: Duration = Duration::from_secs(10);
+/// Least pause before a group is looked at again of which copies could not be made. It is as long as the last look at least, so
+/// that looking takes no more than half of the time.
+const PAUSE_MIN: Duration = Duration::from_secs(2);
+
+/// What an audit has found out about the groups that this node leads while nodes were leaving.
+#[derive(Default)]
+pub(super) struct Departures {
+    looks: BTreeMap<GroupId, Look>,
+    /// Since when nodes that are leaving have not answered.
+    silent_since: HashMap<u64, Instant>,
+}
+
+/// An audit of a group.
+struct Look {
+    /// Who was leaving when it began.
+    leaving: Vec<u64>,
+    files: GroupFiles,
+    /// Before then there is no use in another one.
+    again_at: Instant,
+}
+
+/// Whether another audit is due for those who want to leave.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Due {
+    /// There is nothing to find out at this moment.
+    No,
+    /// As soon as no older upload goes on.
+    AfterUploads,
+    /// At once.
+    Now,
+}
+
+/// What the nodes answer when they are asked for older uploads: a number for each node that is leaving, or nothing.
+pub(super) type Answers = BTreeMap<u64, Option<Vec<u64>>>;
+
+/// How many uploads may still name chunks on a node that is leaving and lives. Those that are dead are not waited for: their
+/// copies are gone as it is.
+pub(super) fn older_uploads(leaving: &[u64], answers: &Answers) -> u64 {
+    let lives = |node: &u64| answers.get(node).is_some_and(Option::is_some);
+    if !leaving.iter().any(lives) {
+        return 0;
+    }
+    let of = |(node, answer): (&u64, &Option<Vec<u64>>)| match answer {
+        Some(counts) => {
+            let counted = leaving.iter().zip(counts);
+            let counted = counted.filter(|(leaves, _)| lives(leaves));
+            counted.map(|(_, count)| *count).max().unwrap_or(0)
+        }
+        // Who knows what goes on there.
+        None => u64::from(!leaving.contains(node)),
+    };
+    answers.iter().map(of).sum()
+}
+
+impl Departures {
+    /// Nodes have been asked: notes which of those that are leaving keep silent.
+    pub(super) fn heard(&mut self, leaving: &[u64], answers: &Answers, now: Instant) {
+        let is_silent = |node: &u64| answers.get(node).is_none_or(Option::is_none);
+        self.silent_since
+            .retain(|node, _| leaving.contains(node) && is_silent(node));
+        for node in leaving.iter().copied().filter(is_silent) {
+            self.silent_since.entry(node).or_insert(now);
+        }
+    }
+
+    /// Whether what only these nodes may have is given up.
+    pub(super) fn are_given_up<'a>(
+        &self,
+        mut nodes: impl Iterator<Item = &'a u64>,
+        now: Instant,
+    ) -> bool {
+        nodes.all(|node| {
+            let since = self.silent_since.get(node);
+            since.is_some_and(|since| now.duration_since(*since) >= SILENCE_MAX)
+        })
+    }
+
+    /// An audit has ended that began at `began` when `leaving` were. `missing` are the copies of each group that could not be
+    /// made; of one that it did not get through there is none.
+    pub(super) fn note(
+        &mut self,
+        leaving: &[u64],
+        older_uploads: u64,
+        missing: &BTreeMap<GroupId, Option<u64>>,
+        began: Instant,
+        now: Instant,
+    ) {
+        self.looks.clear();
+        if leaving.is_empty() {
+            return;
+        }
+        let again_at = now + now.duration_since(began).max(PAUSE_MIN);
+        for (group, missing) in missing {
+            let without = match missing {
+                Some(0) if older_uploads == 0 => leaving.to_vec(),
+                _ => Vec::new(),
+            };
+            let files = GroupFiles {
+                group: group.0,
+                without,
+                missing_copies: missing.unwrap_or(0),
+                older_uploads,
+            };
+            let look = Look {
+                leaving: leaving.to_vec(),
+                files,
+                again_at,
+            };
+            self.looks.insert(*group, look);
+        }
+    }
+
+    /// Whether the files of groups that this node leads have to be looked at for those that are `leaving`.
+    pub(super) fn due(&self, led: &BTreeSet<GroupId>, leaving: &[u64], now: Instant) -> Due {
+        let of_group = |group: &GroupId| {
+            let Some(look) = self.looks.get(group) else {
+                return Due::Now;
+            };
+            if leaving.iter().any(|node| !look.leaving.contains(node)) {
+                return Due::Now;
+            }
+            let is_done = leaving.iter().all(|node| look.files.without.contains(node));
+            match is_done || now < look.again_at {
+                true => Due::No,
+                false if look.files.older_uploads > 0 && look.files.missing_copies == 0 => {
+                    Due::AfterUploads
+                }
+                false => Due::Now,
+            }
+        };
+        let dues: Vec<Due> = match leaving.is_empty() {
+            true => Vec::new(),
+            false => led.iter().map(of_group).collect(),
+        };
+        let wanted = [Due::Now, Due::AfterUploads];
+        let first = wanted.into_iter().find(|due| dues.contains(due));
+        first.unwrap_or(Due::No)
+    }
+
+    /// What is known of each group.
+    pub(super) fn files(&self) -> Vec<GroupFiles> {
+        self.looks.values().map(|look| look.files.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GROUP: GroupId = GroupId(1);
+
+    fn answers(of: &[(u64, Option<&[u64]>)]) -> Answers {
+        let of = of.iter();
+        of.map(|(node, answer)| (*node, answer.map(<[u64]>::to_vec)))
+            .collect()
+    }
+
+    #[test]
+    fn uploads_are_waited_for_where_a_living_node_leaves() {
+        let (none, one): (&[u64], &[u64]) = (&[0], &[1]);
+        let of = |answered: &[(u64, Option<&[u64]>)]| older_uploads(&[3], &answers(answered));
+        assert_eq!(of(&[(1, Some(none)), (2, Some(none)), (3, Some(none))]), 0);
+        assert_eq!(of(&[(1, Some(one)), (2, Some(none)), (3, Some(one))]), 2);
+        assert_eq!(of(&[(1, None), (2, Some(none)), (3, Some(none))]), 1);
+        assert_eq!(of(&[(1, Some(one)), (2, None), (3, None)]), 0, "it is dead");
+        // Two that are leaving, and one of them lives.
+        let two = answers(&[(1, Some(&[4, 0])), (2, None), (3, Some(&[5, 0]))]);
+        assert_eq!(older_uploads(&[2, 3], &two), 0);
+    }
+
+    #[test]
+    fn a_look_counts_when_it_got_through_and_found_everything() {
+        let (began, led) = (Instant::now(), BTreeSet::from([GROUP]));
+        let ended = began + Duration::from_secs(30);
+        let later = ended + Duration::from_secs(30);
+        let mut departures = Departures::default();
+        assert_eq!(departures.due(&led, &[], began), Due::No, "nobody leaves");
+        assert_eq!(departures.due(&led, &[3], began), Due::Now);
+        for (missing, uploads, next) in [
+            (None, 0, Due::Now),
+            (Some(2), 0, Due::Now),
+            (Some(2), 1, Due::Now),
+            (Some(0), 1, Due::AfterUploads),
+            (Some(0), 0, Due::No),
+        ] {
+            let found = BTreeMap::from([(GROUP, missing)]);
+            departures.note(&[3], uploads, &found, began, ended);
+            let files = departures.files();
+            assert_eq!(files[0].without == [3], next == Due::No, "{files:?}");
+            assert_eq!(departures.due(&led, &[3], ended), Due::No, "a pause");
+            assert_eq!(departures.due(&led, &[3], later), next, "{files:?}");
+        }
+        assert_eq!(departures.due(&led, &[3, 4], ended), Due::Now, "one more");
+        let other = BTreeSet::from([GROUP, GroupId(2)]);
+        assert_eq!(departures.due(&other, &[3], ended), Due::Now, "elected");
+        departures.note(&[], 0, &BTreeMap::from([(GROUP, Some(0))]), began, ended);
+        assert!(departures.files().is_empty());
+    }
+
+    #[test]
+    fn a_silent_node_is_given_up_after_a_while() {
+        let now = Instant::now();
+        let (silent, back) = (
+            answers(&[(1, Some(&[0])), (3, None)]),
+            answers(&[(3, Some(&[0]))]),
+        );
+        let mut departures = Departures::default();
+        let given_up = |departures: &Departures, nodes: &[u64], after: Duration| {
+            departures.are_given_up(nodes.iter(), now + after)
+        };
+        departures.heard(&[3], &silent, now);
+        departures.heard(&[3], &silent, now + SILENCE_MAX / 2);
+        assert!(!given_up(&departures, &[3], SILENCE_MAX / 2));
+        assert!(given_up(&departures, &[3], SILENCE_MAX));
+        assert!(!given_up(&departures, &[3, 1], SILENCE_MAX), "1 stays");
+        departures.heard(&[3], &back, now + SILENCE_MAX);
+        assert!(!given_up(&departures, &[3], SILENCE_MAX * 2));
+    }
+}

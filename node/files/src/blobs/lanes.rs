@@ -1,0 +1,198 @@
+//! Small puts to one holder travel together: those that come while calls are under way go with the next one.
+//!
+//! A small file is one chunk for each of its holders, and a call costs a holder more than a chunk does. So callers that wait
+//! anyway share calls, as they share syncs; one alone goes at once.
+
+use std::collections::{HashMap, VecDeque};
+
+use parking_lot::Mutex;
+use tokio::sync::oneshot;
+use yunbase_chunkstore::{Chunk, UploadId};
+
+use super::peers::HolderError;
+use super::{Blobs, here};
+
+/// Calls to a holder at once: one is on its way while the holder syncs another.
+const CALLS_MAX: usize = 2;
+/// Bytes that go with one call, unless the first put has more.
+const CALL_BYTES_MAX: usize = 1 << 20;
+/// Chunks that go with one call: fewer than a call may have.
+const CALL_CHUNKS_MAX: usize = 1024;
+/// Puts that wait before those are dropped whose callers have gone: they are all that a caller does not hold itself.
+const WAITING_SWEPT: usize = 1024;
+
+/// Puts on their way, by holder.
+#[derive(Default)]
+pub(super) struct Lanes(Mutex<HashMap<u64, Lane>>);
+
+#[derive(Default)]
+struct Lane {
+    waiting: VecDeque<Waiting>,
+    calls: usize,
+    /// Puts that may wait until the next sweep.
+    sweep_at: usize,
+}
+
+struct Waiting {
+    puts: Vec<(UploadId, Chunk)>,
+    answer: oneshot::Sender<Result<(), HolderError>>,
+}
+
+impl Waiting {
+    fn bytes(&self) -> usize {
+        self.puts.iter().map(|(_, chunk)| chunk.bytes().len()).sum()
+    }
+}
+
+impl Lanes {
+    /// Adds a put; whether a further call has to be made for it.
+    fn add(&self, holder: u64, put: Waiting) -> bool {
+        let mut lanes = self.0.lock();
+        let lane = lanes.entry(holder).or_default();
+        if lane.waiting.len() >= lane.sweep_at.max(WAITING_SWEPT) {
+            lane.waiting.retain(|put| !put.answer.is_closed());
+            // Not again before as many have come as were left.
+            lane.sweep_at = 2 * lane.waiting.len();
+        }
+        lane.waiting.push_back(put);
+        let is_due = lane.calls < CALLS_MAX;
+        lane.calls += usize::from(is_due);
+        is_due
+    }
+
+    /// What goes with the next call; without any, the caller has ended.
+    fn next(&self, holder: u64) -> Vec<Waiting> {
+        let mut lanes = self.0.lock();
+        let Some(lane) = lanes.get_mut(&holder) else {
+            return Vec::new();
+        };
+        let (mut next, mut bytes, mut chunks) = (Vec::new(), 0, 0);
+        while let Some(put) = lane.waiting.pop_front() {
+            if put.answer.is_closed() {
+                continue;
+            }
+            bytes += put.bytes();
+            chunks += put.puts.len();
+            if !next.is_empty() && (bytes > CALL_BYTES_MAX || chunks > CALL_CHUNKS_MAX) {
+                lane.waiting.push_front(put);
+                break;
+            }
+            next.push(put);
+        }
+        if next.is_empty() {
+            lane.calls -= 1;
+            if lane.calls == 0 {
+                lanes.remove(&holder);
+            }
+        }
+        next
+    }
+
+    /// All that waits for a holder that does not answer.
+    fn give_up(&self, holder: u64) -> VecDeque<Waiting> {
+        let mut lanes = self.0.lock();
+        let lane = lanes.get_mut(&holder);
+        lane.map(|lane| std::mem::take(&mut lane.waiting))
+            .unwrap_or_default()
+    }
+}
+
+impl Blobs {
+    /// Stores few bytes at a holder, durably, with what others store there at this moment. They share its refusal too.
+    pub(super) async fn put_together(
+        &self,
+        holder: u64,
+        puts: Vec<(UploadId, Chunk)>,
+    ) -> Result<(), HolderError> {
+        let (answer, answered) = oneshot::channel();
+        if self.inner.lanes.add(holder, Waiting { puts, answer }) {
+            let blobs = self.clone();
+            tokio::spawn(async move { blobs.serve_lane(holder).await });
+        }
+        answered.await.unwrap_or_else(|_| {
+            Err(HolderError::Unreachable(
+                "this node is shutting down".to_owned(),
+            ))
+        })
+    }
+
+    /// Makes calls to a holder until nothing waits for it.
+    async fn serve_lane(&self, holder: u64) {
+        loop {
+            let mut together = self.inner.lanes.next(holder);
+            if together.is_empty() {
+                return;
+            }
+            let taken = together.iter_mut().map(|put| std::mem::take(&mut put.puts));
+            let puts: Vec<(UploadId, Chunk)> = taken.flatten().collect();
+            let outcome = match holder == self.inner.node {
+                true => here::put(&self.inner.store, &puts).await,
+                false => self.inner.peers.put(holder, &puts).await,
+            };
+            let mut answered = VecDeque::from(together);
+            if let Err(HolderError::Unreachable(_)) = &outcome {
+                // Who waits for its turn would only learn the same, as long after.
+                answered.extend(self.inner.lanes.give_up(holder));
+            }
+            for put in answered {
+                // Who is gone did not need the answer.
+                let _ = put.answer.send(outcome.clone());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn put(bytes: usize) -> (Waiting, oneshot::Receiver<Result<(), HolderError>>) {
+        let (answer, answered) = oneshot::channel();
+        let chunk = Chunk::new(vec![0; bytes].into()).unwrap();
+        let puts = vec![(UploadId(1), chunk)];
+        (Waiting { puts, answer }, answered)
+    }
+
+    #[test]
+    fn what_waits_goes_together_and_within_bounds() {
+        let lanes = Lanes::default();
+        let mut callers = Vec::new();
+        let mut add = |bytes| {
+            let (put, caller) = put(bytes);
+            callers.push(caller);
+            lanes.add(7, put)
+        };
+        assert!(add(10), "one alone goes at once");
+        assert_eq!(lanes.next(7).len(), 1);
+        assert!(add(20));
+        assert!(!add(30), "two calls are enough");
+        assert!(!add(CALL_BYTES_MAX));
+        assert!(!add(40));
+        drop(callers.remove(2));
+        assert_eq!(lanes.next(7).len(), 1, "one has gone, the next is too much");
+        assert_eq!(lanes.next(7).len(), 1);
+        assert_eq!(lanes.next(7).len(), 1);
+        for _ in 0..CALLS_MAX {
+            assert!(lanes.next(7).is_empty());
+        }
+        assert!(lanes.0.lock().is_empty());
+    }
+
+    #[test]
+    fn who_has_gone_is_forgotten_before_too_many_wait() {
+        let lanes = Lanes::default();
+        let mut callers = Vec::new();
+        for number in 0..3 * WAITING_SWEPT {
+            let (put, caller) = put(1);
+            lanes.add(7, put);
+            if number % 8 == 0 {
+                callers.push(caller);
+            }
+        }
+        let waiting = lanes.0.lock()[&7].waiting.len();
+        assert!(
+            waiting >= callers.len() && waiting < 2 * WAITING_SWEPT,
+            "{waiting}"
+        );
+    }
+}

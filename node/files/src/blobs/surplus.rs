@@ -1,0 +1,113 @@
+//! Removes copies that no longer belong on this node: another one has joined and taken over a share, or this one stood in for a
+//! holder that was down.
+//!
+//! What must not happen is that several nodes rely on each other's copy and delete their own, when they do not know the same
+//! members for a moment. So before a node removes a copy it has every holder *pin* the chunk, which counts as a put there: none of
+//! them deletes it before its grace has passed again, whatever it thinks of its own place. One that has deleted it already says so,
+//! and the copy here stays. The same holds for an upload that finds the chunk here: it is told so either before, which counts as
+//! a put, or after, and then it is not here any more.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use futures::future::join_all;
+use parking_lot::Mutex;
+use yunbase_chunkstore::placement::Layout;
+use yunbase_chunkstore::{ChunkHash, UploadId};
+
+use super::Blobs;
+use super::here::Throttle;
+use crate::error::{StorageError, StorageResult};
+
+/// Copies that are removed at once.
+const STEP: usize = 1024;
+
+/// What it takes to remove copies.
+pub(super) struct Surplus {
+    /// The layout of the last look, and when it was first seen, in milliseconds since 1970.
+    seen: Mutex<Option<(Arc<Layout>, u64)>>,
+    /// What is removed costs holders a write each, so it goes at the pace at which copies are made.
+    pace: Throttle,
+}
+
+impl Surplus {
+    pub(super) fn new(bytes_per_second: u64) -> Self {
+        Self {
+            seen: Mutex::default(),
+            pace: Throttle::new(bytes_per_second),
+        }
+    }
+
+    /// The layout, if it has been the same for long enough and nobody is leaving: what a node that leaves has is copied first.
+    pub(super) fn settled_layout(&self, blobs: &Blobs, now_ms: u64) -> Option<Arc<Layout>> {
+        let layout = blobs.inner.layout.get();
+        let calm_ms = blobs.inner.limits.layout_calm.as_millis() as u64;
+        let mut seen = self.seen.lock();
+        match &*seen {
+            Some((known, since_ms)) if Arc::ptr_eq(known, &layout) => {
+                let is_calm = since_ms.saturating_add(calm_ms) <= now_ms;
+                let is_settled = is_calm && layout.copies() > 0 && layout.idle().next().is_none();
+                is_settled.then_some(layout)
+            }
+            _ => {
+                *seen = Some((layout, now_ms));
+                None
+            }
+        }
+    }
+
+    /// Removes those of `hashes` that all their holders have, this node being none of them, and that were last put more than
+    /// the grace period before `as_of_ms`; says how many.
+    pub(super) async fn remove(
+        &self,
+        blobs: &Blobs,
+        layout: &Layout,
+        hashes: &[ChunkHash],
+        as_of_ms: u64,
+    ) -> StorageResult<u64> {
+        let mut removed = 0;
+        // One that does not answer would not for the next step either.
+        let mut silent = HashSet::new();
+        for part in hashes.chunks(STEP) {
+            let mut places: HashMap<u64, Vec<usize>> = HashMap::new();
+            for (number, hash) in part.iter().enumerate() {
+                if layout.holders(hash).any(|holder| silent.contains(&holder)) {
+                    continue;
+                }
+                for holder in layout.holders(hash) {
+                    places.entry(holder).or_default().push(number);
+                }
+            }
+            let upload = UploadId(rand::random());
+            let asked = places
+                .into_iter()
+                .map(|(holder, numbers)| blobs.pin_at(holder, upload, part, numbers));
+            let mut copies = vec![0; part.len()];
+            let mut bytes = 0;
+            for (found, failure) in join_all(asked).await {
+                for (number, size) in found {
+                    if let Some(copies) = copies.get_mut(number) {
+                        *copies += 1;
+                    }
+                    bytes += u64::from(size);
+                }
+                silent.extend(failure.map(|(holder, _)| holder));
+            }
+            let known = part.iter().zip(copies);
+            let surplus: Vec<ChunkHash> = known
+                .filter_map(|(hash, copies)| (copies == layout.copies()).then_some(*hash))
+                .collect();
+            // That what they have counts as put now is enough.
+            blobs.end(upload);
+            if !surplus.is_empty() {
+                let collected = blobs.inner.store.collect(&surplus, as_of_ms).await;
+                let collected =
+                    collected.map_err(|error| StorageError::Unavailable(error.to_string()))?;
+                removed += collected.deleted as u64;
+            }
+            // Each holder has told the sizes.
+            self.pace.pass(bytes / layout.copies().max(1) as u64).await;
+        }
+        Ok(removed)
+    }
+}

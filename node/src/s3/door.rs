@@ -1,0 +1,83 @@
+//! What the operations of the S3 port share.
+
+use std::sync::Arc;
+
+use s3s::{S3Result, s3_error};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use yunbase_base::call::KeyDirectory;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_files::files::Files;
+use yunbase_files::record::FileRecord;
+
+use super::auth::{Asked, Keyring};
+use super::error;
+
+/// The region that this S3 says it is in, as every S3 must be in one. Requests may be signed for any.
+pub(super) const REGION: &str = "us-east-1";
+
+/// Files as buckets of S3: environments are buckets, paths are keys.
+#[derive(Clone)]
+pub struct S3Door {
+    pub(super) files: Files,
+    pub(super) keyring: Keyring,
+    pub(super) map: SharedMap,
+    uploads: Arc<Semaphore>,
+    downloads: Arc<Semaphore>,
+}
+
+impl S3Door {
+    /// A door to `files` for the keys of `keys`; `map` lists the environments.
+    pub fn new(
+        files: Files,
+        keys: Arc<dyn KeyDirectory>,
+        map: SharedMap,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
+        let (uploads, downloads) = (files.limits().uploads_max, files.limits().downloads_max);
+        Self {
+            files,
+            keyring: Keyring::new(keys, clock),
+            map,
+            uploads: Arc::new(Semaphore::new(uploads)),
+            downloads: Arc::new(Semaphore::new(downloads)),
+        }
+    }
+
+    /// The right to one more upload.
+    pub(super) fn upload_permit(&self) -> S3Result<OwnedSemaphorePermit> {
+        self.uploads.clone().try_acquire_owned().map_err(|_| {
+            s3_error!(
+                SlowDown,
+                "too many concurrent uploads on this node; retry later"
+            )
+        })
+    }
+
+    /// The right to one more download.
+    pub(super) fn download_permit(&self) -> S3Result<OwnedSemaphorePermit> {
+        self.downloads.clone().try_acquire_owned().map_err(|_| {
+            s3_error!(
+                SlowDown,
+                "too many concurrent downloads on this node; retry later"
+            )
+        })
+    }
+
+    /// The object of a key.
+    pub(super) async fn object(
+        &self,
+        asked: &Asked,
+        bucket: &str,
+        key: &str,
+        version: Option<&str>,
+    ) -> S3Result<FileRecord> {
+        error::check_version(version)?;
+        let path = error::existing_path(key)?;
+        let found = self.files.stat(&asked.scope(bucket), &path).await;
+        found.map_err(error::told)?.ok_or_else(error::no_such_key)
+    }
+}
+
+#[cfg(test)]
+mod tests;
