@@ -45,22 +45,13 @@ mod command;
 pub mod config;
 pub mod console;
 pub mod data_service;
-pub mod disk_space;
-pub mod forward;
 pub mod functions;
 pub mod gateway;
-pub mod group_runtime;
 pub mod json_api;
-pub mod leader_hints;
-pub mod maintenance;
 pub mod metrics;
 pub mod node;
-pub mod router;
 pub mod s3;
-pub mod sessions;
-pub mod state_bridge;
 pub mod surface;
-pub mod transactions;
 
 // Paths of release 0.1.0.
 mod released_paths;

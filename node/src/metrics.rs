@@ -13,9 +13,9 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::{DiskRoom, Host, LogEngine, NodeId};
 use yunbase_net::health::Health;
 use yunbase_realtime::metrics::Counters;
+use yunbase_router::Router;
 
 use crate::functions::NodeFunctions;
-use crate::router::Router;
 use crate::surface::peer::resident_bytes;
 
 /// The node as `/readyz` and `/metrics` show it.

@@ -49,6 +49,9 @@ use yunbase_net::peers::{EndpointFactory, MemberDoor, PeerAddresses};
 use yunbase_net::tls::NodeCertificates;
 use yunbase_net::{cors, health, http, lanes};
 use yunbase_realtime as realtime;
+use yunbase_router::disk_space::{self, Reserve};
+use yunbase_router::forward::{ForwardPool, ForwardServer};
+use yunbase_router::{Router, RouterHandle, maintenance};
 
 use self::beginning::{found, found_groups, open_groups, start_host};
 use self::opened::Opened;
@@ -62,15 +65,12 @@ use crate::cluster::standing::{self, WasRemoved};
 use crate::cluster::{join, reconcile, removal};
 use crate::config::Config;
 use crate::data_service::DataService;
-use crate::disk_space::{self, Reserve};
-use crate::forward::{ForwardPool, ForwardServer};
 use crate::functions::{EngineOptions, FunctionParts, NodeFunctions};
 use crate::json_api::JsonApi;
 use crate::metrics::{NodeHealth, Wanted};
-use crate::router::{Router, RouterHandle};
 use crate::s3::{self, S3Door};
 use crate::surface::peer::PeerCalls;
-use crate::{console, gateway, maintenance};
+use crate::{console, gateway};
 
 /// Largest message between peers.
 const PEER_MESSAGE_BYTES_MAX: usize = 64 << 20;

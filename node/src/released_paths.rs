@@ -6,6 +6,7 @@ pub use yunbase_base::{
     call, direct_io, durable_file, identity, scan_threads, seal, spill, threads,
 };
 pub use yunbase_net::{multiplex, peer_proto, tls};
+pub use yunbase_router::{disk_space, leader_hints, maintenance, sessions, state_bridge};
 
 pub mod audit {
     pub use yunbase_auth::audit::*;
@@ -29,6 +30,16 @@ pub mod cli {
     pub use yunbase_cli::*;
 }
 
+pub mod forward {
+    pub use yunbase_net::peers::EndpointFactory;
+    pub use yunbase_router::forward::*;
+}
+
+pub mod group_runtime {
+    pub use yunbase_base::call::RESOURCE_INSUFFICIENT;
+    pub use yunbase_router::group_runtime::*;
+}
+
 pub mod insight {
     pub use crate::api::insight::service::InsightService;
     pub use yunbase_insight::*;
@@ -48,6 +59,11 @@ pub mod operators {
 pub mod realtime {
     pub use crate::api::realtime::by_rules;
     pub use yunbase_realtime::*;
+}
+
+pub mod router {
+    pub use yunbase_base::transact::TransactionCall;
+    pub use yunbase_router::*;
 }
 
 pub mod rules {
@@ -70,4 +86,9 @@ pub mod storage {
         pub use yunbase_base::collections::FILES;
         pub use yunbase_files::record::*;
     }
+}
+
+pub mod transactions {
+    pub use yunbase_base::transact::{Step, Transact};
+    pub use yunbase_router::transactions::*;
 }

@@ -8,8 +8,7 @@ use bytes::Bytes;
 use tokio::sync::Semaphore;
 use yunbase_base::scan_threads::ScanError;
 use yunbase_consensus::applied_index;
-
-use crate::group_runtime::GroupRuntime;
+use yunbase_router::group_runtime::GroupRuntime;
 
 /// Longest that a digest may take, the wait for another included: a large state on a slow disk gets none.
 pub const DIGEST_TIMEOUT: Duration = Duration::from_secs(120);

@@ -14,8 +14,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::refresh;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_consensus::GroupId;
-
-use crate::router::Router;
+use yunbase_router::Router;
 
 /// The directory of a node.
 pub struct Directory {

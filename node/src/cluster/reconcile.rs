@@ -9,9 +9,8 @@ use tokio::sync::watch;
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::cluster::placement::{Members, Step, next_step};
 use yunbase_consensus::{GroupId, GroupStatus, MembershipChange, NodeId, Peer, Role};
-
-use crate::group_runtime::GroupRuntime;
-use crate::router::Router;
+use yunbase_router::Router;
+use yunbase_router::group_runtime::GroupRuntime;
 
 /// Pause when the last look found nothing to do.
 const IDLE_PAUSE: Duration = Duration::from_millis(1000);

@@ -20,10 +20,10 @@ use yunbase_base::cluster::placement::{Candidate, place, voters_to_be};
 use yunbase_base::cluster::records::{NODES, NodeRecord, REMOVED_NODES, RemovedNode};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_consensus::{GroupId, NodeId};
+use yunbase_router::Router;
 
 use super::files_left::{FilesLeft, files_left, room_lacking};
 use super::inspect::{Statements, best_views, own_views_of_leaders};
-use crate::router::Router;
 use crate::surface::peer::PeerCalls;
 
 /// Pause between looks whether a leaving node has left, on the leader of group 0.

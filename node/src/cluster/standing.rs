@@ -11,8 +11,8 @@ use tokio::sync::watch;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::DataDir;
 use yunbase_consensus::{GroupId, NodeId};
+use yunbase_router::Router;
 
-use crate::router::Router;
 use crate::surface::peer::PeerCalls;
 
 /// Pause between looks.

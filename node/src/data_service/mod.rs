@@ -12,20 +12,18 @@ use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 pub(crate) use wire::document;
 pub use wire::with_id;
-use yunbase_auth::grpc::{Admitted, admit};
-use yunbase_client::proto::data_server::{Data, DataServer};
-use yunbase_client::proto::{self, RequestFrame, ResponseFrame};
-
-pub use crate::router::{Leaders, OpenSessions, SessionFuture};
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::{Admitted, Door, admit};
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Call, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::identity::random_id;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::transact::Transact;
+use yunbase_client::proto::data_server::{Data, DataServer};
+use yunbase_client::proto::{self, RequestFrame, ResponseFrame};
 use yunbase_insight::Recorder;
 use yunbase_net::multiplex::{StreamLimits, serve};
 use yunbase_realtime::Realtime;
+use yunbase_router::{Leaders, OpenSessions};
 
 const CALL: &str = "/yunbase.v1.Data/Call";
 const EXECUTE: &str = "/yunbase.v1.Data/Execute";
@@ -243,3 +241,4 @@ impl Data for DataService {
 
 // Paths of release 0.1.0.
 pub use yunbase_auth::grpc::{Admitted, admit};
+pub use yunbase_router::{Leaders, OpenSessions, SessionFuture};

@@ -21,11 +21,11 @@ use yunbase_docdb::rocks_options::RocksShared;
 use yunbase_docdb::{Database, Options as DatabaseOptions};
 use yunbase_net::peers::PeerAddresses;
 use yunbase_net::tls::{Authority, NewKey, NodeCertificates};
+use yunbase_router::Router;
+use yunbase_router::group_runtime::GroupRuntime;
+use yunbase_router::state_bridge::DatabaseState;
 
 use crate::config::Config;
-use crate::group_runtime::GroupRuntime;
-use crate::router::Router;
-use crate::state_bridge::DatabaseState;
 
 /// Makes the first node of a new cluster: identity, authority and certificate, durable in an order in which a
 /// crash leaves either nothing that matters or all of it.

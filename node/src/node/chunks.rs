@@ -19,10 +19,10 @@ use yunbase_files::status::StatusBoard;
 use yunbase_files::{Files, StorageLimits};
 use yunbase_net::lanes;
 use yunbase_net::peers::PeerAddresses;
+use yunbase_router::Router;
 
 use crate::config::Config;
 use crate::gateway;
-use crate::router::Router;
 
 /// Damaged chunks that a scrub may report before somebody listens.
 const CORRUPT_QUEUE: usize = 1024;

@@ -12,10 +12,10 @@ use yunbase_files::Files;
 use yunbase_functions::Gateway;
 use yunbase_functions::limits::RunnerLimits;
 use yunbase_net::peers::EndpointFactory;
+use yunbase_router::Router;
 
 use crate::config::Config;
 use crate::functions::{EngineConfig, EngineOptions, FunctionDependencies};
-use crate::router::Router;
 
 /// [`FunctionDependencies`] with the router in place of the interfaces that it provides.
 pub struct FunctionParts {

@@ -12,11 +12,11 @@ use yunbase_net::peer_proto::{
     DigestRequest, DigestResponse, InspectRequest, InspectResponse, Replica,
 };
 use yunbase_net::peers::PeerAddresses;
+use yunbase_router::Router;
 
 use crate::cluster::digest::{DIGEST_TIMEOUT, DigestError, Digests, ReplicaState};
 use crate::cluster::inspect::{Inspect, Statements};
 use crate::functions::NodeFunctions;
-use crate::router::Router;
 
 /// A peer that does not answer a question about itself within this counts as not reachable.
 const INSPECT_TIMEOUT: Duration = Duration::from_millis(1500);

@@ -17,8 +17,8 @@ use yunbase_insight::limits::{SILENCE_MAX, TIERS};
 use yunbase_insight::recorder::Recorder;
 use yunbase_net::peer_proto::Levels;
 use yunbase_realtime::metrics::Counters;
+use yunbase_router::Router;
 
-use crate::router::Router;
 use crate::surface::peer::resident_bytes;
 
 /// Milliseconds between two looks.

@@ -12,10 +12,9 @@ use futures::future::BoxFuture;
 use yunbase_auth::Auth;
 use yunbase_base::call::{Caller, Failure};
 use yunbase_realtime::access::{Access, Grant, KeysOnly, Standing};
+use yunbase_router::Router;
 use yunbase_rules::fill_in;
 use yunbase_rules::refusal::DENIED;
-
-use crate::router::Router;
 
 /// Longest that a decision may take.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(5);

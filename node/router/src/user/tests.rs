@@ -16,21 +16,21 @@ use yunbase_consensus::{
     ClusterId, GrpcNetwork, Host, HostOptions, LogEngine, LogOptions, Peer, RaftOptions,
     plain_endpoints,
 };
-use yunbase_docdb::memory::MemoryStore;
-use yunbase_docdb::{Database, Options};
+use yunbase_docdb_core::memory::MemoryStore;
+use yunbase_docdb_core::{Database, Options};
 use yunbase_net::peer_proto::forward_server;
 use yunbase_rules::testing::{ENV, find, found, insert, raw, remove, update_all, user};
 
 use super::*;
+use crate::RouterHandle;
 use crate::forward::{ForwardPool, ForwardServer};
 use crate::group_runtime::GroupRuntime;
-use crate::router::RouterHandle;
 use crate::state_bridge::DatabaseState;
 
 const GROUP: GroupId = GroupId(1);
 
-pub(in crate::router) struct Side {
-    pub(in crate::router) router: Arc<Router>,
+pub(crate) struct Side {
+    pub(crate) router: Arc<Router>,
     _host: Host,
 }
 
@@ -85,14 +85,14 @@ async fn side(id: u64, folder: &Path, forward: ForwardPool) -> Side {
     }
 }
 
-pub(in crate::router) struct Pair {
-    pub(in crate::router) near: Side,
+pub(crate) struct Pair {
+    pub(crate) near: Side,
     /// Has no replica.
-    pub(in crate::router) far: Side,
+    pub(crate) far: Side,
     _folder: tempfile::TempDir,
 }
 
-pub(in crate::router) async fn pair() -> Pair {
+pub(crate) async fn pair() -> Pair {
     let folder = tempfile::tempdir().expect("a folder");
     let nowhere = ForwardPool::new(Arc::new(|_| Err("no peers".to_owned())));
     let near = side(1, folder.path(), nowhere).await;
@@ -119,11 +119,7 @@ pub(in crate::router) async fn pair() -> Pair {
     }
 }
 
-pub(in crate::router) async fn call(
-    side: &Side,
-    caller: Caller,
-    op: Op,
-) -> Result<OpReply, Failure> {
+pub(crate) async fn call(side: &Side, caller: Caller, op: Op) -> Result<OpReply, Failure> {
     RouterHandle(side.router.clone())
         .execute(Call {
             caller,
@@ -137,18 +133,14 @@ pub(in crate::router) async fn call(
         .await
 }
 
-pub(in crate::router) async fn as_admin(side: &Side, op: Op) -> OpReply {
+pub(crate) async fn as_admin(side: &Side, op: Op) -> OpReply {
     let caller = Caller::Administrator {
         key_id: "AK".into(),
     };
     call(side, caller, op).await.expect("done")
 }
 
-pub(in crate::router) async fn as_user(
-    side: &Side,
-    name: &str,
-    op: Op,
-) -> Result<OpReply, Failure> {
+pub(crate) async fn as_user(side: &Side, name: &str, op: Op) -> Result<OpReply, Failure> {
     call(side, Caller::User(Arc::new(user(name))), op).await
 }
 

@@ -12,12 +12,12 @@ use yunbase_base::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, check
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::transact::{Step, TransactionCall};
-use yunbase_docdb::op::{Op, OpReply};
-use yunbase_docdb::transaction::RequiredDocument;
+use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_docdb_core::transaction::RequiredDocument;
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::{Denial, subject_of};
 
-use super::Router;
+use crate::Router;
 use crate::forward::ForwardError;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure};
 use crate::transactions::{CONFLICT, FAIL, Registry, conflict};
@@ -174,5 +174,4 @@ fn signed_in(user: &EndUser) -> Result<RequiredDocument, Failure> {
 }
 
 #[cfg(test)]
-#[path = "transaction_test.rs"]
 mod tests;

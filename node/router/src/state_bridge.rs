@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::sync::watch;
 use yunbase_consensus::{Command, StateMachine};
-use yunbase_docdb::{Database, Entry};
+use yunbase_docdb_core::{Database, Entry};
 
 /// A database as the state machine of a group.
 pub struct DatabaseState {

@@ -6,6 +6,3 @@ mod server;
 
 pub use client::{ForwardError, ForwardPool};
 pub use server::{ForwardServer, Leader};
-
-// Paths of release 0.1.0.
-pub use yunbase_net::peers::EndpointFactory;

@@ -2,7 +2,7 @@
 //!
 //! A transaction reads through the ordinary, linearizable read path, keeps its writes to itself, and ends in one command
 //! that the group's state machine carries out only if everything that was read is still so
-//! ([`yunbase_docdb::transaction`]). Nothing is locked: others neither wait for a transaction nor notice it before its
+//! ([`yunbase_docdb_core::transaction`]). Nothing is locked: others neither wait for a transaction nor notice it before its
 //! commit. Its state lives on one node, whatever leads the group; the id names the node, and every other one passes
 //! requests on. When that node is gone, the transaction is, and nothing of it has happened.
 //!
@@ -45,6 +45,3 @@ pub(crate) fn conflict() -> Failure {
         Retry::Never,
     )
 }
-
-// Paths of release 0.1.0.
-pub use yunbase_base::transact::{Step, Transact};

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use yunbase_consensus::{LogEngine, Role};
 
+use crate::Router;
 use crate::group_runtime::{Attempt, GroupRuntime};
-use crate::router::Router;
 
 /// Pause between looks while nothing is to be done.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -104,7 +104,7 @@ async fn expire_documents(group: &GroupRuntime, turn: usize) {
 async fn propose(
     group: &GroupRuntime,
     what: &str,
-    pending: Result<Vec<Vec<u8>>, yunbase_docdb::Error>,
+    pending: Result<Vec<Vec<u8>>, yunbase_docdb_core::Error>,
 ) -> bool {
     let pending = match pending {
         Ok(pending) => pending,

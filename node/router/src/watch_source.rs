@@ -11,17 +11,17 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_consensus::GroupId;
-use yunbase_docdb::Position;
-use yunbase_docdb::change_log::{Changes, ChangesError};
-use yunbase_docdb::kv::StorageError;
-use yunbase_docdb::op::FindOp;
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::{Changes, ChangesError};
+use yunbase_docdb_core::kv::StorageError;
+use yunbase_docdb_core::op::FindOp;
 use yunbase_realtime::limits::Limits;
 use yunbase_realtime::query::WatchQuery;
 use yunbase_realtime::source::{ChangeSource, Sources, find_in};
 
 use crate::forward::codec::{ForwardBody, ForwardResponse};
 use crate::group_runtime::GroupRuntime;
-use crate::router::{Router, RouterHandle};
+use crate::{Router, RouterHandle};
 
 /// Pause between looks for news.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -236,7 +236,7 @@ fn read(group: &GroupRuntime, env: &str, body: ForwardBody, deadline: Instant) -
             },
             Err(ChangesError::TooOld { oldest }) => ForwardResponse::TooOld { oldest },
             Err(ChangesError::Storage(error)) => {
-                Failure::from(yunbase_docdb::Error::from(error)).into()
+                Failure::from(yunbase_docdb_core::Error::from(error)).into()
             }
         },
         _ => Failure::new("SYS_ERR", "the request is not a watch read", Retry::Never).into(),

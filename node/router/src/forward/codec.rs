@@ -9,9 +9,9 @@ use yunbase_base::call::{
     Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence, login_type_of,
 };
 use yunbase_base::transact::Step;
-use yunbase_docdb::change_log::Change;
-use yunbase_docdb::op::{FindOp, Op, OpReply};
-use yunbase_docdb::{Position, raw_bson};
+use yunbase_docdb_core::change_log::Change;
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_docdb_core::{Position, raw_bson};
 
 const MAGIC: u8 = 0xf0;
 const VERSION: u8 = 1;

@@ -12,9 +12,9 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout};
 use yunbase_base::call::{Call, Caller, Failure, ReadLevel, Retry};
 use yunbase_consensus::GroupId;
-use yunbase_docdb::op::Op;
+use yunbase_docdb_core::op::Op;
 
-use super::Router;
+use crate::Router;
 
 /// How long a probe may take: longer than an election (1.8 s), so that those who survive a leader do not count as cut off.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -5,18 +5,18 @@ use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::transact::TransactionCall;
-use yunbase_docdb::filter::within_write_budget;
-use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
-use yunbase_docdb::projection::Projection;
-use yunbase_docdb::sort::Sort;
-use yunbase_docdb::transaction::ReadQuery;
-use yunbase_docdb::update::{Update, UpdateContext, replace};
-use yunbase_docdb::{Error, ErrorCode, WritePlan};
+use yunbase_docdb_core::filter::within_write_budget;
+use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_docdb_core::projection::Projection;
+use yunbase_docdb_core::sort::Sort;
+use yunbase_docdb_core::transaction::ReadQuery;
+use yunbase_docdb_core::update::{Update, UpdateContext, replace};
+use yunbase_docdb_core::{Error, ErrorCode, WritePlan};
 
 use super::held::Held;
-use crate::router::Router;
-use crate::router::user::CHANGED;
+use crate::Router;
 use crate::transactions::{Open, Write, conflict};
+use crate::user::CHANGED;
 
 /// One operation inside a transaction.
 pub(super) struct InTransaction<'a> {

@@ -4,10 +4,10 @@ use tokio::sync::watch;
 use yunbase_base::leadership::{GroupLog, Lead, Led};
 use yunbase_base::mutant;
 use yunbase_consensus::GroupId;
-use yunbase_docdb::Position;
-use yunbase_docdb::change_log::{Changes, ChangesError};
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::{Changes, ChangesError};
 
-use super::Router;
+use crate::Router;
 use crate::group_runtime::GroupRuntime;
 
 impl Lead for Router {

@@ -1,15 +1,24 @@
-//! Any node takes any call: finds the group of its environment, reads here or has the leader write, and
-//! keeps trying within the deadline while leaders change.
+//! Routes each request to the Raft group of its environment. Reads run on the local replica; writes go to the leader,
+//! with retries until the deadline while leadership changes.
 //!
-//! Calls of end users are held to the access rules here, before anything is read or planned (`user`).
+//! A write gets a session and sequence number before its first attempt, the caller's or this node's, so a retry takes
+//! effect once. Requests of end users are checked against the access rules here, before anything is read or planned.
 //!
-//! A call that changes something carries an exactly-once name before its first attempt, the caller's own or
-//! one of this node's session, so every retry here is safe whatever became of the attempt before.
+//! This crate also owns each group's runtime, open transactions and index maintenance. It must never parse credentials or
+//! a client protocol: it receives an authenticated [`Call`].
 
 mod contact;
+pub mod disk_space;
+pub mod forward;
+pub mod group_runtime;
+pub mod leader_hints;
 mod leadership;
+pub mod maintenance;
 mod outcome;
+pub mod sessions;
+pub mod state_bridge;
 mod transaction;
+pub mod transactions;
 mod user;
 mod watch_source;
 
@@ -29,7 +38,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::FILES;
 use yunbase_base::transact::Transact;
 use yunbase_consensus::{DiskRoom, GroupId, NodeId};
-use yunbase_docdb::op::{Op, OpReply};
+use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::Recorder;
 use yunbase_rules::{Denials, RuleCache, Rules};
 
@@ -672,6 +681,3 @@ pub trait Leaders: Send + Sync + 'static {
     /// This node's contact with the group of `env`, if there is such an environment.
     fn contact(&self, env: &str) -> Option<Arc<Contact>>;
 }
-
-// Paths of release 0.1.0.
-pub use yunbase_base::transact::TransactionCall;

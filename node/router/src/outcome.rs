@@ -2,8 +2,8 @@
 
 use yunbase_base::call::{Failure, Retry};
 
-use super::user::CHANGED;
 use crate::group_runtime::Attempt;
+use crate::user::CHANGED;
 
 /// Something may have happened, and nobody knows.
 pub(super) fn unknown(reason: String) -> Failure {

@@ -17,11 +17,11 @@ use yunbase_base::spill::SpillFolder;
 use yunbase_consensus::{
     Barrier, Group, GroupId, GroupStatus, Leadership, NodeId, ProposeError, ReadError,
 };
-use yunbase_docdb::command::{
+use yunbase_docdb_core::command::{
     CommandReply, SessionSequence as StateSequence, decode_reply, open_session,
 };
-use yunbase_docdb::op::{Op, OpReply};
-use yunbase_docdb::{Budget, Database, Step, WritePlan, limits};
+use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_docdb_core::{Budget, Database, Step, WritePlan, limits};
 use yunbase_insight::{Ran, Recorder};
 
 /// Queries that scan run beside each other at most this many a group.
@@ -606,6 +606,3 @@ mod tests {
         }
     }
 }
-
-// Paths of release 0.1.0.
-pub use yunbase_base::call::RESOURCE_INSUFFICIENT;

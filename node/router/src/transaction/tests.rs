@@ -7,14 +7,14 @@ use bson::{Document, doc};
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::transact::{Step, TransactionCall};
-use yunbase_docdb::op::{FindOp, Op, OpReply};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::testing::{
     ENV, count, find, found, insert, raw, remove, set, update, update_all, upsert, user,
 };
 
-use crate::router::user::tests::{Pair, Side, as_admin, call, pair};
 use crate::transactions::{CONFLICT, NOT_EXIST};
+use crate::user::tests::{Pair, Side, as_admin, call, pair};
 
 fn administrator() -> Caller {
     Caller::Administrator {

@@ -8,13 +8,13 @@ use std::sync::Arc;
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
-use yunbase_docdb::Error;
-use yunbase_docdb::filter::{Filter, FilterContext, within_write_budget};
-use yunbase_docdb::limits::{
+use yunbase_docdb_core::Error;
+use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
+use yunbase_docdb_core::limits::{
     TRANSACTION_BYTES_MAX, TRANSACTION_CONDITIONS_MAX, TRANSACTION_DOCUMENTS_MAX,
     TRANSACTION_QUERIES_MAX, TRANSACTION_QUERY_BYTES_MAX,
 };
-use yunbase_docdb::transaction::{
+use yunbase_docdb_core::transaction::{
     AccessVersion, CheckedTransaction, Fingerprint, ReadDocument, ReadQuery, RequiredDocument,
     Transaction, WrittenDocument, fingerprint, id_key,
 };
@@ -386,7 +386,7 @@ mod tests {
             collection: "c".into(),
             filter: rawdoc! {},
             now_ms: 0,
-            as_of: yunbase_docdb::Position::default(),
+            as_of: yunbase_docdb_core::Position::default(),
         };
         for _ in 0..TRANSACTION_QUERIES_MAX {
             set.note_query(query()).unwrap();

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Failure, malformed};
-use yunbase_docdb::op::Op;
-use yunbase_docdb::{Checks, Guard};
+use yunbase_docdb_core::op::Op;
+use yunbase_docdb_core::{Checks, Guard};
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::{Asker, Collections, Documents, InForce, Rules, enforce, subject_of};
 
@@ -59,7 +59,7 @@ impl Held {
         before: &RawDocument,
         after: RawDocumentBuf,
         collection: &str,
-    ) -> Result<RawDocumentBuf, yunbase_docdb::Error> {
+    ) -> Result<RawDocumentBuf, yunbase_docdb_core::Error> {
         match &self.guard {
             Some((guard, _)) => guard.kept(before, after, collection),
             None => Ok(after),

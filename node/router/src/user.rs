@@ -9,12 +9,12 @@ use futures::future::BoxFuture;
 use yunbase_base::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence};
 use yunbase_base::clock::now_ms;
 use yunbase_consensus::GroupId;
-use yunbase_docdb::op::{FindOp, Op, OpReply};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::limits::RECOMPILATIONS_MAX;
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::{Asker, Collections, Denial, Documents, InForce, Rules, enforce, subject_of};
 
-use super::Router;
+use crate::Router;
 
 /// How the database says that rules have changed since they were compiled.
 pub(super) const CHANGED: &str = "ACCESS_CHANGED";
@@ -304,5 +304,4 @@ impl Documents for GroupDocuments<'_> {
 }
 
 #[cfg(test)]
-#[path = "user_test.rs"]
 pub(crate) mod tests;
