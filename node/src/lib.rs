@@ -46,7 +46,6 @@ pub mod config;
 pub mod console;
 pub mod data_service;
 pub mod functions;
-pub mod gateway;
 pub mod json_api;
 pub mod metrics;
 pub mod node;

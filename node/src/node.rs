@@ -40,6 +40,7 @@ use yunbase_files::links::Links;
 use yunbase_files::status::StatusBoard;
 use yunbase_files::transfer::{self, TransferState};
 use yunbase_files::{FileDoor, StorageAccess};
+use yunbase_gateway as gateway;
 use yunbase_insight as insight;
 use yunbase_insight::PeerInsight;
 use yunbase_net::inside::Inside;
@@ -64,13 +65,13 @@ use crate::cluster::service::ClusterService;
 use crate::cluster::standing::{self, WasRemoved};
 use crate::cluster::{join, reconcile, removal};
 use crate::config::Config;
+use crate::console;
 use crate::data_service::DataService;
 use crate::functions::{EngineOptions, FunctionParts, NodeFunctions};
 use crate::json_api::JsonApi;
 use crate::metrics::{NodeHealth, Wanted};
 use crate::s3::{self, S3Door};
 use crate::surface::peer::PeerCalls;
-use crate::{console, gateway};
 
 /// Largest message between peers.
 const PEER_MESSAGE_BYTES_MAX: usize = 64 << 20;

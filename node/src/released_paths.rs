@@ -35,6 +35,15 @@ pub mod forward {
     pub use yunbase_router::forward::*;
 }
 
+pub mod gateway {
+    pub use yunbase_base::clock::{Clock, SystemClock};
+    pub use yunbase_base::ejson;
+    pub use yunbase_base::functions::call::FunctionDoor;
+    pub use yunbase_gateway::*;
+    pub use yunbase_net::large::LargeRequests;
+    pub use yunbase_net::limits::Limits;
+}
+
 pub mod group_runtime {
     pub use yunbase_base::call::RESOURCE_INSUFFICIENT;
     pub use yunbase_router::group_runtime::*;

@@ -1,0 +1,392 @@
+//! Around each request: permits, the deadline, the catching of panics, the access log.
+//!
+//! Whatever happens inside, the client gets an answer of the protocol, and by the deadline.
+
+use std::panic::AssertUnwindSafe;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::Response;
+use axum::http::request::Parts;
+use futures::FutureExt;
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_insight::Recorder;
+use yunbase_net::body::{self, HeldBody};
+use yunbase_net::large::LARGE_BODY_BYTES;
+use yunbase_net::{codes, head};
+
+use crate::envelope::{self, Answer};
+use crate::outgoing::Outgoing;
+use crate::{GatewayState, admin, functions, rest, storage, web};
+
+/// How a request is read and answered.
+#[derive(Debug, Clone, Copy)]
+enum Protocol {
+    /// Signed actions.
+    Admin,
+    /// Actions with an access token.
+    Web,
+    /// Paths and methods.
+    Rest,
+    /// The same, for files.
+    Storages,
+    /// The same, for functions.
+    Functions,
+}
+
+/// How long the door waits for a request that takes longer than others: as long as what it has called may take.
+#[derive(Clone, Default)]
+pub(super) struct Patience(Arc<Mutex<Option<Instant>>>);
+
+impl Patience {
+    /// Has the door wait until `until`.
+    pub(super) fn extend(&self, until: Instant) {
+        *self.0.lock() = Some(until);
+    }
+
+    fn until(&self, deadline: Instant) -> Instant {
+        self.0.lock().map_or(deadline, |until| until.max(deadline))
+    }
+}
+
+/// What the access log says about a request besides its outcome.
+#[derive(Debug, Default)]
+pub(super) struct Trace {
+    /// The public half of a key, or the id of a user.
+    pub(super) caller: String,
+    pub(super) env: String,
+    pub(super) action: String,
+}
+
+impl Trace {
+    /// Longest action that a log line repeats; all real ones are shorter.
+    const ACTION_CHARS_MAX: usize = 64;
+
+    /// Takes over a name that came from outside.
+    pub(super) fn name_action(&mut self, action: &str) {
+        let plain = action.chars().filter(char::is_ascii_graphic);
+        self.action = plain.take(Self::ACTION_CHARS_MAX).collect();
+    }
+}
+
+/// A request without its body.
+struct Head {
+    protocol: Protocol,
+    parts: Parts,
+    request_id: String,
+    deadline: Instant,
+}
+
+/// The gateway's state with its permits.
+pub(super) struct Door {
+    state: GatewayState,
+    requests: Semaphore,
+    body_memory: Arc<Semaphore>,
+    outgoing: Outgoing,
+}
+
+impl Door {
+    pub(super) fn new(state: GatewayState) -> Self {
+        Self {
+            requests: Semaphore::new(state.limits.requests_in_flight_max),
+            body_memory: Arc::new(Semaphore::new(state.limits.body_bytes_in_flight_max)),
+            outgoing: Outgoing::new(state.limits.answer_bytes_in_flight_max),
+            state,
+        }
+    }
+
+    async fn serve(self: Arc<Self>, protocol: Protocol, request: Request) -> Response<Body> {
+        let began = Instant::now();
+        let (mut parts, body) = request.into_parts();
+        parts.extensions.insert(Patience::default());
+        let request_id = head::request_id(&parts, self.state.limits.request_id_bytes_max);
+        let head = Arc::new(Head {
+            protocol,
+            parts,
+            request_id,
+            deadline: began + self.state.limits.request_deadline,
+        });
+        let mut trace = Trace::default();
+        let outcome = Box::pin(self.answer(&head, body, &mut trace)).await;
+        let answer_bytes = outcome.as_ref().map(|answer| answer.data.len());
+        log(
+            &self.state.recorder,
+            answer_bytes,
+            &head.request_id,
+            &trace,
+            began,
+        );
+        let respond = |outcome| match protocol {
+            Protocol::Admin | Protocol::Web => {
+                envelope::respond(&outcome, &head.request_id, &head.parts.headers)
+            }
+            Protocol::Rest | Protocol::Storages | Protocol::Functions => {
+                rest::respond(outcome, &head.request_id)
+            }
+        };
+        let held = self.outgoing.hold(respond(outcome)).await;
+        held.unwrap_or_else(|failure| respond(Err(failure)))
+    }
+
+    /// Has a function answer a request for one of its paths.
+    async fn access(self: Arc<Self>, request: Request) -> Response<Body> {
+        let began = Instant::now();
+        let (mut parts, body) = request.into_parts();
+        let patience = Patience::default();
+        parts.extensions.insert(patience.clone());
+        let (state, limits) = (&self.state, &self.state.limits);
+        let request_id = head::request_id(&parts, limits.request_id_bytes_max);
+        let request_id = request_id.as_str();
+        let deadline = began + limits.request_deadline;
+        let mut trace = Trace::default();
+        trace.name_action("functions.http");
+        let work = async {
+            let body = body::read(body, limits, &self.body_memory).await?;
+            match functions::serve(state, &parts, &body.bytes, request_id, &mut trace).await {
+                Err(failure) if failure.code == codes::INVALID_ENV => {
+                    state.keys.catch_up(deadline).await;
+                    functions::serve(state, &parts, &body.bytes, request_id, &mut trace).await
+                }
+                outcome => outcome,
+            }
+        };
+        let outcome = Box::pin(self.bounded(request_id, deadline, &patience, work)).await;
+        let outcome = match outcome {
+            Ok(response) => self.outgoing.hold(response).await,
+            refused => refused,
+        };
+        let answer_bytes = outcome.as_ref().map(|_| 0);
+        log(&state.recorder, answer_bytes, request_id, &trace, began);
+        outcome.unwrap_or_else(|failure| rest::respond(Err(failure), request_id))
+    }
+
+    /// Lets the content of a file through: only who asks and what it may do is found out here.
+    async fn pass(self: Arc<Self>, request: Request) -> Response<Body> {
+        let began = Instant::now();
+        let (parts, body) = request.into_parts();
+        let (state, limits) = (&self.state, &self.state.limits);
+        let request_id = head::request_id(&parts, limits.request_id_bytes_max);
+        let request_id = request_id.as_str();
+        let deadline = began + limits.request_deadline;
+        let mut trace = Trace::default();
+        let work = async {
+            match storage::admit(state, &parts, request_id, deadline, &mut trace).await {
+                Err(failure) if failure.code == codes::INVALID_ENV => {
+                    state.keys.catch_up(deadline).await;
+                    storage::admit(state, &parts, request_id, deadline, &mut trace).await
+                }
+                outcome => outcome,
+            }
+        };
+        let patience = Patience::default();
+        let admitted = Box::pin(self.bounded(request_id, deadline, &patience, work)).await;
+        let outcome = match (admitted, &state.transfers) {
+            (Ok(passage), Some(transfers)) => {
+                passage.open(transfers, &parts, body, request_id).await
+            }
+            (Ok(_), None) => Err(storage::no_files()),
+            (Err(failure), transfers) => {
+                if let Some(transfers) = transfers {
+                    transfers.refuse(&parts, body);
+                }
+                Err(failure)
+            }
+        };
+        // How much of a download the client will take is not known yet.
+        let answer_bytes = outcome.as_ref().map(|_| 0);
+        log(&state.recorder, answer_bytes, request_id, &trace, began);
+        outcome.unwrap_or_else(|failure| rest::respond(Err(failure), request_id))
+    }
+
+    /// Carries out a request: here, or aside when its body is large.
+    async fn carry_out(
+        self: &Arc<Self>,
+        head: &Arc<Head>,
+        body: &Arc<HeldBody>,
+        trace: &mut Trace,
+    ) -> Result<Answer, Failure> {
+        if body.bytes.len() < LARGE_BODY_BYTES {
+            return self.carry_out_here(head, &body.bytes, trace).await;
+        }
+        let (door, head, body) = (self.clone(), head.clone(), body.clone());
+        let aside = self.state.large_requests.run(async move {
+            let mut trace = Trace::default();
+            let outcome = door.carry_out_here(&head, &body.bytes, &mut trace).await;
+            (outcome, trace)
+        });
+        let (outcome, seen) = aside.await?;
+        *trace = seen;
+        outcome
+    }
+
+    async fn carry_out_here(
+        &self,
+        head: &Head,
+        body: &[u8],
+        trace: &mut Trace,
+    ) -> Result<Answer, Failure> {
+        let (state, parts, id) = (&self.state, &head.parts, head.request_id.as_str());
+        match head.protocol {
+            Protocol::Admin => admin::answer(state, parts, body, id, head.deadline, trace).await,
+            Protocol::Web => web::answer(state, parts, body, id, head.deadline, trace).await,
+            Protocol::Rest => rest::answer(state, parts, body, id, head.deadline, trace).await,
+            Protocol::Storages => {
+                storage::answer(state, parts, body, id, head.deadline, trace).await
+            }
+            Protocol::Functions => {
+                functions::answer(state, parts, body, id, head.deadline, trace).await
+            }
+        }
+    }
+
+    /// Carries out one request within its permits and its time.
+    async fn answer(
+        self: &Arc<Self>,
+        head: &Arc<Head>,
+        body: Body,
+        trace: &mut Trace,
+    ) -> Result<Answer, Failure> {
+        let work = async {
+            let body = Arc::new(body::read(body, &self.state.limits, &self.body_memory).await?);
+            match self.carry_out(head, &body, trace).await {
+                // Perhaps it was made on another node a moment ago. Nothing has happened yet.
+                Err(failure) if failure.code == codes::INVALID_ENV => {
+                    self.state.keys.catch_up(head.deadline).await;
+                    self.carry_out(head, &body, trace).await
+                }
+                outcome => outcome,
+            }
+        };
+        let work = Box::pin(work);
+        let patience = head.parts.extensions.get::<Patience>();
+        let patience = patience.cloned().unwrap_or_default();
+        self.bounded(&head.request_id, head.deadline, &patience, work)
+            .await
+    }
+
+    /// The outcome of `work` within the permits of the door and the time of the request.
+    async fn bounded<T>(
+        &self,
+        request_id: &str,
+        deadline: Instant,
+        patience: &Patience,
+        work: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        let Ok(_permit) = self.requests.try_acquire() else {
+            let message = "too many concurrent requests; retry later";
+            return Err(Failure::new(
+                codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
+                message,
+                Retry::Safe,
+            ));
+        };
+        let mut guarded = pin!(AssertUnwindSafe(work).catch_unwind());
+        let given_up = || patience.until(deadline) + self.state.limits.request_deadline_grace;
+        let outcome = loop {
+            match tokio::time::timeout_at(given_up().into(), &mut guarded).await {
+                // It has said meanwhile that it takes longer.
+                Err(_elapsed) if Instant::now() < given_up() => {}
+                outcome => break outcome,
+            }
+        };
+        match outcome {
+            Ok(Ok(outcome)) => outcome,
+            Ok(Err(_panic)) => {
+                tracing::error!(request_id, "a request panicked");
+                let message = format!("internal server error; report the request id {request_id}");
+                Err(Failure::new(codes::SYS_ERR, message, Retry::SameSequence))
+            }
+            Err(_elapsed) => {
+                let message =
+                    "the request timed out; if it was a write, it may or may not have been applied";
+                Err(Failure::new(
+                    codes::SERVER_TIMEOUT,
+                    message,
+                    Retry::SameSequence,
+                ))
+            }
+        }
+    }
+}
+
+/// `POST /admin`.
+pub(super) async fn admin(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+    door.serve(Protocol::Admin, request).await
+}
+
+/// `POST /web`.
+pub(super) async fn web(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+    door.serve(Protocol::Web, request).await
+}
+
+/// Everything below `/v1/database`.
+pub(super) async fn rest(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+    door.serve(Protocol::Rest, request).await
+}
+
+/// Everything below `/v1/storages`.
+pub(super) async fn storages(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+    if storage::is_content(&request) {
+        return door.pass(request).await;
+    }
+    door.serve(Protocol::Storages, request).await
+}
+
+/// `/v1/functions/{name}`.
+pub(super) async fn functions(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+    door.serve(Protocol::Functions, request).await
+}
+
+/// Everything below `/http`.
+pub(super) async fn http_access(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+    door.access(request).await
+}
+
+/// One line for each request, without any content of it, and one more in the figures.
+fn log(
+    recorder: &Recorder,
+    answer_bytes: Result<usize, &Failure>,
+    request_id: &str,
+    trace: &Trace,
+    began: Instant,
+) {
+    let (action, env, caller) = (
+        trace.action.as_str(),
+        trace.env.as_str(),
+        trace.caller.as_str(),
+    );
+    let took = began.elapsed();
+    let meter = recorder.meter(env);
+    meter.request_ended(took, answer_bytes.is_err());
+    let duration_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
+    match answer_bytes {
+        Ok(answer_bytes) => {
+            tracing::debug!(
+                request_id,
+                action,
+                env,
+                caller,
+                duration_us,
+                answer_bytes,
+                "request completed"
+            );
+        }
+        Err(failure) => {
+            let code = failure.code.as_ref();
+            tracing::info!(
+                request_id,
+                action,
+                env,
+                caller,
+                duration_us,
+                code,
+                "request rejected"
+            );
+        }
+    }
+}

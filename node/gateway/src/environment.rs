@@ -1,0 +1,70 @@
+//! Which environment a request acts on.
+//!
+//! What the request states comes first, then the one that its credentials are made for, then the one that its host
+//! names, then the only one that there is. A key made for one environment gets the same answer for every other,
+//! existing or not.
+
+use axum::http::request::Parts;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_net::{codes, head};
+
+use crate::GatewayState;
+
+/// What a request says about its environment apart from its credentials.
+#[derive(Debug, Default)]
+pub(super) struct Named {
+    stated: Option<String>,
+    by_host: Option<String>,
+}
+
+impl Named {
+    /// Reads the head of a request whose body states `in_body`.
+    pub(super) fn of(state: &GatewayState, parts: &Parts, in_body: Option<String>) -> Self {
+        let in_query = || head::query_value(parts.uri.query(), "env").map(str::to_owned);
+        // As in `demo.api.example.com`, but only where there is an environment of that name.
+        let label = head::host(parts).split_once('.').map(|(label, _)| label);
+        Self {
+            stated: in_body.or_else(in_query),
+            by_host: label
+                .filter(|label| state.keys.has_env(label))
+                .map(str::to_owned),
+        }
+    }
+
+    /// The environment meant, with credentials that are made for `own` (`None` = for all, or they do not say).
+    pub(super) fn settle(
+        self,
+        state: &GatewayState,
+        own: Option<String>,
+    ) -> Result<String, Failure> {
+        let env = self
+            .stated
+            .or(own)
+            .or(self.by_host)
+            .or_else(|| state.keys.only_env());
+        env.ok_or_else(|| {
+            let message = "the request does not specify an environment and several exist; pass `env` to init, or use a key scoped to one environment";
+            Failure::new(codes::INVALID_ENV, message, Retry::Never)
+        })
+    }
+}
+
+/// Refuses an environment that a key made for `own` does not open, and one that is not there.
+pub(super) fn check(state: &GatewayState, env: &str, own: Option<&str>) -> Result<(), Failure> {
+    if own.is_some_and(|own| own != env) {
+        let message =
+            "the key is not authorized for this environment; use a key for that environment";
+        return Err(Failure::new(
+            codes::PERMISSION_DENIED,
+            message,
+            Retry::Never,
+        ));
+    }
+    let is_name = env.len() <= state.limits.name_bytes_max && env != CLUSTER_ENV;
+    if !is_name || !state.keys.has_env(env) {
+        let message = "the environment does not exist; check `env`";
+        return Err(Failure::new(codes::INVALID_ENV, message, Retry::Never));
+    }
+    Ok(())
+}

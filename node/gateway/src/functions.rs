@@ -1,0 +1,262 @@
+//! Functions at the doors: `functions.invokeFunction` of `/admin` and `/web`, `POST /v1/functions/{name}`, and paths below `/http/{env}`
+//! that functions answer themselves.
+//!
+//! A call may take as long as its function, which can be minutes: the door waits for it, and for nothing else that long.
+
+mod http_access;
+
+use std::time::{Duration, Instant};
+
+use axum::http::HeaderValue;
+use axum::http::request::Parts;
+use bytes::Bytes;
+use serde_json::value::RawValue;
+
+pub(super) use http_access::serve;
+
+use yunbase_auth::operators::gate::Gate;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::depth::check_depth;
+use yunbase_base::ejson::write_json_string;
+use yunbase_base::functions::call::{FunctionCall, FunctionDoor, Source};
+use yunbase_base::functions::limits::TIMEOUT_S_MAX;
+use yunbase_base::roles::Action;
+use yunbase_net::body::Members;
+use yunbase_net::client_address::ClientAddress;
+use yunbase_net::{codes, head};
+
+use crate::actions::{self, CallContext};
+use crate::door::{Patience, Trace};
+use crate::envelope::Answer;
+use crate::params::{Params, wrong};
+use crate::rest::{Proving, credentials, method};
+use crate::{GatewayState, operator};
+
+/// The one action.
+const INVOKE: &str = "functions.invokeFunction";
+/// Longest that a door waits for a function: its own time limit, and some for a worker to be free.
+const CALL_MAX: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 30);
+/// Asks that a call run once, whoever asks again with the same value.
+const IDEMPOTENCY_KEY: &str = "idempotency-key";
+
+/// Whether an action is about functions.
+pub(super) fn is_action(name: &str) -> bool {
+    name.starts_with("functions.")
+}
+
+/// Carries out the action named `name`.
+pub(super) async fn dispatch(
+    state: &GatewayState,
+    parts: &Parts,
+    gate: &Gate,
+    name: &str,
+    params: &Params<'_>,
+    context: &CallContext<'_>,
+) -> Result<Answer, Failure> {
+    if name != INVOKE {
+        return Err(actions::unknown(name));
+    }
+    let function = params.text("function_name")?;
+    let function = function.ok_or_else(|| wrong("function_name", "a function name"))?;
+    let event = match params.raw("request_data") {
+        None => Bytes::new(),
+        // Text of JSON; what is JSON itself is taken too.
+        Some(raw) if raw.starts_with('"') => {
+            params.text("request_data")?.unwrap_or_default().into()
+        }
+        Some(raw) => Bytes::copy_from_slice(raw.as_bytes()),
+    };
+    let calling = Calling {
+        state,
+        parts,
+        gate,
+        context,
+        function,
+        qualifier: params.text("qualifier")?,
+    };
+    let result = calling.call(event).await.map_err(as_actions_spell_it)?;
+    let result = String::from_utf8_lossy(&result);
+    let parsed = head::query_value(parts.uri.query(), "parse") == Some("true");
+    Ok(Answer::object(|out| {
+        out.push_str(r#""response_data":"#);
+        match parsed {
+            true => out.push_str(&result),
+            false => write_json_string(out, &result),
+        }
+    }))
+}
+
+/// `POST /v1/functions/{name}`: the body is the event, the answer is the result.
+pub(super) async fn answer(
+    state: &GatewayState,
+    parts: &Parts,
+    body: &[u8],
+    request_id: &str,
+    deadline: Instant,
+    trace: &mut Trace,
+) -> Result<Answer, Failure> {
+    head::check_headers(&parts.headers, state.limits.header_bytes_max)?;
+    let credentials = credentials(parts)?;
+    let none = Members::from_entries(Vec::new());
+    let proving = Proving {
+        state,
+        parts,
+        body,
+        credentials,
+        members: &none,
+        now_unix_ms: state.clock.now_unix_ms(),
+    };
+    let identity = proving.identity(request_id, deadline, trace).await?;
+    trace.name_action(INVOKE);
+    let name = parts.uri.path().strip_prefix("/v1/functions/");
+    let name = name.filter(|name| !name.is_empty() && !name.contains('/'));
+    let name = name.ok_or_else(|| {
+        let message = "functions are called at `/v1/functions/{name}`";
+        Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never)
+    })?;
+    if method(parts) != "POST" {
+        let message = "functions must be called with POST; to use other methods, give the function a path and use `/http/{env}/{path}`";
+        return Err(Failure::new(
+            codes::METHOD_NOT_ALLOWED,
+            message,
+            Retry::Never,
+        ));
+    }
+    let gate = operator::gate(state, parts, identity.access);
+    let context = CallContext {
+        execute: &gate,
+        transactions: &gate,
+        caller: identity.caller,
+        env: identity.env,
+        deadline,
+        request_id,
+    };
+    let calling = Calling {
+        state,
+        parts,
+        gate: &gate,
+        context: &context,
+        function: name.to_owned(),
+        qualifier: head::text(&parts.headers, "x-qualifier").map(str::to_owned),
+    };
+    let result = calling.call(Bytes::copy_from_slice(body)).await?;
+    Ok(Answer::of(String::from_utf8_lossy(&result).into_owned()))
+}
+
+/// A call that a door makes for a client.
+struct Calling<'a> {
+    state: &'a GatewayState,
+    parts: &'a Parts,
+    gate: &'a Gate,
+    context: &'a CallContext<'a>,
+    function: String,
+    qualifier: Option<String>,
+}
+
+impl Calling<'_> {
+    async fn call(self, event: Bytes) -> Result<Bytes, Failure> {
+        let (env, request_id) = (&self.context.env, self.context.request_id);
+        self.gate.permit(Action::DataWrite, env, request_id).await?;
+        let door = door(self.state)?;
+        check_event(&event, self.state.limits.json_depth_max)?;
+        let key = self.parts.headers.get(IDEMPOTENCY_KEY);
+        let key = key.filter(|key| !key.is_empty());
+        let limits = &self.state.limits;
+        let call = FunctionCall {
+            env: env.clone(),
+            function: self.function,
+            qualifier: self.qualifier,
+            event,
+            source: Source::Call,
+            caller: self.context.caller.clone(),
+            depth: 0,
+            address: address_of(self.parts),
+            request_id: match key {
+                Some(key) => request_id_of(key, limits.request_id_bytes_max),
+                None => request_id.to_owned(),
+            },
+            once: key.is_some(),
+            deadline: wait_longer(self.parts),
+        };
+        Ok(door.calls.call(door.on_behalf(call)).await?.result)
+    }
+}
+
+/// The request id of a call with an idempotency key: the key itself where it is fit for one, else its digest. A new one would have the
+/// call run again.
+fn request_id_of(key: &HeaderValue, bytes_max: usize) -> String {
+    let text = key.to_str().ok();
+    let adopted = yunbase_base::ids::adopt_request_id(text, bytes_max);
+    match text == Some(adopted.as_str()) {
+        true => adopted,
+        false => blake3::hash(key.as_bytes()).to_hex().to_string(),
+    }
+}
+
+fn door(state: &GatewayState) -> Result<&FunctionDoor, Failure> {
+    state.functions.as_ref().ok_or_else(|| {
+        let message = "functions are not available on this node; use another node, or retry after this one has started";
+        Failure::new(codes::RESOURCE_NOT_INITIAL, message, Retry::Safe)
+    })
+}
+
+fn address_of(parts: &Parts) -> Option<std::net::IpAddr> {
+    let address = parts.extensions.get::<ClientAddress>();
+    address.map(|ClientAddress(address)| *address)
+}
+
+/// Has the door wait for a function; says until when.
+fn wait_longer(parts: &Parts) -> Instant {
+    let until = Instant::now() + CALL_MAX;
+    if let Some(patience) = parts.extensions.get::<Patience>() {
+        patience.extend(until);
+    }
+    until
+}
+
+/// Refuses an event that is no JSON: the function would be told something else than its caller has said.
+fn check_event(event: &[u8], depth_max: usize) -> Result<(), Failure> {
+    let bad = |why: String| {
+        let message = format!("the function input is not valid JSON: {why}");
+        Failure::new("FUNCTION_PARAM_INVALID", message, Retry::Never)
+    };
+    if event.trim_ascii().is_empty() {
+        return Ok(());
+    }
+    let text = std::str::from_utf8(event).map_err(|error| bad(error.to_string()))?;
+    check_depth(text, depth_max).map_err(|error| bad(error.to_string()))?;
+    let checked: Result<&RawValue, _> = serde_json::from_str(text);
+    checked.map(drop).map_err(|error| bad(error.to_string()))
+}
+
+/// The clients of the actions know one code for everything that a function can do wrong.
+fn as_actions_spell_it(failure: Failure) -> Failure {
+    if !failure.code.starts_with("FUNCTION_") {
+        return failure;
+    }
+    let code = match failure.code.as_ref() {
+        "FUNCTION_EXCEED_RESOURCE_LIMIT" => codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
+        _ => "FUNCTIONS_EXECUTE_FAIL",
+    };
+    let message = format!("{} ({})", failure.message, failure.code);
+    Failure::new(code, message, failure.retry)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_idempotency_key_names_one_call() {
+        let id = |key: &str| {
+            let key = HeaderValue::from_bytes(key.as_bytes()).unwrap();
+            request_id_of(&key, 64)
+        };
+        assert_eq!(id("order-1"), "order-1");
+        // As the draft of the header has them, and longer than an id may be.
+        for key in ["\"8e03978e\"", "订单 1", &"k".repeat(65)] {
+            assert_eq!(id(key), id(key), "{key}");
+            assert_ne!(id(key), id(&format!("{key}1")), "{key}");
+        }
+    }
+}

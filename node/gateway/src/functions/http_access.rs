@@ -1,0 +1,294 @@
+//! `/http/{env}/{path}`: a request of any method becomes the event of the function that the path belongs to, and what the function
+//! returns becomes the response.
+
+use std::time::Instant;
+
+use axum::body::Body;
+use axum::extract::Query;
+use axum::http::request::Parts;
+use axum::http::{HeaderName, HeaderValue, Response, StatusCode, header};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Map, Value, json};
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::system_store::Scope;
+use yunbase_net::{codes, head};
+
+use super::{address_of, door, wait_longer};
+use crate::GatewayState;
+use crate::door::Trace;
+
+/// Where such paths begin.
+const ROOT: &str = "/http/";
+/// Keeps pages of functions from acting as the console, which has the same address: they get an origin of their own. Where the
+/// environment has a host of its own (`demo.example.com`), there is no console.
+const SANDBOX: &str = "sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads";
+/// Headers that belong to one connection, or that say what the body's encoding here says.
+const NOT_PASSED_ON: [&str; 6] = [
+    "connection",
+    "content-length",
+    "keep-alive",
+    "transfer-encoding",
+    "upgrade",
+    "trailer",
+];
+
+/// Answers a request with the function that its path belongs to.
+pub(crate) async fn serve(
+    state: &GatewayState,
+    parts: &Parts,
+    body: &[u8],
+    request_id: &str,
+    trace: &mut Trace,
+) -> Result<Response<Body>, Failure> {
+    head::check_header_bytes(&parts.headers, state.limits.header_bytes_max)?;
+    let below = parts.uri.path().strip_prefix(ROOT).unwrap_or_default();
+    let (env, path) = below.split_once('/').unwrap_or((below, ""));
+    let is_name = env.len() <= state.limits.name_bytes_max;
+    if !is_name || env == yunbase_base::cluster::records::CLUSTER_ENV || !state.keys.has_env(env) {
+        let message =
+            "the environment does not exist; function paths have the form `/http/{env}/{path}`";
+        return Err(Failure::new(codes::INVALID_ENV, message, Retry::Never));
+    }
+    env.clone_into(&mut trace.env);
+    let door = door(state)?;
+    let scope = Scope {
+        env: env.to_owned(),
+        request_id: request_id.to_owned(),
+    };
+    let path = format!("/{path}");
+    let function = door
+        .paths
+        .function_of(&scope, &path)
+        .await?
+        .ok_or_else(|| {
+            let message =
+                "no function is mapped to this path; set a path when deploying the function";
+            Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never)
+        })?;
+    let call = FunctionCall {
+        env: env.to_owned(),
+        function,
+        qualifier: None,
+        event: event(parts, &path, body, env, request_id)?
+            .to_string()
+            .into(),
+        source: Source::Http,
+        caller: caller(state, parts, env, request_id).await,
+        depth: 0,
+        address: address_of(parts),
+        request_id: request_id.to_owned(),
+        once: false,
+        deadline: wait_longer(parts),
+    };
+    let answer = door.calls.call(call).await?;
+    let result = serde_json::from_slice(&answer.result).unwrap_or(Value::Null);
+    let mut response = response(result)?;
+    let headers = response.headers_mut();
+    if let Ok(id) = HeaderValue::from_str(request_id) {
+        headers.insert("x-request-id", id);
+    }
+    if head::env_of_host(parts) != Some(env) {
+        headers.append(
+            header::CONTENT_SECURITY_POLICY,
+            HeaderValue::from_static(SANDBOX),
+        );
+    }
+    Ok(response)
+}
+
+/// The user whose access token comes with the request, if it is in force; a function that is open to all may have other uses for the
+/// header.
+async fn caller(state: &GatewayState, parts: &Parts, env: &str, request_id: &str) -> Caller {
+    let token = head::text(&parts.headers, "authorization");
+    let token = token.and_then(|value| value.strip_prefix("Bearer "));
+    let user = token.and_then(|token| {
+        let now_ms = state.clock.now_unix_ms();
+        state.tokens.verify(env, token.trim(), now_ms).ok()
+    });
+    let Some(caller) = user.map(Caller::User) else {
+        return Caller::System;
+    };
+    let deadline = Instant::now() + state.limits.request_deadline;
+    match state
+        .check_session(&caller, env, request_id, deadline)
+        .await
+    {
+        Ok(()) => caller,
+        Err(_) => Caller::System,
+    }
+}
+
+fn event(
+    parts: &Parts,
+    path: &str,
+    body: &[u8],
+    env: &str,
+    request_id: &str,
+) -> Result<Value, Failure> {
+    let mut headers = Map::new();
+    for (name, value) in &parts.headers {
+        let value = String::from_utf8_lossy(value.as_bytes());
+        let value = match headers.get(name.as_str()).and_then(Value::as_str) {
+            Some(first) => format!("{first}, {value}"),
+            None => value.into_owned(),
+        };
+        headers.insert(name.as_str().to_owned(), value.into());
+    }
+    let Query(pairs) =
+        Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(|error| {
+            let message = format!("cannot parse the query string: {error}");
+            Failure::new(codes::INVALID_PARAM, message, Retry::Never)
+        })?;
+    let query: Map<String, Value> = pairs
+        .into_iter()
+        .map(|(name, value)| (name, value.into()))
+        .collect();
+    let (body, is_base64) = match std::str::from_utf8(body) {
+        Ok(text) => (text.to_owned(), false),
+        Err(_) => (STANDARD.encode(body), true),
+    };
+    let address = address_of(parts).map(|address| address.to_string());
+    Ok(json!({
+        "path": path,
+        "httpMethod": parts.method.as_str(),
+        "headers": headers,
+        "queryStringParameters": query,
+        "body": body,
+        "isBase64Encoded": is_base64,
+        "requestContext": {
+            "requestId": request_id,
+            "envId": env,
+            "sourceIp": address,
+            "host": head::host(parts),
+        },
+    }))
+}
+
+/// What a function returns, as a response: `{statusCode, headers, body, isBase64Encoded}`, or whatever else as the body itself.
+fn response(result: Value) -> Result<Response<Body>, Failure> {
+    let text = |value: String, kind: &'static str| {
+        let mut response = Response::new(Body::from(value));
+        let kind = HeaderValue::from_static(kind);
+        response.headers_mut().insert(header::CONTENT_TYPE, kind);
+        response
+    };
+    const JSON: &str = "application/json; charset=utf-8";
+    const PLAIN: &str = "text/plain; charset=utf-8";
+    let whole = match result {
+        Value::Null => {
+            let mut response = Response::new(Body::empty());
+            *response.status_mut() = StatusCode::NO_CONTENT;
+            return Ok(response);
+        }
+        Value::String(body) => return Ok(text(body, PLAIN)),
+        Value::Object(members) if members.get("statusCode").is_some_and(Value::is_u64) => members,
+        other => return Ok(text(other.to_string(), JSON)),
+    };
+    let status = whole.get("statusCode").and_then(Value::as_u64).unwrap_or(0);
+    let status = u16::try_from(status).ok();
+    let status = status.and_then(|status| StatusCode::from_u16(status).ok());
+    // Below 200 the response is not the last one, and a client would wait for ever.
+    let status = status.filter(|status| status.as_u16() >= 200);
+    let status = status.ok_or_else(|| wrong("its `statusCode` is not a valid HTTP status code"))?;
+    let is_base64 = whole.get("isBase64Encoded") == Some(&Value::Bool(true));
+    let mut response = match whole.get("body") {
+        None | Some(Value::Null) => Response::new(Body::empty()),
+        Some(Value::String(body)) if is_base64 => {
+            let bytes = STANDARD.decode(body);
+            let bytes = bytes
+                .map_err(|_| wrong("its `body` is marked as base64 but is not valid base64"))?;
+            Response::new(Body::from(bytes))
+        }
+        Some(Value::String(body)) => text(body.clone(), PLAIN),
+        Some(other) => text(other.to_string(), JSON),
+    };
+    *response.status_mut() = status;
+    if let Some(Value::Object(headers)) = whole.get("headers") {
+        for (name, value) in headers {
+            set_header(&mut response, name, value)?;
+        }
+    }
+    Ok(response)
+}
+
+fn set_header(response: &mut Response<Body>, name: &str, value: &Value) -> Result<(), Failure> {
+    let bad = || wrong(&format!("its header `{name}` is invalid"));
+    let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| bad())?;
+    if NOT_PASSED_ON.contains(&name.as_str()) {
+        return Ok(());
+    }
+    let values = match value {
+        Value::Array(several) => several.as_slice(),
+        one => std::slice::from_ref(one),
+    };
+    response.headers_mut().remove(&name);
+    for value in values {
+        let text = match value {
+            Value::String(text) => text.clone(),
+            other => other.to_string(),
+        };
+        let value = HeaderValue::from_str(&text).map_err(|_| bad())?;
+        response.headers_mut().append(&name, value);
+    }
+    Ok(())
+}
+
+fn wrong(what: &str) -> Failure {
+    let message = format!("the function returned an invalid HTTP response: {what}");
+    Failure::new("FUNCTION_INVOCATION_FAILED", message, Retry::Never)
+}
+
+#[cfg(test)]
+mod tests {
+    use http_body_util::BodyExt as _;
+
+    use super::*;
+
+    async fn sent(result: Value) -> (u16, Option<String>, Vec<u8>) {
+        let response = response(result).expect("a response");
+        let kind = response.headers().get(header::CONTENT_TYPE);
+        let kind = kind.and_then(|kind| kind.to_str().ok()).map(str::to_owned);
+        let status = response.status().as_u16();
+        let body = response.into_body().collect().await.expect("whole");
+        (status, kind, body.to_bytes().to_vec())
+    }
+
+    #[tokio::test]
+    async fn what_a_function_returns_becomes_a_response() {
+        assert_eq!(sent(Value::Null).await.0, 204);
+        let (_, kind, body) = sent(json!("<b>")).await;
+        assert_eq!(
+            (kind.as_deref(), body.as_slice()),
+            (Some("text/plain; charset=utf-8"), &b"<b>"[..])
+        );
+        let (_, _, body) = sent(json!({ "a": 1 })).await;
+        assert_eq!(body, br#"{"a":1}"#);
+        let whole = json!({
+            "statusCode": 201, "isBase64Encoded": true, "body": "AP8=",
+            "headers": { "Content-Type": "image/png", "Set-Cookie": ["a=1", "b=2"], "Content-Length": "9" },
+        });
+        let made = response(whole.clone()).expect("a response");
+        assert_eq!(made.headers().get_all("set-cookie").iter().count(), 2);
+        assert!(!made.headers().contains_key("content-length"));
+        assert_eq!(
+            sent(whole).await,
+            (201, Some("image/png".to_owned()), vec![0, 255])
+        );
+    }
+
+    #[test]
+    fn an_answer_that_is_no_response_is_an_error_of_the_function() {
+        for bad in [
+            json!({ "statusCode": 100 }),
+            json!({ "statusCode": 99999 }),
+            json!({ "statusCode": 200, "headers": { "a b": "x" } }),
+            json!({ "statusCode": 200, "headers": { "a": "x\ny" } }),
+            json!({ "statusCode": 200, "isBase64Encoded": true, "body": "%" }),
+        ] {
+            let refused = response(bad.clone()).expect_err("no response");
+            assert_eq!(refused.code, "FUNCTION_INVOCATION_FAILED", "{bad}");
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! The CloudBase HTTP protocol, as the official SDKs speak it: actions on `POST /admin` and `POST /web`, the REST
+//! endpoints under `/v1`, and HTTP access to functions.
+//!
+//! This crate turns an HTTP request into an authenticated [`Call`](yunbase_base::call::Call): it checks limits, signatures
+//! and tokens, and converts between EJSON and BSON. Each action is answered with HTTP 200 and one JSON object that carries
+//! a request id; each REST call with its own status and the same object.
+//!
+//! It must never access Raft or chunks directly. All work goes through the interfaces in [`GatewayState`].
+
+mod actions;
+mod admin;
+mod bearer;
+mod door;
+mod envelope;
+mod environment;
+mod functions;
+mod operator;
+mod outgoing;
+mod params;
+mod rest;
+mod signature;
+mod storage;
+mod web;
+mod ws_sign;
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::Router;
+use axum::routing::{any, post};
+use yunbase_auth::Auth;
+use yunbase_auth::operators::Operators;
+use yunbase_base::call::{Caller, Execute, Failure, KeyDirectory, TokenVerifier};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::FunctionDoor;
+use yunbase_base::transact::Transact;
+use yunbase_files::FileDoor;
+use yunbase_files::transfer::TransferState;
+use yunbase_insight::Recorder;
+use yunbase_net::large::LargeRequests;
+use yunbase_net::limits::Limits;
+use yunbase_realtime::Tickets;
+
+/// What the gateway needs from the node around it.
+#[derive(Clone)]
+pub struct GatewayState {
+    /// Carries out authenticated calls.
+    pub execute: Arc<dyn Execute>,
+    /// Knows keys and environments.
+    pub keys: Arc<dyn KeyDirectory>,
+    /// Judges the access tokens of end users.
+    pub tokens: Arc<dyn TokenVerifier>,
+    /// End users, for the actions that ask about them; `None` where there is no login.
+    pub auth: Option<Arc<Auth>>,
+    /// Operators and the audit log; `None` where there is no cluster.
+    pub operators: Option<Arc<Operators>>,
+    /// Keeps transactions.
+    pub transactions: Arc<dyn Transact>,
+    /// Files; `None` where there is no cluster.
+    pub files: Option<Arc<FileDoor>>,
+    /// Content of files, for the calls that carry it; `None` where there is no cluster.
+    pub transfers: Option<TransferState>,
+    /// Functions; `None` where there is no cluster.
+    pub functions: Option<FunctionDoor>,
+    /// Gives out tickets for sockets.
+    pub tickets: Tickets,
+    /// Where requests with a large body run.
+    pub large_requests: Arc<LargeRequests>,
+    /// Counts requests.
+    pub recorder: Arc<Recorder>,
+    /// Tells the time: signature windows and server dates.
+    pub clock: Arc<dyn Clock>,
+    /// Every bound of the gateway.
+    pub limits: Limits,
+}
+
+impl GatewayState {
+    /// Refuses an end user whose session has ended, on whatever node that was.
+    async fn check_session(
+        &self,
+        caller: &Caller,
+        env: &str,
+        request_id: &str,
+        deadline: Instant,
+    ) -> Result<(), Failure> {
+        let (Some(auth), Caller::User(user)) = (&self.auth, caller) else {
+            return Ok(());
+        };
+        let left = deadline.saturating_duration_since(Instant::now());
+        let scope = auth.scope(env, request_id, left, None)?;
+        Ok(auth.check_session(&scope, user).await?)
+    }
+}
+
+/// The routes of the doors: `POST /admin`, `POST /web`, everything below `/v1/database`, `/v1/storages` and `/v1/functions`, and
+/// the paths of functions below `/http`.
+pub fn router(state: GatewayState) -> Router {
+    let door = Arc::new(door::Door::new(state));
+    Router::new()
+        .route("/admin", post(door::admin))
+        .route("/web", post(door::web))
+        .route("/v1/database/{*path}", any(door::rest))
+        .route("/v1/storages/{*path}", any(door::storages))
+        .route("/v1/functions/{name}", any(door::functions))
+        .route("/http/{env}", any(door::http_access))
+        .route("/http/{env}/{*path}", any(door::http_access))
+        .with_state(door)
+}
+
+#[cfg(test)]
+mod documents_test;
+#[cfg(test)]
+mod fuzz_test;
+#[cfg(test)]
+mod rest_test;
+#[cfg(test)]
+mod router_test;
+#[cfg(test)]
+mod stand_in;
+#[cfg(test)]
+mod web_test;
