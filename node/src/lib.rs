@@ -45,7 +45,6 @@ mod command;
 pub mod config;
 pub mod console;
 pub mod data_service;
-pub mod functions;
 pub mod json_api;
 pub mod metrics;
 pub mod node;

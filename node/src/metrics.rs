@@ -11,11 +11,11 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::{DiskRoom, Host, LogEngine, NodeId};
+use yunbase_faas::NodeFunctions;
 use yunbase_net::health::Health;
 use yunbase_realtime::metrics::Counters;
 use yunbase_router::Router;
 
-use crate::functions::NodeFunctions;
 use crate::surface::peer::resident_bytes;
 
 /// The node as `/readyz` and `/metrics` show it.

@@ -35,6 +35,7 @@ use yunbase_base::identity::DataDir;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_consensus::{LogEngine, LogOptions};
 use yunbase_docdb::rocks_options::RocksShared;
+use yunbase_faas::{EngineOptions, NodeFunctions};
 use yunbase_files::blobs::server::ChunkService;
 use yunbase_files::links::Links;
 use yunbase_files::status::StatusBoard;
@@ -67,9 +68,9 @@ use crate::cluster::{join, reconcile, removal};
 use crate::config::Config;
 use crate::console;
 use crate::data_service::DataService;
-use crate::functions::{EngineOptions, FunctionParts, NodeFunctions};
 use crate::json_api::JsonApi;
 use crate::metrics::{NodeHealth, Wanted};
+use crate::node::functions::FunctionParts;
 use crate::s3::{self, S3Door};
 use crate::surface::peer::PeerCalls;
 

@@ -35,6 +35,23 @@ pub mod forward {
     pub use yunbase_router::forward::*;
 }
 
+pub mod functions {
+    pub use crate::node::functions::FunctionParts;
+    pub use yunbase_base::functions::call::{
+        self, CallFunctions, FunctionAnswer, FunctionCall, Source,
+    };
+    pub use yunbase_base::functions::keys::FunctionKeys;
+    pub use yunbase_base::functions::limits;
+    pub use yunbase_base::functions::paths::Paths;
+    pub use yunbase_faas::*;
+
+    pub mod record {
+        pub use yunbase_base::collections::VERSIONS;
+        pub use yunbase_base::functions::paths::{PATHS, PathRecord};
+        pub use yunbase_faas::record::*;
+    }
+}
+
 pub mod gateway {
     pub use yunbase_base::clock::{Clock, SystemClock};
     pub use yunbase_base::ejson;

@@ -26,11 +26,11 @@ use yunbase_client::proto::{
     SeriesRequest, SlowQueriesRequest, SourceFile, TryRulesRequest,
 };
 use yunbase_docdb::op::{FindOp, IndexField, IndexSpec, Op, OpReply, UpdateOp};
+use yunbase_faas::kit::Kit;
 use yunbase_insight::{Others, Recorder};
 
 use crate::api::insight::service::InsightService;
 use crate::api::rules::RulesService;
-use crate::functions::kit::Kit;
 
 /// Action, owner, developer, viewer: written down once more, so that a slip in the code's table is found.
 const EXPECTED: &[(&str, bool, bool, bool)] = &[

@@ -8,6 +8,7 @@ use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::DataDir;
+use yunbase_faas::{EngineConfig, EngineOptions, FunctionDependencies};
 use yunbase_files::Files;
 use yunbase_functions::Gateway;
 use yunbase_functions::limits::RunnerLimits;
@@ -15,7 +16,6 @@ use yunbase_net::peers::EndpointFactory;
 use yunbase_router::Router;
 
 use crate::config::Config;
-use crate::functions::{EngineConfig, EngineOptions, FunctionDependencies};
 
 /// [`FunctionDependencies`] with the router in place of the interfaces that it provides.
 pub struct FunctionParts {

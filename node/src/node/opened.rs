@@ -10,11 +10,11 @@ use yunbase_base::scan_threads::ScanThreads;
 use yunbase_chunkstore::Store;
 use yunbase_consensus::{Host, LogEngine};
 use yunbase_docdb::rocks_options::RocksShared;
+use yunbase_faas::NodeFunctions;
 use yunbase_net::inside::Inside;
 use yunbase_router::Router;
 
 use super::chunks::CLOSE_TIMEOUT;
-use crate::functions::NodeFunctions;
 
 /// Longest wait for groups to stop as they are: a disk that does not answer must not keep the node.
 const ABANDON_TIMEOUT: Duration = Duration::from_secs(1);

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use tonic::transport::Channel;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::{GroupId, NodeId};
+use yunbase_faas::NodeFunctions;
 use yunbase_files::status::StatusBoard;
 use yunbase_net::peer_proto::membership_client::MembershipClient;
 use yunbase_net::peer_proto::{
@@ -16,7 +17,6 @@ use yunbase_router::Router;
 
 use crate::cluster::digest::{DIGEST_TIMEOUT, DigestError, Digests, ReplicaState};
 use crate::cluster::inspect::{Inspect, Statements};
-use crate::functions::NodeFunctions;
 
 /// A peer that does not answer a question about itself within this counts as not reachable.
 const INSPECT_TIMEOUT: Duration = Duration::from_millis(1500);

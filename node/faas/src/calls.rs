@@ -1,0 +1,218 @@
+//! Calls of functions, from any door to a worker and back: on this node, or on another one when this one cannot run functions.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
+use yunbase_base::functions::limits::DEPTH_MAX;
+use yunbase_base::system_store::Scope;
+use yunbase_functions::{CallError, Completion, Ended, Reason};
+use yunbase_insight::{EndedCall, Recorder};
+
+use crate::engine::Engine;
+use crate::identity::Identities;
+use crate::logs::{CallLog, OK};
+use crate::metrics::CallMetrics;
+use crate::others::{Others, Ran};
+use crate::packages::Packages;
+use crate::record::LogRecord;
+use crate::registry::{Registry, Runnable};
+use crate::runs::Runs;
+
+/// Longest that a call waits for a worker before it begins.
+const START_MAX: Duration = Duration::from_secs(10);
+
+/// Runs functions for this node's doors.
+#[derive(Clone)]
+pub struct Calls(Arc<Parts>);
+
+/// What calls need.
+pub(crate) struct Parts {
+    pub(crate) registry: Registry,
+    pub(crate) packages: Packages,
+    pub(crate) engine: Engine,
+    pub(crate) identities: Identities,
+    pub(crate) runs: Runs,
+    pub(crate) log: CallLog,
+    pub(crate) metrics: CallMetrics,
+    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) others: Arc<Others>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) node: u64,
+}
+
+impl Calls {
+    pub(crate) fn new(parts: Parts) -> Self {
+        Self(Arc::new(parts))
+    }
+
+    pub(crate) fn parts(&self) -> &Parts {
+        &self.0
+    }
+
+    async fn answer(&self, call: FunctionCall) -> Result<FunctionAnswer, Failure> {
+        if call.depth >= DEPTH_MAX {
+            let message = format!(
+                "function call depth reached the limit of {DEPTH_MAX}; check for a loop of functions that call each other"
+            );
+            let code = "FUNCTION_EXCEED_RESOURCE_LIMIT";
+            return Err(Failure::new(code, message, Retry::Never));
+        }
+        let scope = Scope {
+            env: call.env.clone(),
+            request_id: call.request_id.clone(),
+        };
+        let qualifier = call.qualifier.as_deref();
+        let found = self.0.registry.find(&scope, &call.function, qualifier);
+        let runnable = found.await?;
+        if !call.once {
+            return self.run(&call, &runnable).await;
+        }
+        let run = || self.run(&call, &runnable);
+        self.0.runs.once(&scope, &call, run).await
+    }
+
+    async fn run(
+        &self,
+        call: &FunctionCall,
+        runnable: &Runnable,
+    ) -> Result<FunctionAnswer, Failure> {
+        match self.run_here(call, runnable).await {
+            Ran::Answered(outcome) => outcome,
+            Ran::Unable(why) => self.0.others.run(call, &why).await,
+        }
+    }
+
+    /// Runs what another node has asked this one to run.
+    pub(crate) async fn run_for_another(&self, call: &FunctionCall) -> Ran {
+        let scope = Scope {
+            env: call.env.clone(),
+            request_id: call.request_id.clone(),
+        };
+        let qualifier = call.qualifier.as_deref();
+        let found = self.0.registry.find(&scope, &call.function, qualifier);
+        match found.await {
+            Ok(runnable) => self.run_here(call, &runnable).await,
+            Err(failure) => Ran::Answered(Err(failure)),
+        }
+    }
+
+    async fn run_here(&self, call: &FunctionCall, runnable: &Runnable) -> Ran {
+        let parts = &self.0;
+        let runner = match parts.engine.runner().await {
+            Ok(runner) => runner,
+            Err(why) => return Ran::Unable(why),
+        };
+        let deadline = Instant::now() + START_MAX + runnable.worker.timeout;
+        let invocation = async {
+            parts.packages.ready(&runnable.version).await?;
+            let identities = &parts.identities;
+            identities.invocation(call, runnable, deadline).await
+        };
+        let invocation = match invocation.await {
+            Ok(invocation) => invocation,
+            Err(failure) => return Ran::Answered(Err(failure)),
+        };
+        let started_at_ms = parts.clock.now_unix_ms();
+        let outcome = runner.call(&runnable.worker, invocation).await;
+        let (ended, outcome) = match outcome {
+            Ok(Completion { result, ended }) => {
+                let version = runnable.version.number;
+                (ended, Ok(FunctionAnswer { result, version }))
+            }
+            Err(CallError {
+                reason: Reason::Unavailable(why),
+                ended: None,
+            }) => return Ran::Unable(why),
+            Err(error) => {
+                let ended = error.ended.map(|ended| *ended).unwrap_or_default();
+                (ended, Err(failure_of(&error.reason)))
+            }
+        };
+        let record = self.record(call, runnable, started_at_ms, ended, &outcome);
+        parts.metrics.count(&call.env, &record);
+        parts
+            .recorder
+            .function_ended(&call.env, &ended_call(&record));
+        parts.log.add(&call.env, record);
+        Ran::Answered(outcome)
+    }
+
+    fn record(
+        &self,
+        call: &FunctionCall,
+        runnable: &Runnable,
+        started_at_ms: i64,
+        ended: Ended,
+        outcome: &Result<FunctionAnswer, Failure>,
+    ) -> LogRecord {
+        let signed = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
+        let (outcome, message) = match outcome {
+            Ok(_) => (OK.to_owned(), String::new()),
+            Err(failure) => (failure.code.to_string(), failure.message.clone()),
+        };
+        LogRecord {
+            request_id: call.request_id.clone(),
+            function: call.function.clone(),
+            version: runnable.version.number,
+            started_at_ms,
+            took_us: i64::try_from(ended.took.as_micros()).unwrap_or(i64::MAX),
+            outcome,
+            message,
+            source: call.source,
+            cold: ended.is_cold,
+            memory_kib: signed(ended.memory_kib),
+            lines: ended.lines,
+            cut_bytes: signed(ended.cut_bytes),
+            node: signed(self.0.node),
+        }
+    }
+}
+
+impl CallFunctions for Calls {
+    fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+        // On its own: a function that has begun comes to its end, and into the log, also when its caller has gone.
+        let calls = self.clone();
+        let running = tokio::spawn(async move { calls.answer(call).await });
+        Box::pin(async move {
+            running.await.unwrap_or_else(|error| {
+                let message = format!("the call was aborted: {error}");
+                Err(Failure::new("SYS_ERR", message, Retry::SameSequence))
+            })
+        })
+    }
+}
+
+/// What callers are told: a function that has failed has run, and fails again; a call that found no worker may come again.
+pub(crate) fn failure_of(reason: &Reason) -> Failure {
+    let (code, retry) = match reason {
+        Reason::Threw { .. } | Reason::Exited(_) | Reason::BadResult(_) => {
+            ("FUNCTION_INVOCATION_FAILED", Retry::Never)
+        }
+        Reason::NotLoaded(_) => ("FUNCTION_STATUS_ABNORMAL", Retry::Never),
+        Reason::TimedOut(_) => ("FUNCTION_TIME_LIMIT_EXCEEDED", Retry::Never),
+        Reason::OutOfMemory(_) => ("FUNCTION_MEMORY_LIMIT_EXCEEDED", Retry::Never),
+        Reason::EventTooLarge { .. } => ("FUNCTION_PARAM_INVALID", Retry::Never),
+        Reason::Overloaded(_) | Reason::NotStarted(_) => {
+            ("FUNCTION_EXCEED_RESOURCE_LIMIT", Retry::Safe)
+        }
+        Reason::Unavailable(_) => ("FUNCTION_STATUS_ABNORMAL", Retry::Safe),
+        Reason::CutOff => ("FUNCTION_STATUS_ABNORMAL", Retry::SameSequence),
+    };
+    Failure::new(code, reason.to_string(), retry)
+}
+
+/// The part of a call's log record that the node's metrics use.
+fn ended_call(record: &LogRecord) -> EndedCall<'_> {
+    let took_us = u64::try_from(record.took_us).ok().filter(|us| *us > 0);
+    EndedCall {
+        function: &record.function,
+        at_ms: record.started_at_ms.saturating_add(record.took_us / 1_000),
+        took: took_us.map(Duration::from_micros),
+        error: (record.outcome != OK).then_some(record.outcome.as_str()),
+        is_cold: record.cold,
+    }
+}

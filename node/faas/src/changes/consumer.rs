@@ -1,0 +1,260 @@
+//! One trigger: follows the change log from where its document says, and moves that on.
+
+use std::sync::Arc;
+
+use serde_json::json;
+use tokio::task::{JoinError, JoinSet};
+use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio_util::sync::CancellationToken;
+use yunbase_base::call::Failure;
+use yunbase_base::functions::limits::{
+    CHANGES_READ_PAUSE, DRAIN_TIME, POSITION_BYTES, POSITION_IDLE, POSITION_PAUSE, RETRY_PAUSE_MIN,
+};
+use yunbase_base::system_store::{Kept, Scope};
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::ChangesError;
+use yunbase_docdb_core::kv::StorageError;
+
+use super::delivery::Delivery;
+use super::event::event;
+use super::ledger::{Ledger, Told};
+use super::log::{Read, SharedLog};
+use super::matching::Matcher;
+use super::place;
+use crate::background::Background;
+use crate::record::{CHANGES, ChangeRecord};
+
+/// Follows the trigger with this `id` until `ending` is cancelled, and returns once what it has begun has ended.
+pub(super) async fn follow(
+    background: Arc<Background>,
+    env: String,
+    log: Arc<SharedLog>,
+    id: String,
+    ending: CancellationToken,
+) {
+    let scope = Background::scope(&env, &id);
+    let kept = match background
+        .store
+        .get::<ChangeRecord>(&scope, CHANGES, &id)
+        .await
+    {
+        Ok(Some(kept)) => kept,
+        Ok(None) => return,
+        Err(error) => return tracing::warn!(env, trigger = id, %error, "failed to read a trigger"),
+    };
+    let record = kept.record.clone();
+    let matcher = Matcher::new(&env, &record.trigger);
+    let (matcher, position) = match (matcher, place::parse(&record.position)) {
+        (Ok(matcher), Some(position)) => (matcher, position),
+        (matcher, _) => {
+            let reason = matcher
+                .err()
+                .unwrap_or_else(|| "the trigger has no change log position".to_owned());
+            tracing::error!(
+                env,
+                trigger = id,
+                reason,
+                "trigger cannot run; redeploy its function"
+            );
+            return ending.cancelled().await;
+        }
+    };
+    let consumer = Consumer {
+        ledger: Ledger::at(position),
+        matcher: Arc::new(matcher),
+        delivery: Delivery::new(background.clone(), env, record, ending.clone()),
+        deliveries: JoinSet::new(),
+        background,
+        scope,
+        log,
+        kept,
+        saved_at: Instant::now(),
+        has_ended: false,
+        passed_bytes: 0,
+        ending,
+    };
+    consumer.run().await;
+}
+
+struct Consumer {
+    background: Arc<Background>,
+    scope: Scope,
+    log: Arc<SharedLog>,
+    /// The trigger's document as it was last read or written.
+    kept: Kept<ChangeRecord>,
+    ledger: Ledger,
+    matcher: Arc<Matcher>,
+    delivery: Arc<Delivery>,
+    deliveries: JoinSet<Option<Told>>,
+    saved_at: Instant,
+    /// Whether a change of the trigger has ended since.
+    has_ended: bool,
+    /// Bytes of the log that were read since.
+    passed_bytes: usize,
+    ending: CancellationToken,
+}
+
+impl Consumer {
+    async fn run(mut self) {
+        let mut news = self.log.news();
+        let ending = self.ending.clone();
+        let (mut is_behind, mut read_at) = (true, Instant::now());
+        while !ending.is_cancelled() {
+            let save_at = self.save_at();
+            tokio::select! {
+                () = ending.cancelled() => {}
+                Some(ended) = self.deliveries.join_next() => self.end(ended),
+                () = sleep_until(save_at.unwrap_or(read_at)), if save_at.is_some() => {
+                    if let Err(error) = self.save().await {
+                        tracing::warn!(env = self.scope.env, trigger = self.kept.record.id, %error, "failed to save the trigger position");
+                        self.saved_at = Instant::now() + RETRY_PAUSE_MIN;
+                    }
+                }
+                () = sleep_until(read_at), if is_behind && self.ledger.has_room() => {
+                    let seen = *news.borrow_and_update();
+                    let pause = match self.read().await {
+                        Ok(read) => {
+                            is_behind = read.has_more || read.as_of < seen;
+                            CHANGES_READ_PAUSE
+                        }
+                        Err(error) => {
+                            tracing::warn!(env = self.scope.env, trigger = self.kept.record.id, %error, "failed to read the change log");
+                            RETRY_PAUSE_MIN
+                        }
+                    };
+                    read_at = Instant::now() + pause;
+                }
+                changed = news.changed(), if !is_behind => match changed {
+                    Ok(()) => is_behind = true,
+                    // The replica has gone; whoever leads now goes on.
+                    Err(_) => ending.cancelled().await,
+                }
+            }
+        }
+        let late = Instant::now() + DRAIN_TIME;
+        while let Ok(Some(ended)) = timeout_at(late, self.deliveries.join_next()).await {
+            if let Ok(Some(told)) = ended {
+                self.ledger.end(&told);
+                self.has_ended = true;
+            }
+        }
+        if self.has_ended
+            && let Err(error) = self.save().await
+        {
+            tracing::debug!(env = self.scope.env, trigger = self.kept.record.id, %error, "failed to save the final trigger position");
+        }
+    }
+
+    /// Reads on, and begins with what concerns the trigger.
+    async fn read(&mut self) -> Result<Arc<Read>, ChangesError> {
+        let after = self.ledger.read();
+        let read = match self.log.read(after).await {
+            Err(ChangesError::TooOld { oldest }) => {
+                self.lose(after, oldest).await;
+                self.log.read(self.ledger.read()).await?
+            }
+            read => read?,
+        };
+        if read
+            .changes
+            .iter()
+            .any(|(_, change)| self.matcher.is_near(change))
+        {
+            let (matcher, found) = (self.matcher.clone(), read.clone());
+            let name = self.kept.record.trigger.name.clone();
+            let judge = move || {
+                let new = found.changes.iter().filter(|(at, _)| *at > after);
+                let wanted = new.filter(|(_, change)| matcher.wants(change));
+                let told = wanted.map(|(at, change)| Told::new(*at, change, event(&name, change)));
+                told.collect::<Vec<_>>()
+            };
+            let wanted = tokio::task::spawn_blocking(judge).await;
+            for told in wanted
+                .map_err(|error| StorageError::io("failed to filter changes", error.into()))?
+            {
+                if let Some(told) = self.ledger.add(told) {
+                    self.begin(told);
+                }
+            }
+        }
+        self.ledger.pass(read.next);
+        self.passed_bytes += read.bytes;
+        Ok(read)
+    }
+
+    fn begin(&mut self, told: Told) {
+        self.deliveries.spawn(self.delivery.clone().deliver(told));
+    }
+
+    fn end(&mut self, ended: Result<Option<Told>, JoinError>) {
+        match ended {
+            Ok(Some(told)) => {
+                self.has_ended = true;
+                if let Some(next) = self.ledger.end(&told) {
+                    self.begin(next);
+                }
+            }
+            // Only when everything ends.
+            Ok(None) => {}
+            Err(error) => {
+                tracing::error!(env = self.scope.env, trigger = self.kept.record.id, %error, "delivery of a change to a function was aborted");
+                self.ending.cancel();
+            }
+        }
+    }
+
+    /// Goes on where the log begins now, and leaves a letter about what is gone.
+    async fn lose(&mut self, after: Position, oldest: Position) {
+        let trigger = &self.kept.record.trigger;
+        let (after, up_to) = (place::text(after), place::text(oldest));
+        let event = json!({
+            "Type": "Database",
+            "TriggerName": trigger.name,
+            "Collection": trigger.collection,
+            "Lost": { "After": after, "UpTo": up_to },
+        });
+        let message = "the trigger fell too far behind and the change log no longer contains the changes between these positions; check the collection for missed changes";
+        let event = event.to_string().into();
+        let buried = self.delivery.bury(&event, &up_to, 0, message.to_owned());
+        if buried.await.is_some() {
+            self.ledger.pass(oldest);
+            self.has_ended = true;
+        }
+    }
+
+    /// When the position is to be written next, if it has moved.
+    fn save_at(&self) -> Option<Instant> {
+        if place::text(self.ledger.ended()) == self.kept.record.position {
+            return None;
+        }
+        let is_far = self.passed_bytes >= POSITION_BYTES;
+        let pause = match self.has_ended || is_far {
+            true => POSITION_PAUSE,
+            false => POSITION_IDLE,
+        };
+        Some(self.saved_at + pause)
+    }
+
+    async fn save(&mut self) -> Result<(), Failure> {
+        let (store, id) = (&self.background.store, &self.kept.record.id);
+        let moved = ChangeRecord {
+            position: place::text(self.ledger.ended()),
+            ..self.kept.record.clone()
+        };
+        let swapped = store.swap(&self.scope, CHANGES, id, &self.kept, moved);
+        match swapped.await? {
+            Some(kept) => {
+                self.kept = kept;
+                self.saved_at = Instant::now();
+                self.has_ended = false;
+                self.passed_bytes = 0;
+            }
+            // A deploy has written it, or another node that leads. What is another trigger now begins anew.
+            None => match store.get::<ChangeRecord>(&self.scope, CHANGES, id).await? {
+                Some(kept) if kept.record.trigger == self.kept.record.trigger => self.kept = kept,
+                _ => self.ending.cancel(),
+            },
+        }
+        Ok(())
+    }
+}

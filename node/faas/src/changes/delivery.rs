@@ -1,0 +1,156 @@
+//! One change on its way to the function: attempts, and what becomes of it when all have failed.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, CHANGES_AT_ONCE, CHANGES_PER_SECOND};
+
+use super::flow::Flow;
+use super::ledger::Told;
+use super::place;
+use crate::background::{Background, Pauses};
+use crate::record::{ChangeRecord, DEAD_LETTERS, DeadLetter};
+
+/// Gives changes to the function of one trigger.
+pub(super) struct Delivery {
+    background: Arc<Background>,
+    env: String,
+    record: ChangeRecord,
+    places: Semaphore,
+    flow: Mutex<Flow>,
+    /// Cancelled when nothing may begin any more.
+    ending: CancellationToken,
+}
+
+impl Delivery {
+    pub(super) fn new(
+        background: Arc<Background>,
+        env: String,
+        record: ChangeRecord,
+        ending: CancellationToken,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            background,
+            env,
+            record,
+            places: Semaphore::new(CHANGES_AT_ONCE),
+            flow: Mutex::new(Flow::new(tokio::time::Instant::now())),
+            ending,
+        })
+    }
+
+    /// Returns the change when the function has taken it, or is never to have it; `None` when another node or a later task must see
+    /// to it.
+    pub(super) async fn deliver(self: Arc<Self>, told: Told) -> Option<Told> {
+        let wait = self.flow.lock().take(tokio::time::Instant::now());
+        if !wait.is_zero() {
+            if self.flow.lock().warns(tokio::time::Instant::now()) {
+                tracing::warn!(
+                    env = self.env,
+                    trigger = self.record.id,
+                    "trigger exceeded {CHANGES_PER_SECOND} changes per second and is throttled to that rate; if the function writes to the collection that triggers it, add a filter that excludes those writes"
+                );
+            }
+            self.pause(wait).await?;
+        }
+        let position = place::text(told.position);
+        let (function, trigger) = (&self.record.function, &self.record.trigger);
+        let name = format!("change:{function}:{}:{position}", trigger.name);
+        let mut pauses = Pauses::of(&name);
+        let mut failed = 0;
+        let last = loop {
+            let place = tokio::select! {
+                place = self.places.acquire() => place.ok()?,
+                () = self.ending.cancelled() => return None,
+            };
+            // Each run has an id of its own: asked for again, the first one would answer with its failure.
+            let call = self.call(told.event.clone(), format!("{name}:{failed}"));
+            let outcome = self.background.functions.call(call).await;
+            drop(place);
+            let failure = match outcome {
+                Ok(_) => return Some(told),
+                Err(failure) => failure,
+            };
+            if failure.retry == Retry::Never {
+                failed += 1;
+                if failed > trigger.retries {
+                    break failure;
+                }
+            }
+            let pause = pauses.next();
+            tracing::debug!(env = self.env, name, %failure, ?pause, "retrying delivery of a change");
+            self.pause(pause).await?;
+        };
+        let (attempts, message) = (failed, last.to_string());
+        self.bury(&told.event, &position, attempts, message).await?;
+        Some(told)
+    }
+
+    /// Writes down what the function never had, until it is durable; `None` as in [`Self::deliver`].
+    pub(super) async fn bury(
+        &self,
+        event: &Bytes,
+        position: &str,
+        attempts: i64,
+        message: String,
+    ) -> Option<()> {
+        let letter = DeadLetter {
+            id: format!("{}/{position}", self.record.id),
+            function: self.record.function.clone(),
+            trigger: self.record.trigger.name.clone(),
+            event: String::from_utf8_lossy(event).into_owned(),
+            message,
+            attempts,
+            at: bson::DateTime::from_millis(self.background.clock.now_unix_ms()),
+        };
+        tracing::warn!(
+            env = self.env,
+            dead_letter = letter.id,
+            reason = letter.message,
+            "delivery of a change failed permanently; stored as a dead letter"
+        );
+        let mut pauses = Pauses::of(&letter.id);
+        while let Err(error) = self.write(&letter).await {
+            tracing::warn!(env = self.env, %error, "failed to write a dead letter; retrying");
+            self.pause(pauses.next()).await?;
+        }
+        Some(())
+    }
+
+    async fn write(&self, letter: &DeadLetter) -> Result<(), Failure> {
+        let scope = Background::scope(&self.env, &letter.id);
+        // One that is there already was written by an earlier attempt.
+        let store = &self.background.store;
+        store.insert(&scope, DEAD_LETTERS, letter).await?;
+        Ok(())
+    }
+
+    fn call(&self, event: Bytes, request_id: String) -> FunctionCall {
+        FunctionCall {
+            env: self.env.clone(),
+            function: self.record.function.clone(),
+            qualifier: None,
+            event,
+            source: Source::Change,
+            caller: Caller::System,
+            depth: 0,
+            address: None,
+            request_id,
+            once: true,
+            deadline: Instant::now() + BACKGROUND_CALL_TIME,
+        }
+    }
+
+    async fn pause(&self, time: Duration) -> Option<()> {
+        tokio::select! {
+            () = tokio::time::sleep(time) => Some(()),
+            () = self.ending.cancelled() => None,
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! What a function is told of a change.
+//!
+//! Documents are Extended JSON v2 in its relaxed form: numbers, texts and lists are plain, a date is
+//! `{"$date":"2026-01-02T03:04:05Z"}` and an ObjectId is `{"$oid":"…"}`. `EJSON.parse` of the package `bson` reads it.
+
+use bson::{Bson, Document, RawDocumentBuf};
+use bytes::Bytes;
+use serde_json::{Map, Value};
+use yunbase_base::functions::limits::EVENT_BYTES_MAX;
+use yunbase_docdb_core::change_log::Change;
+
+use super::matching::kind;
+use crate::background::time_text;
+
+/// The event of a change, as JSON. Where its documents make it too large the one before the change is left out, then the other
+/// one too, and `Truncated` says so.
+pub(super) fn event(trigger: &str, change: &Change) -> Bytes {
+    let id = change.id().and_then(|id| Bson::try_from(id).ok());
+    let mut event = Map::new();
+    let mut set = |name: &str, value: Value| event.insert(name.to_owned(), value);
+    set("Type", "Database".into());
+    set("TriggerName", trigger.into());
+    set("Collection", change.collection.as_str().into());
+    set("Operation", kind(change).into());
+    set(
+        "DocumentId",
+        id.map_or(Value::Null, Bson::into_relaxed_extjson),
+    );
+    let mut is_cut = false;
+    for (name, document) in [("Document", &change.after), ("Before", &change.before)] {
+        let image = document.as_ref().map(image);
+        is_cut |= image == Some(None);
+        set(name, image.flatten().unwrap_or(Value::Null));
+    }
+    set("Time", time_text(change.now_ms).into());
+    if is_cut {
+        set("Truncated", true.into());
+    }
+    let mut text = text(&event);
+    for name in ["Before", "Document"] {
+        if text.len() <= EVENT_BYTES_MAX {
+            break;
+        }
+        event.insert(name.to_owned(), Value::Null);
+        event.insert("Truncated".to_owned(), true.into());
+        text = self::text(&event);
+    }
+    Bytes::from(text)
+}
+
+fn text(event: &Map<String, Value>) -> String {
+    // Texts as keys and no values of others' making: there is nothing that could fail.
+    serde_json::to_string(event).unwrap_or_default()
+}
+
+/// A document as JSON; `None` where it is too large whatever its text may be.
+fn image(document: &RawDocumentBuf) -> Option<Value> {
+    // BSON spells a number of one digit with up to eight bytes, and names the elements of lists.
+    if document.as_bytes().len() > 8 * EVENT_BYTES_MAX {
+        return None;
+    }
+    let document = Document::try_from(document).ok()?;
+    Some(Bson::Document(document).into_relaxed_extjson())
+}
+
+#[cfg(test)]
+mod tests {
+    use bson::rawdoc;
+    use yunbase_docdb_core::change_log::ChangeKind;
+
+    use super::*;
+
+    fn told(before: Option<RawDocumentBuf>, after: Option<RawDocumentBuf>) -> Value {
+        let change = Change {
+            kind: match after {
+                Some(_) => ChangeKind::Update,
+                None => ChangeKind::Remove,
+            },
+            env: "e".into(),
+            collection: "c".into(),
+            now_ms: 1_700_000_000_500,
+            before,
+            after,
+        };
+        let event = event("t", &change);
+        assert!(event.len() <= EVENT_BYTES_MAX);
+        serde_json::from_slice(&event).unwrap()
+    }
+
+    #[test]
+    fn events_have_both_documents_in_relaxed_extended_json() {
+        let at = bson::DateTime::from_millis(1_700_000_000_000);
+        let event = told(
+            Some(rawdoc! { "_id": "a", "n": 1 }),
+            Some(rawdoc! { "_id": "a", "n": 2_i64, "at": at }),
+        );
+        let expected = serde_json::json!({
+            "Type": "Database",
+            "TriggerName": "t",
+            "Collection": "c",
+            "Operation": "update",
+            "DocumentId": "a",
+            "Document": { "_id": "a", "n": 2, "at": { "$date": "2023-11-14T22:13:20Z" } },
+            "Before": { "_id": "a", "n": 1 },
+            "Time": "2023-11-14T22:13:20.5Z",
+        });
+        assert_eq!(event, expected);
+    }
+
+    #[test]
+    fn documents_that_are_too_large_are_left_out_and_never_the_event() {
+        let of = |kib: usize| Some(rawdoc! { "_id": "a", "text": "x".repeat(kib << 10) });
+        let small = told(of(100), of(100));
+        assert_eq!(small.get("Truncated"), None);
+        let cut = told(of(200), of(200));
+        assert_eq!(
+            (&cut["Truncated"], &cut["Before"]),
+            (&true.into(), &Value::Null)
+        );
+        assert_eq!(cut["Document"]["_id"], "a");
+        for kib in [300, 5000] {
+            let gone = told(of(kib), None);
+            assert_eq!(gone["Truncated"], true);
+            assert_eq!(
+                (&gone["DocumentId"], &gone["Before"]),
+                (&"a".into(), &Value::Null)
+            );
+        }
+    }
+}

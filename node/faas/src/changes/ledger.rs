@@ -1,0 +1,153 @@
+//! Which changes a trigger has read and not got rid of: a plain value, without time or tasks.
+//!
+//! Changes of one document go one after the other, those of different documents beside each other. The position that is durable
+//! lies before the first change that has not ended: whoever goes on from there gives some changes again, under the same request
+//! ids, and misses none.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+
+use bytes::Bytes;
+use yunbase_base::functions::limits::{CHANGES_OPEN_BYTES, CHANGES_OPEN_MAX};
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::Change;
+
+/// A change that a function is to be told of.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Told {
+    pub(super) position: Position,
+    /// Names its document.
+    pub(super) document: Vec<u8>,
+    pub(super) event: Bytes,
+}
+
+impl Told {
+    pub(super) fn new(position: Position, change: &Change, event: Bytes) -> Self {
+        let id = change.id().map(bson::RawBson::from);
+        let document = id.map(|id| bson::rawdoc! { "": id }.into_bytes());
+        Self {
+            position,
+            document: document.unwrap_or_default(),
+            event,
+        }
+    }
+}
+
+/// What is open.
+pub(super) struct Ledger {
+    read: Position,
+    /// Each open change with where the log was read before it.
+    open: BTreeMap<Position, Position>,
+    /// For each document that has an open change those that wait behind it.
+    waiting: HashMap<Vec<u8>, VecDeque<Told>>,
+    bytes: usize,
+}
+
+impl Ledger {
+    /// Of a trigger that has taken every change up to `position`.
+    pub(super) fn at(position: Position) -> Self {
+        Self {
+            read: position,
+            open: BTreeMap::new(),
+            waiting: HashMap::new(),
+            bytes: 0,
+        }
+    }
+
+    /// How far the log was read.
+    pub(super) fn read(&self) -> Position {
+        self.read
+    }
+
+    /// Every change up to here has ended.
+    pub(super) fn ended(&self) -> Position {
+        self.open.values().next().copied().unwrap_or(self.read)
+    }
+
+    /// Whether more may be read.
+    pub(super) fn has_room(&self) -> bool {
+        self.open.len() < CHANGES_OPEN_MAX && self.bytes < CHANGES_OPEN_BYTES
+    }
+
+    /// Takes in the next change that concerns the trigger. It is returned if its turn is now.
+    pub(super) fn add(&mut self, told: Told) -> Option<Told> {
+        self.open.insert(told.position, self.read);
+        self.read = told.position;
+        self.bytes += told.event.len();
+        if let Some(waiting) = self.waiting.get_mut(&told.document) {
+            waiting.push_back(told);
+            return None;
+        }
+        self.waiting.insert(told.document.clone(), VecDeque::new());
+        Some(told)
+    }
+
+    /// The log was read up to `position`, and nothing more there concerned the trigger.
+    pub(super) fn pass(&mut self, position: Position) {
+        self.read = self.read.max(position);
+    }
+
+    /// A change has ended. The next one of its document is returned: its turn is now.
+    pub(super) fn end(&mut self, told: &Told) -> Option<Told> {
+        self.open.remove(&told.position);
+        self.bytes = self.bytes.saturating_sub(told.event.len());
+        let next = self.waiting.get_mut(&told.document)?.pop_front();
+        if next.is_none() {
+            self.waiting.remove(&told.document);
+        }
+        next
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn told(log_index: u64, document: u8) -> Told {
+        Told {
+            position: at(log_index),
+            document: vec![document],
+            event: Bytes::from_static(b"{}"),
+        }
+    }
+
+    fn at(log_index: u64) -> Position {
+        Position { log_index, op: 0 }
+    }
+
+    #[test]
+    fn the_position_stays_before_the_first_change_that_has_not_ended() {
+        let mut ledger = Ledger::at(at(5));
+        let first = ledger.add(told(10, 1)).unwrap();
+        ledger.pass(at(12));
+        let second = ledger.add(told(20, 2)).unwrap();
+        assert_eq!(ledger.add(told(30, 1)), None);
+        ledger.pass(at(40));
+        assert_eq!((ledger.ended(), ledger.read()), (at(5), at(40)));
+        assert_eq!(ledger.end(&second), None);
+        assert_eq!(ledger.ended(), at(5));
+        let third = ledger.end(&first).unwrap();
+        assert_eq!((third.position, ledger.ended()), (at(30), at(20)));
+        assert_eq!(ledger.end(&third), None);
+        assert_eq!(ledger.ended(), at(40));
+        // The document is free again.
+        assert!(ledger.add(told(50, 1)).is_some());
+    }
+
+    #[test]
+    fn nothing_more_is_read_while_too_much_is_open() {
+        let mut ledger = Ledger::at(at(0));
+        let open: Vec<_> = (1..=CHANGES_OPEN_MAX as u64)
+            .filter_map(|log_index| ledger.add(told(log_index, log_index as u8)))
+            .collect();
+        assert!(!ledger.has_room());
+        ledger.end(&open[0]);
+        assert!(ledger.has_room());
+        let event = Bytes::from(vec![b'x'; CHANGES_OPEN_BYTES]);
+        let large = Told {
+            event,
+            ..told(9999, 3)
+        };
+        ledger.add(large);
+        assert!(!ledger.has_room());
+    }
+}

@@ -1,0 +1,103 @@
+//! One reading of a group's change log for all triggers of the group.
+//!
+//! Each trigger follows the log at its own pace, so that none waits for another's function. But most of them are at its end, and
+//! what the first one reads there the others find in memory.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use tokio::sync::{Mutex, watch};
+use yunbase_base::functions::limits::{CHANGES_READ_BYTES, CHANGES_READ_MAX, CHANGES_READS_KEPT};
+use yunbase_base::leadership::GroupLog;
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::{Change, ChangesError};
+use yunbase_docdb_core::kv::StorageError;
+
+/// The change log of a group.
+pub(super) struct SharedLog {
+    log: Arc<dyn GroupLog>,
+    /// Whoever reads holds it: others want the same.
+    reads: Mutex<Reads>,
+}
+
+#[derive(Default)]
+struct Reads {
+    /// The last ones that found something, oldest first.
+    found: VecDeque<Arc<Read>>,
+    /// The last one at the end of the log.
+    end: Option<Arc<Read>>,
+}
+
+/// Changes that were read at once.
+pub(super) struct Read {
+    after: Position,
+    /// In order. The first ones may lie before where one wants to go on.
+    pub(super) changes: Vec<(Position, Change)>,
+    /// Go on after this position.
+    pub(super) next: Position,
+    /// Whether there was more.
+    pub(super) has_more: bool,
+    /// Bytes of the documents.
+    pub(super) bytes: usize,
+    /// What the news were before it: anything newer may be missing.
+    pub(super) as_of: u64,
+}
+
+impl SharedLog {
+    pub(super) fn new(log: Arc<dyn GroupLog>) -> Arc<Self> {
+        Arc::new(Self {
+            log,
+            reads: Mutex::default(),
+        })
+    }
+
+    /// Whether this is the log of `log`.
+    pub(super) fn is_of(&self, log: &Arc<dyn GroupLog>) -> bool {
+        std::ptr::addr_eq(Arc::as_ptr(&self.log), Arc::as_ptr(log))
+    }
+
+    /// Changes whenever there may be something to read.
+    pub(super) fn news(&self) -> watch::Receiver<u64> {
+        self.log.news()
+    }
+
+    /// Changes behind `after`.
+    pub(super) async fn read(&self, after: Position) -> Result<Arc<Read>, ChangesError> {
+        let mut reads = self.reads.lock().await;
+        let as_of = *self.log.news().borrow();
+        let mut known = reads.found.iter().rev();
+        if let Some(read) = known.find(|read| read.after <= after && after < read.next) {
+            return Ok(read.clone());
+        }
+        let end = reads.end.as_ref();
+        if let Some(read) = end.filter(|read| read.after == after && read.as_of == as_of) {
+            return Ok(read.clone());
+        }
+        let log = self.log.clone();
+        let read = tokio::task::spawn_blocking(move || {
+            log.changes(after, CHANGES_READ_MAX, CHANGES_READ_BYTES)
+        });
+        let read = read
+            .await
+            .map_err(|error| StorageError::io("failed to read the change log", error.into()))??;
+        let images = read.changes.iter();
+        let images = images.flat_map(|(_, change)| [&change.before, &change.after]);
+        let read = Arc::new(Read {
+            after,
+            next: read.next,
+            has_more: read.has_more,
+            bytes: images.flatten().map(|image| image.as_bytes().len()).sum(),
+            as_of,
+            changes: read.changes,
+        });
+        if read.changes.is_empty() {
+            reads.end = Some(read.clone());
+            return Ok(read);
+        }
+        reads.found.push_back(read.clone());
+        if reads.found.len() > CHANGES_READS_KEPT {
+            reads.found.pop_front();
+        }
+        Ok(read)
+    }
+}

@@ -1,0 +1,182 @@
+//! Which changes concern a trigger.
+
+use bson::{Document, RawDocument, RawDocumentBuf};
+use serde_json::Value;
+use yunbase_base::functions::limits::FILTER_BYTES_MAX;
+use yunbase_docdb_core::change_log::{Change, ChangeKind};
+use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
+
+use crate::record::ChangeTrigger;
+
+/// The kinds of changes, as triggers and events spell them.
+pub(super) const KINDS: [&str; 3] = ["insert", "update", "delete"];
+
+/// How an expression names the time of the change; without these bytes a filter does not depend on it.
+const NOW: &[u8] = b"$$NOW";
+
+/// What a change did to its document; `None` for those of a whole collection.
+pub(super) fn kind(change: &Change) -> Option<&'static str> {
+    match change.kind {
+        ChangeKind::Insert => Some("insert"),
+        ChangeKind::Update | ChangeKind::Replace => Some("update"),
+        ChangeKind::Remove => Some("delete"),
+        ChangeKind::CreateCollection
+        | ChangeKind::DropCollection
+        | ChangeKind::SetAccess
+        | ChangeKind::RenameCollection => None,
+    }
+}
+
+/// A trigger, ready to judge changes.
+pub(super) struct Matcher {
+    env: String,
+    collection: String,
+    kinds: Vec<String>,
+    query: RawDocumentBuf,
+    /// The query, unless it depends on the time.
+    filter: Option<Filter>,
+}
+
+impl Matcher {
+    /// Reads a trigger's filter; the error says what is wrong with it.
+    pub(super) fn new(env: &str, trigger: &ChangeTrigger) -> Result<Self, String> {
+        let query = query(&trigger.filter)?;
+        let filter = filter(&query, 0)?;
+        let names_time = query
+            .as_bytes()
+            .windows(NOW.len())
+            .any(|window| window == NOW);
+        Ok(Self {
+            env: env.to_owned(),
+            collection: trigger.collection.clone(),
+            kinds: trigger.kinds.clone(),
+            query,
+            filter: (!names_time).then_some(filter),
+        })
+    }
+
+    /// Whether `change` is one of a document of the trigger's collection: what else is said of it needs more work.
+    pub(super) fn is_near(&self, change: &Change) -> bool {
+        change.collection == self.collection
+            && change.env == self.env
+            && !change.kind.is_of_collection()
+    }
+
+    /// Whether the trigger wants `change`. The filter is held against the document after the change, or before it was deleted. One
+    /// that it cannot judge is wanted: rather a call too many than a change that is missed.
+    pub(super) fn wants(&self, change: &Change) -> bool {
+        let is_kind =
+            kind(change).is_some_and(|kind| self.kinds.iter().any(|wanted| wanted == kind));
+        if !self.is_near(change) || !is_kind {
+            return false;
+        }
+        let Some(document) = change.after.as_ref().or(change.before.as_ref()) else {
+            return false;
+        };
+        let matches = |filter: &Filter, document: &RawDocument| {
+            within_write_budget(|| filter.matches(document)).unwrap_or(true)
+        };
+        match &self.filter {
+            Some(filter) => matches(filter, document),
+            None => {
+                filter(&self.query, change.now_ms).map_or(true, |filter| matches(&filter, document))
+            }
+        }
+    }
+}
+
+/// The query in a filter's text.
+fn query(text: &str) -> Result<RawDocumentBuf, String> {
+    if text.trim().is_empty() {
+        return Ok(RawDocumentBuf::new());
+    }
+    if text.len() > FILTER_BYTES_MAX {
+        return Err(format!("the filter exceeds {FILTER_BYTES_MAX} bytes"));
+    }
+    let value: Value =
+        serde_json::from_str(text).map_err(|error| format!("the filter is not JSON: {error}"))?;
+    let Value::Object(members) = value else {
+        return Err("the filter is not a JSON object".to_owned());
+    };
+    let query = Document::try_from(members)
+        .map_err(|error| format!("the filter is not Extended JSON: {error}"))?;
+    RawDocumentBuf::try_from(&query)
+        .map_err(|error| format!("the filter cannot be stored: {error}"))
+}
+
+fn filter(query: &RawDocument, now_ms: i64) -> Result<Filter, String> {
+    let filter = Filter::parse(query, &FilterContext { now_ms })
+        .map_err(|error| format!("the filter is not a valid query: {}", error.message))?;
+    if filter.orders_by_distance() {
+        return Err(
+            "the filter must not sort by distance; use `$geoWithin` with `$centerSphere`"
+                .to_owned(),
+        );
+    }
+    Ok(filter)
+}
+
+#[cfg(test)]
+mod tests {
+    use bson::rawdoc;
+
+    use super::*;
+
+    fn matcher(kinds: &[&str], filter: &str) -> Result<Matcher, String> {
+        let trigger = ChangeTrigger {
+            name: "t".into(),
+            collection: "c".into(),
+            kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect(),
+            filter: filter.into(),
+            retries: 0,
+        };
+        Matcher::new("e", &trigger)
+    }
+
+    fn change(kind: ChangeKind, before: Option<i32>, after: Option<i32>) -> Change {
+        let image = |n: i32| rawdoc! { "_id": 1, "n": n, "at": bson::DateTime::from_millis(50) };
+        Change {
+            kind,
+            env: "e".into(),
+            collection: "c".into(),
+            now_ms: 100,
+            before: before.map(image),
+            after: after.map(image),
+        }
+    }
+
+    #[test]
+    fn the_document_after_decides_and_of_a_deleted_one_the_document_before() {
+        let five = matcher(&KINDS, r#"{"n":{"$gte":5}}"#).unwrap();
+        assert!(five.wants(&change(ChangeKind::Insert, None, Some(5))));
+        assert!(five.wants(&change(ChangeKind::Replace, Some(1), Some(5))));
+        assert!(!five.wants(&change(ChangeKind::Update, Some(5), Some(1))));
+        assert!(five.wants(&change(ChangeKind::Remove, Some(5), None)));
+        assert!(!five.wants(&change(ChangeKind::DropCollection, None, None)));
+        let deleted = matcher(&["delete"], "").unwrap();
+        assert!(!deleted.wants(&change(ChangeKind::Insert, None, Some(5))));
+        assert!(deleted.wants(&change(ChangeKind::Remove, Some(5), None)));
+        let elsewhere = Change {
+            env: "f".into(),
+            ..change(ChangeKind::Remove, Some(5), None)
+        };
+        assert!(!deleted.wants(&elsewhere));
+    }
+
+    #[test]
+    fn a_filter_sees_the_time_of_the_change() {
+        let past = matcher(&KINDS, r#"{"$expr":{"$lt":["$at","$$NOW"]}}"#).unwrap();
+        let late = change(ChangeKind::Insert, None, Some(1));
+        assert!(past.wants(&late));
+        assert!(!past.wants(&Change { now_ms: 50, ..late }));
+    }
+
+    #[test]
+    fn a_filter_that_is_no_query_is_refused() {
+        for wrong in ["{", "[]", r#"{"n":{"$nope":1}}"#] {
+            let refused = matcher(&KINDS, wrong).err().unwrap();
+            assert!(refused.starts_with("the filter is n"), "{refused}");
+        }
+        assert!(matcher(&KINDS, r#"{"_id":{"$oid":"507f1f77bcf86cd799439011"}}"#).is_ok());
+    }
+}

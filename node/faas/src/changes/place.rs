@@ -1,0 +1,32 @@
+//! Positions in the change log as text: `{entry of the replicated log}.{number in the entry}`.
+
+use yunbase_docdb_core::Position;
+
+/// The text of a position.
+pub(super) fn text(position: Position) -> String {
+    format!("{}.{}", position.log_index, position.op)
+}
+
+/// The position of a text; `None` where it is none.
+pub(super) fn parse(text: &str) -> Option<Position> {
+    let (log_index, op) = text.split_once('.')?;
+    Some(Position {
+        log_index: log_index.parse().ok()?,
+        op: op.parse().ok()?,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn positions_survive_as_text() {
+        for position in [Position::default(), Position::MAX] {
+            assert_eq!(parse(&text(position)), Some(position));
+        }
+        for wrong in ["", "1", "1.", "a.1", "-1.0"] {
+            assert_eq!(parse(wrong), None);
+        }
+    }
+}

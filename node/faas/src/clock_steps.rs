@@ -1,0 +1,116 @@
+//! The time of day while the machine's clock has just been set, rightly or wrongly.
+//!
+//! A leader whose clock is an hour ahead for a second would pass over that hour for all timers, for good. So a step is believed only
+//! when it has lasted, as NTP does with its stepout (RFC 5905, 11.3). Until then there are two readings, the clock's and what it
+//! would say without the step, and everybody takes the one that does no harm if it is wrong.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::limits::{CLOCK_STEP_MIN_MS, CLOCK_STEPOUT};
+
+/// Watches a clock for steps. It sees them only when it is read.
+pub(super) struct ClockSteps {
+    wall: Arc<dyn Clock>,
+    belief: Mutex<Belief>,
+}
+
+struct Belief {
+    /// What time it was `at` that moment.
+    unix_ms: i64,
+    at: Instant,
+    /// Since when the clock says something else.
+    doubted: Option<Instant>,
+}
+
+/// A time that has surely come: for what is due.
+pub(super) struct Earliest(pub(super) Arc<ClockSteps>);
+
+/// A time that has surely not passed: for what must last a while from now.
+pub(super) struct Latest(pub(super) Arc<ClockSteps>);
+
+impl Belief {
+    fn in_time(unix_ms: i64) -> Self {
+        Self {
+            unix_ms,
+            at: Instant::now(),
+            doubted: None,
+        }
+    }
+}
+
+impl ClockSteps {
+    /// Believes what the clock says now.
+    pub(super) fn of(wall: Arc<dyn Clock>) -> Arc<Self> {
+        let belief = Mutex::new(Belief::in_time(wall.now_unix_ms()));
+        Arc::new(Self { wall, belief })
+    }
+
+    /// The earlier and the later reading.
+    fn read(&self) -> (i64, i64) {
+        let mut belief = self.belief.lock();
+        let wall = self.wall.now_unix_ms();
+        let passed = i64::try_from(belief.at.elapsed().as_millis()).unwrap_or(i64::MAX);
+        let steady = belief.unix_ms.saturating_add(passed);
+        if wall.abs_diff(steady) < CLOCK_STEP_MIN_MS {
+            belief.doubted = None;
+        } else if belief.doubted.get_or_insert_with(Instant::now).elapsed() >= CLOCK_STEPOUT {
+            tracing::warn!(
+                by_ms = wall.saturating_sub(steady),
+                "the system clock jumped; timers follow the new time"
+            );
+            *belief = Belief::in_time(wall);
+        } else {
+            return (wall.min(steady), wall.max(steady));
+        }
+        (wall, wall)
+    }
+}
+
+impl Clock for Earliest {
+    fn now_unix_ms(&self) -> i64 {
+        self.0.read().0
+    }
+}
+
+impl Clock for Latest {
+    fn now_unix_ms(&self) -> i64 {
+        self.0.read().1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::Ordering;
+
+    use tokio::time::sleep;
+
+    use super::*;
+    use crate::test_bed::Bed;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_step_is_believed_only_when_it_has_lasted() {
+        for step in [3_600_000, -3_600_000] {
+            let bed = Bed::new();
+            let steps = ClockSteps::of(bed.clone());
+            let errors_with = |skew: i64| {
+                bed.skew_ms.store(skew, Ordering::Relaxed);
+                let truth = bed.now_unix_ms() - skew;
+                let (earliest, latest) = steps.read();
+                (earliest - truth, latest - truth)
+            };
+            let in_doubt = (step.min(0), step.max(0));
+            for _ in 0..3 {
+                assert_eq!(errors_with(step), in_doubt);
+                sleep(CLOCK_STEPOUT / 2).await;
+                assert_eq!(errors_with(step), in_doubt);
+                assert_eq!(errors_with(0), (0, 0));
+            }
+            assert_eq!(errors_with(step), in_doubt);
+            sleep(CLOCK_STEPOUT).await;
+            assert_eq!(errors_with(step), (step, step));
+        }
+    }
+}

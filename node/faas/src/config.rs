@@ -1,0 +1,347 @@
+//! What a version may say of itself: checked when it is deployed, so that everything behind can rely on it.
+
+use std::collections::BTreeMap;
+
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::functions::limits::{
+    CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, TIMEOUT_S,
+    TIMEOUT_S_MAX, TRIGGERS_MAX, VARIABLES_BYTES_MAX,
+};
+use yunbase_client::proto;
+
+use crate::record::{ChangeTrigger, Missed, Timer, VersionConfig};
+use crate::{changes, timers};
+
+/// Longest path that calls a function, and longest name of a host.
+const TEXT_BYTES_MAX: usize = 255;
+/// Hosts that a function may name.
+const HOSTS_MAX: usize = 100;
+/// Runs after the first one of a function that a change has called.
+const RETRIES: u32 = 5;
+
+/// Variables that say who asks and where the cluster is: nobody sets them.
+const RESERVED: [&str; 7] = [
+    "TENCENTCLOUD_",
+    "TCB_",
+    "WX_",
+    "SCF_",
+    "_SCF_",
+    "YUNBASE_",
+    "LOGINTYPE",
+];
+
+pub(crate) fn refused(message: impl Into<String>) -> Failure {
+    Failure::new("INVALID_PARAM", message, Retry::Never)
+}
+
+/// Refuses what is no name of a function.
+pub(crate) fn check_name(name: &str) -> Result<(), Failure> {
+    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+    let is_name = (2..=60).contains(&name.len())
+        && name.bytes().all(plain)
+        && name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && name.ends_with(|c: char| c.is_ascii_alphanumeric());
+    if is_name {
+        return Ok(());
+    }
+    let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
+    Err(refused(format!(
+        "invalid function name `{shown}`: use 2 to 60 letters, digits, `-` and `_`, beginning with a letter and ending with a letter or digit"
+    )))
+}
+
+/// Refuses variables that are too many or not to be set.
+pub(crate) fn check_variables<'a>(
+    function: &str,
+    variables: impl Iterator<Item = (&'a String, usize)>,
+) -> Result<(), Failure> {
+    let mut bytes = 0;
+    for (name, value_bytes) in variables {
+        bytes += name.len() + value_bytes;
+        let plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
+        if name.is_empty()
+            || !name.bytes().all(plain)
+            || name.starts_with(|c: char| c.is_ascii_digit())
+        {
+            return Err(refused(format!(
+                "invalid variable name `{name}` in function `{function}`: use letters, digits and `_`, not beginning with a digit"
+            )));
+        }
+        if RESERVED.iter().any(|prefix| name.starts_with(prefix)) {
+            return Err(refused(format!(
+                "the variable `{name}` of `{function}` is set by the cluster; choose another name"
+            )));
+        }
+    }
+    if bytes > VARIABLES_BYTES_MAX {
+        return Err(refused(format!(
+            "the variables and secrets of `{function}` total {bytes} bytes; the limit is {VARIABLES_BYTES_MAX}"
+        )));
+    }
+    Ok(())
+}
+
+/// The settings of a version, with everything filled in that was left out.
+pub(crate) fn config_of(
+    function: &str,
+    asked: proto::FunctionConfig,
+) -> Result<VersionConfig, Failure> {
+    let bad = |what: String| refused(format!("function `{function}`: {what}"));
+    let handler = match asked.handler.as_str() {
+        "" => "index.main",
+        handler => handler,
+    };
+    let (module, member) = handler
+        .rsplit_once('.')
+        .filter(|(module, member)| is_module(module) && is_member(member))
+        .ok_or_else(|| {
+            bad(format!(
+                "invalid handler `{handler}`: use a module and its export, such as `index.main`"
+            ))
+        })?;
+    let number = |value: u32, default: u32, least: u32, most: u32, what: &str| match value {
+        0 => Ok(i64::from(default)),
+        value if (least..=most).contains(&value) => Ok(i64::from(value)),
+        value => Err(bad(format!(
+            "{what} is {value}; it must be between {least} and {most}"
+        ))),
+    };
+    let config = VersionConfig {
+        module: module.to_owned(),
+        member: member.to_owned(),
+        timeout_s: number(
+            asked.timeout_s,
+            TIMEOUT_S,
+            1,
+            TIMEOUT_S_MAX,
+            "the timeout in seconds",
+        )?,
+        memory_mib: number(
+            asked.memory_mib,
+            MEMORY_MIB,
+            MEMORY_MIB_MIN,
+            MEMORY_MIB_MAX,
+            "the memory in MiB",
+        )?,
+        concurrency: number(asked.concurrency, 1, 1, CONCURRENCY_MAX, "the concurrency")?,
+        timers: asked
+            .timers
+            .into_iter()
+            .map(timer_of)
+            .collect::<Result<_, _>>()
+            .map_err(bad)?,
+        changes: asked.changes.into_iter().map(change_of).collect(),
+        http_paths: asked
+            .http_paths
+            .iter()
+            .map(|path| path_of(path))
+            .collect::<Result<_, _>>()
+            .map_err(bad)?,
+        allowed_hosts: asked.allowed_hosts,
+    };
+    check(&config).map_err(bad)?;
+    Ok(config)
+}
+
+fn check(config: &VersionConfig) -> Result<(), String> {
+    let timers = config.timers.iter().map(|timer| &timer.name);
+    let changes = config.changes.iter().map(|change| &change.name);
+    let mut names: BTreeMap<&String, ()> = BTreeMap::new();
+    for name in timers.chain(changes) {
+        if names.insert(name, ()).is_some() {
+            return Err(format!("duplicate trigger name `{name}`"));
+        }
+    }
+    for (count, most, what) in [
+        (config.timers.len(), TRIGGERS_MAX, "timers"),
+        (config.changes.len(), TRIGGERS_MAX, "change triggers"),
+        (config.http_paths.len(), PATHS_MAX, "paths"),
+        (config.allowed_hosts.len(), HOSTS_MAX, "allowed hosts"),
+    ] {
+        if count > most {
+            return Err(format!("{count} {what} exceed the limit of {most}"));
+        }
+    }
+    if let Some(host) = config.allowed_hosts.iter().find(|host| !is_host(host)) {
+        return Err(format!(
+            "invalid host `{host}`: use `host`, `*.host` or `host:port`"
+        ));
+    }
+    for timer in &config.timers {
+        timers::check(timer).map_err(|why| format!("timer `{}`: {why}", timer.name))?;
+    }
+    for change in &config.changes {
+        changes::check(change).map_err(|why| format!("trigger `{}`: {why}", change.name))?;
+    }
+    Ok(())
+}
+
+fn is_module(module: &str) -> bool {
+    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte);
+    let mut parts = module.split('/');
+    module.len() <= TEXT_BYTES_MAX
+        && module.bytes().all(plain)
+        && parts.all(|part| !part.is_empty() && !part.starts_with('.'))
+}
+
+fn is_member(member: &str) -> bool {
+    let plain = |c: char| c.is_alphanumeric() || c == '_' || c == '$';
+    !member.is_empty() && member.len() <= TEXT_BYTES_MAX && member.chars().all(plain)
+}
+
+fn is_host(host: &str) -> bool {
+    let plain = |c: char| c.is_alphanumeric() || "-._:*[]".contains(c);
+    !host.is_empty() && host.len() <= TEXT_BYTES_MAX && host.chars().all(plain)
+}
+
+fn timer_of(asked: proto::TimerTrigger) -> Result<Timer, String> {
+    Ok(Timer {
+        missed: match asked.missed.as_str() {
+            "" | "once" => Missed::Once,
+            "skip" => Missed::Skip,
+            other => {
+                return Err(format!(
+                    "invalid policy for missed runs `{other}`: use `once` or `skip`"
+                ));
+            }
+        },
+        time_zone: match asked.time_zone.is_empty() {
+            true => timers::DEFAULT_ZONE.to_owned(),
+            false => asked.time_zone,
+        },
+        name: asked.name,
+        cron: asked.cron,
+        message: asked.message,
+    })
+}
+
+fn change_of(asked: proto::ChangeTrigger) -> ChangeTrigger {
+    ChangeTrigger {
+        name: asked.name,
+        collection: asked.collection,
+        kinds: match asked.kinds.is_empty() {
+            true => ["insert", "update", "delete"].map(str::to_owned).into(),
+            false => asked.kinds,
+        },
+        filter: asked.filter,
+        retries: match asked.retries {
+            0 => RETRIES.into(),
+            retries => retries.into(),
+        },
+    }
+}
+
+/// A path as it is kept: with `/` in front and none at the end.
+fn path_of(path: &str) -> Result<String, String> {
+    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
+    let inside = path.trim_matches('/');
+    if inside.len() > TEXT_BYTES_MAX
+        || !path.bytes().all(plain)
+        || (!inside.is_empty()
+            && inside
+                .split('/')
+                .any(|part| matches!(part, "" | "." | "..")))
+    {
+        return Err(format!(
+            "invalid path `{path}`: use letters, digits, `-`, `_`, `.` and `~`, with `/` between segments"
+        ));
+    }
+    Ok(format!("/{inside}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use yunbase_base::functions::paths::paths_above;
+
+    use super::*;
+
+    fn asked() -> proto::FunctionConfig {
+        proto::FunctionConfig::default()
+    }
+
+    #[test]
+    fn what_is_left_out_is_as_in_the_original() {
+        let config = config_of("f", asked()).expect("good");
+        assert_eq!(
+            (config.module.as_str(), config.member.as_str()),
+            ("index", "main")
+        );
+        assert_eq!(
+            (config.timeout_s, config.memory_mib, config.concurrency),
+            (5, 256, 1)
+        );
+    }
+
+    #[test]
+    fn what_is_wrong_is_refused_by_name() {
+        for (config, named) in [
+            (
+                proto::FunctionConfig {
+                    handler: "main".into(),
+                    ..asked()
+                },
+                "`main`",
+            ),
+            (
+                proto::FunctionConfig {
+                    handler: "../x.main".into(),
+                    ..asked()
+                },
+                "`../x.main`",
+            ),
+            (
+                proto::FunctionConfig {
+                    timeout_s: 901,
+                    ..asked()
+                },
+                "901",
+            ),
+            (
+                proto::FunctionConfig {
+                    memory_mib: 1,
+                    ..asked()
+                },
+                "memory",
+            ),
+            (
+                proto::FunctionConfig {
+                    http_paths: vec!["/a/../b".into()],
+                    ..asked()
+                },
+                "/a/../b",
+            ),
+            (
+                proto::FunctionConfig {
+                    allowed_hosts: vec!["a b".into()],
+                    ..asked()
+                },
+                "`a b`",
+            ),
+        ] {
+            let refused = config_of("f", config).expect_err(named);
+            assert!(refused.message.contains(named), "{refused}");
+        }
+        for name in ["a", "1a", "a-", "a/b", "a b", "", &"a".repeat(61)] {
+            assert!(check_name(name).is_err(), "{name}");
+        }
+        assert_eq!(check_name("get-user_2"), Ok(()));
+        for (name, good) in [
+            ("KEY", true),
+            ("TCB_ENV", false),
+            ("1A", false),
+            ("A-B", false),
+        ] {
+            let name = name.to_owned();
+            let checked = check_variables("f", [(&name, 1)].into_iter());
+            assert_eq!(checked.is_ok(), good, "{name}");
+        }
+    }
+
+    #[test]
+    fn the_longest_path_comes_first() {
+        assert_eq!(paths_above("/a/b/"), ["/a/b", "/a", "/"]);
+        assert_eq!(paths_above(""), ["/"]);
+        assert_eq!(path_of("a/b/"), Ok("/a/b".to_owned()));
+        assert_eq!(path_of("/"), Ok("/".to_owned()));
+    }
+}

@@ -1,0 +1,607 @@
+//! Deploys: new versions of several functions become live by one commit, or none of them does.
+//!
+//! Before that commit every node fetches the packages and loads the versions, so that what cannot be loaded never becomes live, and the
+//! first call is warm. The packages arrive as files; the commit takes their contents over, so at every moment something names their
+//! chunks. Running calls end with the version that they began with.
+
+mod code;
+mod ready;
+mod source;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bson::doc;
+use futures::future::BoxFuture;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::collections::VERSIONS;
+use yunbase_base::functions::limits::{DEPLOYED_MAX, FUNCTIONS_MAX, VERSIONS_MAX};
+use yunbase_base::functions::paths::{PATHS, PathRecord};
+use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore};
+
+use crate::config::{check_name, check_variables, refused};
+use crate::engine::Engine;
+use crate::others::Others;
+use crate::packages::Packages;
+use crate::record::{
+    CHANGES, ChangeRecord, FUNCTIONS, FunctionRecord, TIMERS, TimerRecord, VersionConfig,
+    VersionRecord,
+};
+use crate::registry::{Registry, no_function, version_id};
+use crate::secrets::Secrets;
+use crate::{changes, timers};
+pub(crate) use code::{Code, Package};
+pub(crate) use source::SourceDeployment;
+
+/// Records of a kind that one function can have, and some.
+const RECORDS_MAX: usize = 1000;
+
+/// Where the change log of an environment is now.
+pub(crate) type PositionOf =
+    Arc<dyn Fn(String) -> BoxFuture<'static, Result<String, Failure>> + Send + Sync>;
+
+/// Deploys functions, and gets nodes ready for them.
+#[derive(Clone)]
+pub struct Deployer(Arc<Parts>);
+
+/// What deploys need.
+pub(crate) struct Parts {
+    pub(crate) store: SystemStore,
+    pub(crate) registry: Registry,
+    pub(crate) packages: Packages,
+    pub(crate) engine: Engine,
+    pub(crate) secrets: Secrets,
+    pub(crate) others: Arc<Others>,
+    pub(crate) position: PositionOf,
+    pub(crate) clock: Arc<dyn Clock>,
+}
+
+/// A function to be deployed.
+#[derive(Debug, Clone)]
+pub(crate) struct Deployment {
+    pub(crate) name: String,
+    pub(crate) code: Code,
+    pub(crate) config: VersionConfig,
+    pub(crate) variables: BTreeMap<String, String>,
+    /// Whether these are all variables; else they are added.
+    pub(crate) replaces_variables: bool,
+    /// The live version that the caller knows; 0 = there is no such function.
+    pub(crate) base: i64,
+    pub(crate) force: bool,
+}
+
+/// A function and its live version.
+#[derive(Clone)]
+pub(crate) struct Live {
+    pub(crate) function: FunctionRecord,
+    pub(crate) version: VersionRecord,
+}
+
+/// What there is of a function before a change.
+struct Before {
+    function: Option<Kept<FunctionRecord>>,
+    timers: BTreeMap<String, TimerRecord>,
+    changes: BTreeMap<String, ChangeRecord>,
+    paths: Vec<String>,
+}
+
+impl Deployer {
+    pub(crate) fn new(parts: Parts) -> Self {
+        Self(Arc::new(parts))
+    }
+
+    /// Makes new versions live; answers them, and what nodes say that are not ready.
+    pub(crate) async fn deploy(
+        &self,
+        scope: &Scope,
+        deployments: Vec<Deployment>,
+        by: &str,
+        dry_run: bool,
+    ) -> Result<(Vec<Live>, Vec<String>), Failure> {
+        let mut names: Vec<&str> = deployments.iter().map(|one| one.name.as_str()).collect();
+        names.sort_unstable();
+        if names.is_empty()
+            || names.len() > DEPLOYED_MAX
+            || names.windows(2).any(|two| two[0] == two[1])
+        {
+            return Err(refused(format!(
+                "a deploy must contain 1 to {DEPLOYED_MAX} functions, without duplicates"
+            )));
+        }
+        let position = (self.0.position)(scope.env.clone()).await?;
+        let mut commit = Changes::default();
+        let (mut lives, mut added) = (Vec::new(), 0);
+        for deployment in &deployments {
+            let before = self.before(scope, &deployment.name).await?;
+            self.check_base(scope, deployment, before.function.as_ref())
+                .await?;
+            added += usize::from(before.function.is_none());
+            let live = self
+                .version(scope, deployment, &before, by, &mut commit)
+                .await?;
+            commit.put(VERSIONS, &live.version.id, &live.version)?;
+            commit.expect_none(VERSIONS, &live.version.id);
+            self.put_live(scope, &live, &before, &position, &mut commit)
+                .await?;
+            self.forget_old(scope, &live, &mut commit).await?;
+            lives.push(live);
+        }
+        if added > 0 {
+            self.check_count(scope, added).await?;
+        }
+        let commit = (!dry_run).then_some(commit);
+        let warnings = self.put_in_place(scope, &lives, commit).await?;
+        Ok((lives, warnings))
+    }
+
+    /// Makes another version of a function live: `number`, or the one before.
+    pub(crate) async fn rollback(
+        &self,
+        scope: &Scope,
+        name: &str,
+        number: i64,
+    ) -> Result<Live, Failure> {
+        let before = self.before(scope, name).await?;
+        let kept = before.function.as_ref().ok_or_else(|| no_function(name))?;
+        let number = match number {
+            0 => {
+                let versions = self.versions(scope, name).await?;
+                let earlier = versions.iter().map(|version| version.number);
+                let earlier = earlier.filter(|number| *number < kept.record.version).max();
+                earlier.ok_or_else(|| refused(format!("`{name}` has no earlier version")))?
+            }
+            number => number,
+        };
+        let id = version_id(name, number);
+        let version = self
+            .0
+            .store
+            .get::<VersionRecord>(scope, VERSIONS, &id)
+            .await?;
+        let version =
+            version.ok_or_else(|| refused(format!("`{name}` has no version {number}")))?;
+        let function = FunctionRecord {
+            version: number,
+            ..self.changed(&kept.record)
+        };
+        let live = Live {
+            function,
+            version: version.record.clone(),
+        };
+        let mut commit = Changes::default();
+        // It must not be forgotten in this moment.
+        commit.expect(VERSIONS, &id, &version);
+        let position = (self.0.position)(scope.env.clone()).await?;
+        self.put_live(scope, &live, &before, &position, &mut commit)
+            .await?;
+        self.put_in_place(scope, std::slice::from_ref(&live), Some(commit))
+            .await?;
+        Ok(live)
+    }
+
+    /// Sets and removes variables and secrets.
+    pub(crate) async fn configure(
+        &self,
+        scope: &Scope,
+        name: &str,
+        variables: BTreeMap<String, String>,
+        secrets: &BTreeMap<String, String>,
+        removed: &[String],
+    ) -> Result<Live, Failure> {
+        let live = self.live(scope, name).await?;
+        let (kept, version) = live.ok_or_else(|| no_function(name))?;
+        let mut function = self.changed(&kept.record);
+        for gone in removed {
+            function.variables.remove(gone);
+            function.secrets.remove(gone);
+        }
+        for (secret, value) in secrets {
+            let closed = self.0.secrets.close(&scope.env, name, secret, value)?;
+            function.variables.remove(secret);
+            function.secrets.insert(secret.clone(), closed);
+        }
+        for (variable, value) in variables {
+            function.secrets.remove(&variable);
+            function.variables.insert(variable, value);
+        }
+        check_all_variables(&function)?;
+        let mut commit = Changes::default();
+        commit.expect(FUNCTIONS, name, &kept);
+        commit.put(FUNCTIONS, name, &function)?;
+        let live = Live { function, version };
+        self.put_in_place(scope, std::slice::from_ref(&live), Some(commit))
+            .await?;
+        Ok(live)
+    }
+
+    /// Removes a function with everything that belongs to it but its logs; `false` when there was none.
+    pub(crate) async fn delete(&self, scope: &Scope, name: &str) -> Result<bool, Failure> {
+        let before = self.before(scope, name).await?;
+        let Some(kept) = &before.function else {
+            return Ok(false);
+        };
+        let mut commit = Changes::default();
+        commit.expect(FUNCTIONS, name, kept);
+        commit.remove(FUNCTIONS, name);
+        for version in self.versions(scope, name).await? {
+            commit.remove(VERSIONS, &version.id);
+        }
+        before
+            .timers
+            .keys()
+            .for_each(|id| commit.remove(TIMERS, id));
+        before
+            .changes
+            .keys()
+            .for_each(|id| commit.remove(CHANGES, id));
+        before.paths.iter().for_each(|id| commit.remove(PATHS, id));
+        if !self.0.store.commit(scope, commit).await? {
+            return Err(conflict(name));
+        }
+        self.settle(scope, &[name.to_owned()]).await;
+        Ok(true)
+    }
+
+    /// A function as it is, with its live version.
+    pub(crate) async fn live(
+        &self,
+        scope: &Scope,
+        name: &str,
+    ) -> Result<Option<(Kept<FunctionRecord>, VersionRecord)>, Failure> {
+        let store = &self.0.store;
+        let Some(kept) = store.get::<FunctionRecord>(scope, FUNCTIONS, name).await? else {
+            return Ok(None);
+        };
+        let id = version_id(name, kept.record.version);
+        let version = store.get::<VersionRecord>(scope, VERSIONS, &id).await?;
+        // Deleted between the two looks.
+        Ok(version.map(|version| (kept, version.record)))
+    }
+
+    /// All functions of an environment.
+    pub(crate) async fn list(&self, scope: &Scope) -> Result<Vec<Live>, Failure> {
+        let functions: Vec<FunctionRecord> = self.all(scope, FUNCTIONS, doc! {}, &[]).await?;
+        let versions = functions.into_iter().map(|function| async move {
+            let id = version_id(&function.name, function.version);
+            let version = self
+                .0
+                .store
+                .get::<VersionRecord>(scope, VERSIONS, &id)
+                .await?;
+            Ok::<_, Failure>(version.map(|version| Live {
+                function,
+                version: version.record,
+            }))
+        });
+        let lives = futures::future::try_join_all(versions).await?;
+        Ok(lives.into_iter().flatten().collect())
+    }
+
+    /// The versions of a function, without their contents, the newest first.
+    pub(crate) async fn versions(
+        &self,
+        scope: &Scope,
+        name: &str,
+    ) -> Result<Vec<VersionRecord>, Failure> {
+        let of_function = doc! { "function": name };
+        let mut versions: Vec<VersionRecord> =
+            self.all(scope, VERSIONS, of_function, &["content"]).await?;
+        versions.sort_by_key(|version| std::cmp::Reverse(version.number));
+        Ok(versions)
+    }
+
+    async fn all<T: serde::de::DeserializeOwned>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        filter: bson::Document,
+        without: &[&str],
+    ) -> Result<Vec<T>, Failure> {
+        let (mut records, mut after) = (Vec::new(), Vec::new());
+        loop {
+            let page = self.0.store.page(
+                scope,
+                collection,
+                filter.clone(),
+                without,
+                after,
+                RECORDS_MAX,
+            );
+            let page = page.await?;
+            records.extend(page.records);
+            if page.next.is_empty() {
+                return Ok(records);
+            }
+            after = page.next;
+        }
+    }
+
+    async fn before(&self, scope: &Scope, name: &str) -> Result<Before, Failure> {
+        check_name(name)?;
+        let of_function = doc! { "function": name };
+        let timers = self.all::<TimerRecord>(scope, TIMERS, of_function.clone(), &[]);
+        let changes = self.all::<ChangeRecord>(scope, CHANGES, of_function.clone(), &[]);
+        let paths = self.all::<PathRecord>(scope, PATHS, of_function, &[]);
+        let function = self.0.store.get(scope, FUNCTIONS, name);
+        let (function, timers, changes, paths) =
+            futures::try_join!(function, timers, changes, paths)?;
+        Ok(Before {
+            function,
+            timers: timers
+                .into_iter()
+                .map(|one| (one.id.clone(), one))
+                .collect(),
+            changes: changes
+                .into_iter()
+                .map(|one| (one.id.clone(), one))
+                .collect(),
+            paths: paths.into_iter().map(|one| one.path).collect(),
+        })
+    }
+
+    /// Refuses to deploy over what the caller does not know.
+    async fn check_base(
+        &self,
+        scope: &Scope,
+        deployment: &Deployment,
+        live: Option<&Kept<FunctionRecord>>,
+    ) -> Result<(), Failure> {
+        let live = live.map_or(0, |live| live.record.version);
+        if deployment.force || deployment.base == live {
+            return Ok(());
+        }
+        let name = &deployment.name;
+        let id = version_id(name, live);
+        let version = self
+            .0
+            .store
+            .get::<VersionRecord>(scope, VERSIONS, &id)
+            .await?;
+        let by = version.map_or_else(String::new, |version| {
+            format!(", deployed by {}", version.record.created_by)
+        });
+        let message = match live {
+            0 => format!("function `{name}` was deleted concurrently; deploy it again"),
+            live => format!(
+                "function `{name}` is at version {live}{by}, but this deploy is based on version {}; review the changes, or force the deploy",
+                deployment.base
+            ),
+        };
+        Err(Failure::new(CONFLICT, message, Retry::Never))
+    }
+
+    async fn check_count(&self, scope: &Scope, added: usize) -> Result<(), Failure> {
+        let there =
+            self.all::<bson::Document>(scope, FUNCTIONS, doc! {}, &["variables", "secrets"]);
+        if there.await?.len() + added > FUNCTIONS_MAX {
+            return Err(refused(format!(
+                "an environment can have at most {FUNCTIONS_MAX} functions"
+            )));
+        }
+        Ok(())
+    }
+
+    /// The version that a deployment makes, and the function with it.
+    async fn version(
+        &self,
+        scope: &Scope,
+        deployment: &Deployment,
+        before: &Before,
+        by: &str,
+        commit: &mut Changes,
+    ) -> Result<Live, Failure> {
+        let name = &deployment.name;
+        let now_ms = self.0.clock.now_unix_ms();
+        let mut function = match &before.function {
+            Some(kept) => self.changed(&kept.record),
+            None => FunctionRecord {
+                name: name.clone(),
+                version: 0,
+                next_version: 1,
+                generation: new_generation(),
+                variables: BTreeMap::new(),
+                secrets: BTreeMap::new(),
+                created_at_ms: now_ms,
+                updated_at_ms: now_ms,
+            },
+        };
+        if deployment.replaces_variables {
+            function.variables.clear();
+        }
+        function.variables.extend(deployment.variables.clone());
+        check_all_variables(&function)?;
+        let live_id = version_id(name, function.version);
+        let number = function.next_version;
+        (function.version, function.next_version) = (number, number + 1);
+        let package = match &deployment.code {
+            Code::Live => None,
+            Code::File { path, version } => {
+                let module = &deployment.config.module;
+                let taken = self.take_package(scope, path, version, module, commit);
+                Some(taken.await.map_err(|failure| about(name, failure))?)
+            }
+            Code::Made(package) => Some(package.clone()),
+        };
+        let mut version = match package {
+            Some(package) => {
+                let signed = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
+                VersionRecord {
+                    id: String::new(),
+                    function: name.clone(),
+                    number,
+                    digest: package.summary.digest,
+                    size: signed(package.summary.bytes),
+                    files: signed(package.summary.files),
+                    package_bytes: signed(package.bytes),
+                    content: package.content,
+                    config: deployment.config.clone(),
+                    created_at_ms: now_ms,
+                    created_by: by.to_owned(),
+                }
+            }
+            None => {
+                let live = self
+                    .0
+                    .store
+                    .get::<VersionRecord>(scope, VERSIONS, &live_id)
+                    .await?;
+                let live = live.ok_or_else(|| {
+                    refused(format!(
+                        "function `{name}` does not exist yet; its first deploy requires a package"
+                    ))
+                })?;
+                commit.expect(VERSIONS, &live_id, &live);
+                live.record
+            }
+        };
+        version.id = version_id(name, number);
+        version.number = number;
+        version.config = deployment.config.clone();
+        version.created_at_ms = now_ms;
+        version.created_by = by.to_owned();
+        Ok(Live { function, version })
+    }
+
+    /// The record of a function that is about to change.
+    fn changed(&self, function: &FunctionRecord) -> FunctionRecord {
+        FunctionRecord {
+            generation: new_generation(),
+            updated_at_ms: self.0.clock.now_unix_ms(),
+            ..function.clone()
+        }
+    }
+
+    /// Has a commit make a version live, with its timers, triggers and paths.
+    async fn put_live(
+        &self,
+        scope: &Scope,
+        live: &Live,
+        before: &Before,
+        position: &str,
+        commit: &mut Changes,
+    ) -> Result<(), Failure> {
+        let name = &live.function.name;
+        match &before.function {
+            Some(kept) => commit.expect(FUNCTIONS, name, kept),
+            None => commit.expect_none(FUNCTIONS, name),
+        }
+        commit.put(FUNCTIONS, name, &live.function)?;
+        let config = &live.version.config;
+        let (mut timers, mut changes) = (before.timers.clone(), before.changes.clone());
+        let now_ms = self.0.clock.now_unix_ms();
+        for timer in &config.timers {
+            let earlier = timers.remove(&format!("{name}/{}", timer.name));
+            match timers::record(name, timer, earlier.as_ref(), now_ms) {
+                Some(record) if Some(&record) == earlier.as_ref() => {}
+                Some(record) => commit.put(TIMERS, &record.id, &record)?,
+                None => earlier
+                    .iter()
+                    .for_each(|gone| commit.remove(TIMERS, &gone.id)),
+            }
+        }
+        for trigger in &config.changes {
+            let earlier = changes.remove(&format!("{name}/{}", trigger.name));
+            let record = changes::record(name, trigger, earlier.as_ref(), position);
+            if Some(&record) != earlier.as_ref() {
+                commit.put(CHANGES, &record.id, &record)?;
+            }
+        }
+        timers.keys().for_each(|id| commit.remove(TIMERS, id));
+        changes.keys().for_each(|id| commit.remove(CHANGES, id));
+        for path in &config.http_paths {
+            if before.paths.contains(path) {
+                continue;
+            }
+            if let Some(taken) = self.0.store.get::<PathRecord>(scope, PATHS, path).await? {
+                let other = taken.record.function;
+                return Err(refused(format!(
+                    "the path `{path}` is already routed to function `{other}`; remove it from that function first"
+                )));
+            }
+            let record = PathRecord {
+                path: path.clone(),
+                function: name.clone(),
+            };
+            commit.expect_none(PATHS, path);
+            commit.put(PATHS, path, &record)?;
+        }
+        let gone = before
+            .paths
+            .iter()
+            .filter(|path| !config.http_paths.contains(path));
+        gone.for_each(|path| commit.remove(PATHS, path));
+        Ok(())
+    }
+
+    /// Has a commit remove versions that are too many.
+    async fn forget_old(
+        &self,
+        scope: &Scope,
+        live: &Live,
+        commit: &mut Changes,
+    ) -> Result<(), Failure> {
+        let versions = self.versions(scope, &live.function.name).await?;
+        let old = versions.iter().skip(VERSIONS_MAX.saturating_sub(1));
+        old.for_each(|version| commit.remove(VERSIONS, &version.id));
+        Ok(())
+    }
+
+    /// Has every node get ready for versions, and makes them live by one commit; without one they are only tried. Answers what nodes
+    /// say that are not ready.
+    async fn put_in_place(
+        &self,
+        scope: &Scope,
+        lives: &[Live],
+        commit: Option<Changes>,
+    ) -> Result<Vec<String>, Failure> {
+        let names: Vec<String> = lives
+            .iter()
+            .map(|live| live.function.name.clone())
+            .collect();
+        let put = async {
+            let warnings = self.prepare(scope, lives).await?;
+            if let Some(commit) = commit
+                && !self.0.store.commit(scope, commit).await?
+            {
+                return Err(conflict(&names.join("`, `")));
+            }
+            Ok(warnings)
+        };
+        let outcome = put.await;
+        // Also when nothing has become live: the workers that were loaded for it are of no use to anybody.
+        self.settle(scope, &names).await;
+        outcome
+    }
+}
+
+/// Tells the workers of this attempt from all others. Numbers that are counted on from what was committed last would come again: with
+/// the attempt after a refused one, with another deploy at the same time, and when a function is deleted and made anew. Then code would
+/// run that never became live, or that was deleted.
+fn new_generation() -> i64 {
+    rand::random_range(1..=i64::MAX)
+}
+
+/// Somebody else has changed what a deploy is about.
+pub(crate) const CONFLICT: &str = "FUNCTION_CONFLICT";
+
+fn conflict(names: &str) -> Failure {
+    let message = format!("`{names}` was modified concurrently; review the changes and retry");
+    Failure::new(CONFLICT, message, Retry::Never)
+}
+
+fn about(name: &str, failure: Failure) -> Failure {
+    let message = format!("function `{name}`: {}", failure.message);
+    Failure::new(failure.code, message, failure.retry)
+}
+
+fn check_all_variables(function: &FunctionRecord) -> Result<(), Failure> {
+    let variables = function.variables.iter();
+    let all = variables
+        .chain(&function.secrets)
+        .map(|(name, value)| (name, value.len()));
+    check_variables(&function.name, all)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,149 @@
+//! Versions for people without a package: their files to read, and new ones made of what was changed, or of a zip file.
+
+use std::collections::BTreeMap;
+
+use yunbase_base::call::Failure;
+use yunbase_base::collections::VERSIONS;
+use yunbase_base::system_store::Scope;
+use yunbase_client::proto;
+use yunbase_functions::package::SourceFiles;
+
+use super::{Code, Deployer, Deployment, Live, Package, about};
+use crate::config::{check_name, config_of};
+use crate::packages::NewCode;
+use crate::record::VersionRecord;
+use crate::registry::{no_function, no_version, version_id};
+
+/// Missing dependencies that are named, and characters of each name.
+const NAMED_MAX: usize = 5;
+const NAME_SHOWN_MAX: usize = 60;
+
+/// A version to be made of what its caller sends.
+#[derive(Debug)]
+pub(crate) struct SourceDeployment {
+    pub(crate) name: String,
+    /// `None` = the code stays.
+    pub(crate) code: Option<NewCode>,
+    /// `None` = as the live version has it.
+    pub(crate) config: Option<proto::FunctionConfig>,
+    /// As of a [`Deployment`].
+    pub(crate) base: i64,
+    /// As of a [`Deployment`].
+    pub(crate) force: bool,
+}
+
+impl Deployer {
+    /// The number and the files of a version; 0 = the live one.
+    pub(crate) async fn source(
+        &self,
+        scope: &Scope,
+        name: &str,
+        number: i64,
+    ) -> Result<(i64, SourceFiles), Failure> {
+        let live = self.live(scope, name).await?;
+        let (_, mut version) = live.ok_or_else(|| no_function(name))?;
+        if number != 0 && number != version.number {
+            let id = version_id(name, number);
+            let found = self.0.store.get::<VersionRecord>(scope, VERSIONS, &id);
+            let found = found.await?;
+            version = found
+                .ok_or_else(|| no_version(name, &number.to_string()))?
+                .record;
+        }
+        Ok((version.number, self.0.packages.source(&version).await?))
+    }
+
+    /// Makes a version of what was sent, and makes it live; answers it, and what is to be said about it.
+    pub(crate) async fn deploy_source(
+        &self,
+        scope: &Scope,
+        asked: SourceDeployment,
+        by: &str,
+    ) -> Result<(Live, Vec<String>), Failure> {
+        check_name(&asked.name)?;
+        let live = self.live(scope, &asked.name).await?;
+        let (function, version) = live.unzip();
+        let config = match (asked.config, &version) {
+            (None, Some(version)) => version.config.clone(),
+            (config, _) => config_of(&asked.name, config.unwrap_or_default())?,
+        };
+        let mut deployment = Deployment {
+            name: asked.name,
+            code: Code::Live,
+            config,
+            variables: BTreeMap::new(),
+            replaces_variables: false,
+            base: asked.base,
+            force: asked.force,
+        };
+        // Before any work; the deploy asks again.
+        self.check_base(scope, &deployment, function.as_ref())
+            .await?;
+        // From here on also for who forces it: of a version that becomes live meanwhile, nothing would be in this one.
+        deployment.base = function.map_or(0, |function| function.record.version);
+        deployment.force = false;
+        let made = match asked.code {
+            Some(code) => {
+                let packages = &self.0.packages;
+                let module = &deployment.config.module;
+                let made = packages.make(code, version.as_ref(), module).await;
+                Some(made.map_err(|failure| about(&deployment.name, failure))?)
+            }
+            None => None,
+        };
+        let mut missing = Vec::new();
+        if let Some(made) = &made {
+            missing.clone_from(&made.missing);
+            deployment.code = Code::Made(Package {
+                content: made.stored.content.clone(),
+                bytes: made.stored.bytes,
+                summary: made.summary.clone(),
+            });
+        }
+        let deployed = self.deploy(scope, vec![deployment], by, false).await;
+        // Until here the cluster has kept the package for whoever made it.
+        drop(made);
+        let (mut lives, mut warnings) = deployed.map_err(|failure| explained(failure, &missing))?;
+        warnings.extend(lacking(&missing));
+        // One was asked for.
+        Ok((lives.remove(0), warnings))
+    }
+}
+
+/// What is to be said of dependencies that a package does not bring.
+fn lacking(missing: &[String]) -> Option<String> {
+    let shown = missing.iter().take(NAMED_MAX).map(|name| {
+        let plain = name.chars().filter(|c| !c.is_control());
+        format!("`{}`", plain.take(NAME_SHOWN_MAX).collect::<String>())
+    });
+    let shown: Vec<String> = shown.collect();
+    let more = match missing.len().saturating_sub(NAMED_MAX) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    (!missing.is_empty()).then(|| {
+        format!(
+            "package.json lists {}{more}, missing in node_modules; use `yunbase fn deploy` to install dependencies",
+            shown.join(", ")
+        )
+    })
+}
+
+/// The refusal of code that cannot be loaded says what to do where a dependency is the reason. The worker names it, perhaps with the
+/// path of a file in it (`load.js`).
+fn explained(failure: Failure, missing: &[String]) -> Failure {
+    let is_reason = missing.iter().any(|name| {
+        let needed = |end| format!("it needs the package {name}{end}");
+        failure.message.contains(&needed(',')) || failure.message.contains(&needed('/'))
+    });
+    match lacking(missing) {
+        Some(lacking) if is_reason => {
+            let message = format!("{}. {lacking}", failure.message);
+            Failure::new(failure.code, message, failure.retry)
+        }
+        _ => failure,
+    }
+}
+
+#[cfg(test)]
+mod tests;

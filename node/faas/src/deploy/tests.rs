@@ -1,0 +1,123 @@
+//! Deploys over real documents and packages. Workers are the runner's business; which of them a call gets shows in their ids.
+
+use yunbase_base::collections::FILES;
+use yunbase_base::testing::ENV;
+use yunbase_files::{Condition, FilePath, NewFile};
+use yunbase_functions::package::{PackageLimits, pack};
+
+use super::*;
+use crate::kit::{Kit, scope};
+use crate::registry::Runnable;
+
+const NAME: &str = "pay";
+
+impl Kit {
+    /// Puts a function that returns `result` where deploys find it.
+    async fn upload(&self, result: &str) -> Code {
+        let source = self.folder.path().join(result);
+        std::fs::create_dir(&source).unwrap();
+        let code = format!("exports.main = async () => '{result}'");
+        std::fs::write(source.join("index.js"), code).unwrap();
+        let mut package = Vec::new();
+        pack(&source, &[], &PackageLimits::default(), &mut package).unwrap();
+        let file = NewFile {
+            path: FilePath::parse(&format!("{result}.tar")).unwrap(),
+            content_type: None,
+            metadata: BTreeMap::new(),
+            owner: None,
+            condition: Condition::None,
+            md5_etag: false,
+            md5: None,
+            bytes_max: u64::MAX,
+        };
+        let files = &self.stage.door.files;
+        let record = files.put(&scope(), file, &package[..]).await.unwrap();
+        // The manifests of the stage are in a database of its own.
+        assert!(self.store.insert(&scope(), FILES, &record).await.unwrap());
+        Code::File {
+            path: record.path,
+            version: record.version,
+        }
+    }
+
+    async fn deploy(&self, result: &str, dry_run: bool) -> Live {
+        let deployment = Deployment {
+            name: NAME.to_owned(),
+            code: self.upload(result).await,
+            config: VersionConfig {
+                module: "index".to_owned(),
+                member: "main".to_owned(),
+                timeout_s: 5,
+                memory_mib: 128,
+                concurrency: 1,
+                timers: Vec::new(),
+                changes: Vec::new(),
+                http_paths: Vec::new(),
+                allowed_hosts: Vec::new(),
+            },
+            variables: BTreeMap::new(),
+            replaces_variables: true,
+            base: 0,
+            force: true,
+        };
+        let (scope, deployments) = (scope(), vec![deployment]);
+        let deployer = &self.deployer;
+        let deployed = deployer.deploy(&scope, deployments, "tester", dry_run);
+        let (mut lives, _) = deployed.await.unwrap();
+        lives.remove(0)
+    }
+
+    /// What the worker is called that a deploy has loaded.
+    fn loaded(&self, live: &Live) -> String {
+        let registry = &self.registry;
+        let made = registry.make(ENV, &live.function, live.version.clone());
+        made.unwrap().worker.id.clone()
+    }
+
+    async fn called(&self) -> Arc<Runnable> {
+        let registry = &self.registry;
+        registry.find(&scope(), NAME, None).await.unwrap()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_call_gets_a_worker_of_an_attempt_that_never_became_live() {
+    let kit = Kit::new().await;
+    for (tried, live) in [("a", "b"), ("c", "d")] {
+        let tried = kit.deploy(tried, true).await;
+        let live = kit.deploy(live, false).await;
+        assert_eq!(tried.version.number, live.version.number);
+        assert_ne!(kit.loaded(&tried), kit.loaded(&live));
+        assert_eq!(kit.called().await.worker.id, kit.loaded(&live));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_function_that_is_made_anew_has_nothing_of_the_deleted_one() {
+    let kit = Kit::new().await;
+    let old = kit.deploy("old", false).await;
+    let before = kit.called().await;
+    assert_eq!(before.version.digest, old.version.digest);
+    assert!(kit.deployer.delete(&scope(), NAME).await.unwrap());
+    let new = kit.deploy("new", false).await;
+    assert_eq!(old.version.id, new.version.id);
+    let after = kit.called().await;
+    assert_eq!(after.version.digest, new.version.digest);
+    assert_ne!(after.worker.id, before.worker.id);
+}
+
+#[tokio::test]
+async fn a_package_that_the_disk_has_damaged_is_fetched_again_by_the_next_process() {
+    let kit = Kit::new().await;
+    let version = kit.deploy("first", false).await.version;
+    let folder = kit.folder.path().join("functions/packages");
+    let file = folder.join(&version.digest).join("index.js");
+    let code = std::fs::read(&file).unwrap();
+    for damaged in [&b""[..], b"exports.main = async () => 'worst'"] {
+        let packages = Packages::open(kit.stage.door.files.clone(), folder.clone()).unwrap();
+        std::fs::write(&file, damaged).unwrap();
+        packages.ready(&version).await.unwrap();
+        assert_eq!(std::fs::read(&file).unwrap(), code);
+        assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1);
+    }
+}

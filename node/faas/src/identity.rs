@@ -1,0 +1,360 @@
+//! With what identity a function runs, as the official SDKs look for it inside: variables of the process that belong to one call, and
+//! the context that the handler is given.
+//!
+//! Everything here comes from the door that let the caller in. A function never holds a lasting key of its environment: each call has
+//! one that ends soon after it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use moka::sync::Cache;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use yunbase_auth::{Auth, KnownAs};
+use yunbase_base::call::{Caller, EndUser, Failure, LoginType, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::keys::{FunctionKeys, Right};
+use yunbase_functions::Invocation;
+
+use crate::registry::{REGION, Runnable};
+
+/// Users whose other ids are remembered, and for how long.
+const KNOWN_MAX: u64 = 10_000;
+const KNOWN_LIFE: Duration = Duration::from_secs(60);
+/// Longest look at them: without it a function still runs.
+const LOOK_MAX: Duration = Duration::from_secs(2);
+/// How much longer than its call a key lives: clocks differ, and an answer may be on its way.
+const KEY_GRACE: Duration = Duration::from_secs(60);
+
+/// Makes calls of functions out of calls of doors.
+#[derive(Clone)]
+pub(crate) struct Identities {
+    keys: FunctionKeys,
+    /// `None` in tests without a login.
+    auth: Option<Arc<Auth>>,
+    clock: Arc<dyn Clock>,
+    known: Cache<(String, String), KnownAs>,
+}
+
+impl Identities {
+    pub(crate) fn new(keys: FunctionKeys, auth: Option<Arc<Auth>>, clock: Arc<dyn Clock>) -> Self {
+        let known = Cache::builder()
+            .max_capacity(KNOWN_MAX)
+            .time_to_live(KNOWN_LIFE)
+            .build();
+        Self {
+            keys,
+            auth,
+            clock,
+            known,
+        }
+    }
+
+    /// What a worker is given for `call`, which may take until `deadline`.
+    pub(crate) async fn invocation(
+        &self,
+        call: &FunctionCall,
+        runnable: &Runnable,
+        deadline: Instant,
+    ) -> Result<Invocation, Failure> {
+        let user = match &call.caller {
+            Caller::User(user) => Some(&**user),
+            Caller::Administrator { .. } | Caller::System => None,
+        };
+        let known = match user {
+            Some(user) => self.known_as(call, user).await,
+            None => KnownAs::default(),
+        };
+        let left = deadline.saturating_duration_since(Instant::now()) + KEY_GRACE;
+        let left_ms = i64::try_from(left.as_millis()).unwrap_or(i64::MAX);
+        let right = Right {
+            env: call.env.clone(),
+            until_ms: self.clock.now_unix_ms().saturating_add(left_ms),
+            depth: call.depth.saturating_add(1),
+            user: user.cloned(),
+        };
+        let key = self.keys.issue(&right).ok_or_else(|| {
+            let message = "this node has not loaded the cluster configuration yet; retry later";
+            Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
+        })?;
+        let mut identity = variables(call, user, &known);
+        identity.insert("TENCENTCLOUD_SECRETID", key.id);
+        identity.insert("TENCENTCLOUD_SECRETKEY", key.secret);
+        Ok(Invocation {
+            request_id: call.request_id.clone(),
+            event: event(call, user, &known),
+            context: context(call, runnable),
+            identity,
+            deadline,
+        })
+    }
+
+    /// What else a user is known as.
+    async fn known_as(&self, call: &FunctionCall, user: &EndUser) -> KnownAs {
+        let (Some(auth), LoginType::Wechat | LoginType::Custom) = (&self.auth, user.login_type)
+        else {
+            return KnownAs::default();
+        };
+        let key = (call.env.clone(), user.uid.clone());
+        if let Some(known) = self.known.get(&key) {
+            return known;
+        }
+        let looked = async {
+            let scope = auth.scope(&call.env, &call.request_id, LOOK_MAX, None)?;
+            auth.known_as(&scope, user).await
+        };
+        match looked.await {
+            Ok(known) => {
+                self.known.insert(key, known.clone());
+                known
+            }
+            Err(error) => {
+                let request_id = call.request_id.as_str();
+                tracing::warn!(request_id, %error, "failed to look up the user's appid and unionid; running the function without them");
+                KnownAs::default()
+            }
+        }
+    }
+}
+
+/// The variables that tell who asks. Each family is listed by name in one variable more, where the SDKs look first.
+fn variables(
+    call: &FunctionCall,
+    user: Option<&EndUser>,
+    known: &KnownAs,
+) -> BTreeMap<&'static str, String> {
+    let address = call.address.map(|address| address.to_string());
+    let address = address.unwrap_or_default();
+    let mut tcb: Vec<(&str, String)> = vec![
+        ("TCB_ENV", call.env.clone()),
+        ("TCB_SEQID", call.request_id.clone()),
+        ("TCB_SOURCE", source(call, user).to_owned()),
+        ("TCB_SOURCE_IP", address.clone()),
+    ];
+    let client_ip = if address.contains(':') {
+        "WX_CLIENTIPV6"
+    } else {
+        "WX_CLIENTIP"
+    };
+    // Never empty: without a name in this family `getWXContext()` does not even tell the environment.
+    let mut wechat: Vec<(&str, String)> = vec![(client_ip, address)];
+    if let Some(user) = user {
+        let is_anonymous = user.login_type == LoginType::Anonymous;
+        tcb.extend([
+            ("TCB_UUID", user.uid.clone()),
+            ("TCB_ISANONYMOUS_USER", is_anonymous.to_string()),
+            ("LOGINTYPE", user.login_type.as_str().to_owned()),
+        ]);
+        if let Some(id) = &known.custom_id {
+            tcb.push(("TCB_CUSTOM_USER_ID", id.clone()));
+        }
+        if user.login_type == LoginType::Wechat {
+            wechat.push(("WX_OPENID", user.openid.clone()));
+            wechat.extend(known.appid.iter().map(|id| ("WX_APPID", id.clone())));
+            wechat.extend(known.unionid.iter().map(|id| ("WX_UNIONID", id.clone())));
+        }
+    }
+    let names = |family: &[(&str, String)]| {
+        let names: Vec<&str> = family.iter().map(|(name, _)| *name).collect();
+        names.join(",")
+    };
+    let others = [
+        ("TCB_CONTEXT_KEYS", names(&tcb)),
+        ("WX_CONTEXT_KEYS", names(&wechat)),
+        ("SCF_NAMESPACE", call.env.clone()),
+    ];
+    tcb.into_iter().chain(wechat).chain(others).collect()
+}
+
+/// `SOURCE` of `getWXContext()`.
+fn source(call: &FunctionCall, user: Option<&EndUser>) -> &'static str {
+    let by_wechat = user.is_some_and(|user| user.login_type == LoginType::Wechat);
+    match call.source {
+        Source::Call if call.depth > 0 => "scf",
+        Source::Call if by_wechat => "wx_client",
+        Source::Call if user.is_some() => "web_client",
+        Source::Call | Source::Invoke => "server",
+        Source::Http => "wx_http",
+        Source::Timer => "timer",
+        Source::Change => "database",
+    }
+}
+
+/// The event; in calls of WeChat users it says who asks. That stands last, where no client's own member can take its place.
+/// Others cannot say there that they are somebody from WeChat.
+fn event(call: &FunctionCall, user: Option<&EndUser>, known: &KnownAs) -> Bytes {
+    let text = match call.event.trim_ascii() {
+        b"" => b"{}",
+        text => text,
+    };
+    let info = user.and_then(|user| match user.login_type {
+        LoginType::Wechat => {
+            let appid = known.appid.as_deref().unwrap_or_default();
+            Some(json!({ "appId": appid, "openId": user.openid }))
+        }
+        // What functions tell each other is theirs to say.
+        _ if call.depth > 0 => None,
+        _ => without_claim(text),
+    });
+    let (Some(info), Some(members)) = (info, text.strip_suffix(b"}")) else {
+        return Bytes::copy_from_slice(text);
+    };
+    let Some(inside) = members.strip_prefix(b"{") else {
+        return Bytes::copy_from_slice(text);
+    };
+    let comma = if inside.trim_ascii().is_empty() {
+        ""
+    } else {
+        ","
+    };
+    let last = format!("{comma}\"userInfo\":{info}}}");
+    [members, last.as_bytes()].concat().into()
+}
+
+/// What is left of an event's `userInfo` without the identity that it claims; `None`: it claims none.
+fn without_claim(event: &[u8]) -> Option<Value> {
+    #[derive(Deserialize)]
+    struct Event {
+        #[serde(rename = "userInfo")]
+        user_info: Option<Value>,
+    }
+    match serde_json::from_slice(event) {
+        Ok(Event {
+            user_info: Some(Value::Object(mut info)),
+        }) => {
+            let claims = [info.remove("appId"), info.remove("openId")];
+            let claims_one = claims.iter().any(Option::is_some);
+            claims_one.then_some(Value::Object(info))
+        }
+        Ok(_) => None,
+        // There may be two of them, of which functions see the last.
+        Err(_) => Some(json!({})),
+    }
+}
+
+/// The handler's second argument, but for what the worker adds.
+#[derive(Serialize)]
+struct Context<'a> {
+    #[serde(rename = "callbackWaitsForEmptyEventLoop")]
+    callback_waits_for_empty_event_loop: bool,
+    memory_limit_in_mb: i64,
+    time_limit_in_ms: i64,
+    request_id: &'a str,
+    function_name: &'a str,
+    function_version: &'a str,
+    namespace: &'a str,
+    tencentcloud_region: &'a str,
+}
+
+fn context(call: &FunctionCall, runnable: &Runnable) -> Bytes {
+    let config = &runnable.version.config;
+    let context = Context {
+        callback_waits_for_empty_event_loop: false,
+        memory_limit_in_mb: config.memory_mib,
+        time_limit_in_ms: config.timeout_s.saturating_mul(1000),
+        request_id: &call.request_id,
+        function_name: &runnable.version.function,
+        function_version: match call.qualifier.as_deref() {
+            None | Some("") => "$LATEST",
+            Some(qualifier) => qualifier,
+        },
+        namespace: &call.env,
+        tencentcloud_region: REGION,
+    };
+    // Nothing in it can fail to be JSON.
+    serde_json::to_vec(&context).unwrap_or_default().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn call(event: &str, caller: Caller) -> FunctionCall {
+        FunctionCall {
+            env: "demo".into(),
+            function: "login".into(),
+            qualifier: None,
+            event: event.to_owned().into(),
+            source: Source::Call,
+            caller,
+            depth: 0,
+            address: "10.1.2.3".parse().ok(),
+            request_id: "r1".into(),
+            once: false,
+            deadline: Instant::now(),
+        }
+    }
+
+    fn user(login_type: LoginType) -> EndUser {
+        EndUser {
+            uid: "u1".into(),
+            openid: "o1".into(),
+            login_type,
+            session: "s".into(),
+        }
+    }
+
+    #[test]
+    fn who_asks_is_told_in_the_variables_that_the_sdks_read() {
+        let user = user(LoginType::Wechat);
+        let call = call("{}", Caller::User(Arc::new(user.clone())));
+        let known = KnownAs {
+            appid: Some("wx1".into()),
+            unionid: Some("un1".into()),
+            custom_id: None,
+        };
+        let told = variables(&call, Some(&user), &known);
+        for (name, value) in [
+            ("WX_OPENID", "o1"),
+            ("WX_APPID", "wx1"),
+            ("WX_UNIONID", "un1"),
+            ("WX_CLIENTIP", "10.1.2.3"),
+            (
+                "WX_CONTEXT_KEYS",
+                "WX_CLIENTIP,WX_OPENID,WX_APPID,WX_UNIONID",
+            ),
+            ("TCB_UUID", "u1"),
+            ("TCB_SOURCE", "wx_client"),
+        ] {
+            assert_eq!(told.get(name).map(String::as_str), Some(value), "{name}");
+        }
+        let nobody = variables(&call, None, &KnownAs::default());
+        assert!(!nobody.contains_key("WX_OPENID") && !nobody.contains_key("TCB_UUID"));
+        let names = nobody.get("WX_CONTEXT_KEYS").map(String::as_str);
+        assert_eq!(names, Some("WX_CLIENTIP"));
+    }
+
+    #[test]
+    fn nobody_can_pass_for_another_in_the_event() {
+        let (wechat, web) = (user(LoginType::Wechat), user(LoginType::Username));
+        let known = KnownAs::default();
+        let of = |text: &str, user: Option<&EndUser>| {
+            let event = event(&call(text, Caller::System), user, &known);
+            serde_json::from_slice::<Value>(&event).expect("JSON")
+        };
+        let info = json!({ "appId": "", "openId": "o1" });
+        let forged = r#"{"a":1,"userInfo":{"openId":"other"}}"#;
+        assert_eq!(
+            of(forged, Some(&wechat)),
+            json!({ "a": 1, "userInfo": info })
+        );
+        assert_eq!(of(" { } ", Some(&wechat)), json!({ "userInfo": info }));
+        assert_eq!(of("", Some(&wechat)), json!({ "userInfo": info }));
+        assert_eq!(of("", None), json!({}));
+        assert_eq!(of("[1]", Some(&wechat)), json!([1]));
+        assert_eq!(of(r#"{"a":1}"#, Some(&web)), json!({ "a": 1 }));
+        // Who is not from WeChat has no such identity, but may have a name.
+        let named = r#"{"userInfo":{"nickName":"Ann","openId":"other","appId":"wx1"}}"#;
+        let info = json!({ "userInfo": { "nickName": "Ann" } });
+        assert_eq!(of(named, Some(&web)), info);
+        assert_eq!(of(&info.to_string(), Some(&web)), info);
+        let twice = r#"{"userInfo":{},"userInfo":{"openId":"other"}}"#;
+        assert_eq!(of(twice, Some(&web)), json!({ "userInfo": {} }));
+        // Servers say what they like.
+        let theirs: Value = serde_json::from_str(forged).expect("JSON");
+        assert_eq!(of(forged, None), theirs);
+    }
+}

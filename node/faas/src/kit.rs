@@ -1,0 +1,125 @@
+//! The functions of one node for tests of deploys and of doors: real documents and real packages, and no worker to run them.
+
+#![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use tempfile::TempDir;
+use tokio::net::TcpStream;
+use yunbase_auth::grpc::Door;
+use yunbase_auth::operators::Operators;
+use yunbase_base::call::Failure;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::functions::keys::FunctionKeys;
+use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_base::testing::{Bed as Documents, ENV};
+use yunbase_files::testing::Stage;
+use yunbase_functions::Gateway;
+use yunbase_functions::limits::RunnerLimits;
+use yunbase_functions::sandbox::Isolation;
+use yunbase_insight::Recorder;
+
+use crate::calls::{self, Calls};
+use crate::deploy::{self, Deployer};
+use crate::engine::{Engine, EngineOptions};
+use crate::identity::Identities;
+use crate::logs::CallLog;
+use crate::metrics::CallMetrics;
+use crate::others::Others;
+use crate::packages::Packages;
+use crate::registry::Registry;
+use crate::runs::Runs;
+use crate::secrets::Secrets;
+use crate::{FunctionService, store};
+
+#[derive(Debug)]
+struct Nobody;
+
+impl Gateway for Nobody {
+    fn serve(&self, _connection: TcpStream) -> BoxFuture<'static, ()> {
+        Box::pin(std::future::ready(()))
+    }
+}
+
+/// A node.
+pub struct Kit {
+    pub documents: Arc<Documents>,
+    pub store: SystemStore,
+    pub registry: Registry,
+    pub deployer: Deployer,
+    pub stage: Stage,
+    pub folder: TempDir,
+    calls: Calls,
+}
+
+pub fn scope() -> Scope {
+    Stage::scope(ENV)
+}
+
+impl Kit {
+    pub async fn new() -> Self {
+        let (stage, documents) = (Stage::new().await, Documents::new());
+        let folder = tempfile::tempdir().unwrap();
+        let options = EngineOptions {
+            node: PathBuf::new(),
+            runtime: PathBuf::new(),
+            folder: folder.path().join("functions"),
+            isolation_min: Isolation::None,
+            limits: RunnerLimits::default(),
+            allowed_networks: Vec::new(),
+        };
+        let packages = Packages::open(stage.door.files.clone(), options.packages()).unwrap();
+        let engine = Engine::new(options, SharedMap::default(), Arc::new(Nobody));
+        engine.stop(Instant::now()).await;
+        let store = store::open(documents.clone(), Duration::from_secs(5));
+        let secrets = Secrets::fixed([1; 32]);
+        let registry = Registry::new(store.clone(), secrets.clone(), Arc::new(|_: &str| true));
+        let nobody = |_: u64| Err("there is one node".to_owned());
+        let others = Arc::new(Others::new(1, SharedMap::default(), Arc::new(nobody)));
+        let start = |_: String| -> BoxFuture<'static, Result<String, Failure>> {
+            Box::pin(std::future::ready(Ok(String::new())))
+        };
+        let keys = FunctionKeys::fixed([2; 32]);
+        let calls = Calls::new(calls::Parts {
+            registry: registry.clone(),
+            packages: packages.clone(),
+            engine: engine.clone(),
+            identities: Identities::new(keys, None, documents.clone()),
+            runs: Runs::new(store.clone(), documents.clone(), 1),
+            log: CallLog::new(store.clone(), documents.clone(), 1),
+            metrics: CallMetrics::default(),
+            recorder: Arc::new(Recorder::new(1)),
+            others: others.clone(),
+            clock: documents.clone(),
+            node: 1,
+        });
+        let deployer = Deployer::new(deploy::Parts {
+            registry: registry.clone(),
+            store: store.clone(),
+            packages,
+            engine,
+            secrets,
+            others,
+            position: Arc::new(start),
+            clock: documents.clone(),
+        });
+        Self {
+            documents,
+            store,
+            registry,
+            deployer,
+            stage,
+            folder,
+            calls,
+        }
+    }
+
+    /// Its door, which knows these operators.
+    pub fn service(&self, operators: Arc<Operators>) -> FunctionService {
+        let door = Door::new(Arc::new(self.documents.map()), operators);
+        FunctionService::new(self.calls.clone(), self.deployer.clone(), door)
+    }
+}

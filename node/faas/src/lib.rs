@@ -1,0 +1,45 @@
+//! Cloud functions: deployment, invocation, the identity that a function runs with, timers, database triggers and logs.
+//!
+//! Functions, versions, timers and change log positions are documents. Packages are stored as chunks, so they are
+//! replicated and repaired like files. This crate must never start or confine a process itself: `yunbase-functions` owns
+//! workers and the sandbox, and knows neither documents nor callers.
+//!
+//! # Guarantees
+//! * Functions that are deployed together go live together, on every node, without dropping running calls.
+//! * A call with a client request id runs once while its node is alive; a repeated call returns the first outcome.
+//! * A function acts for its caller with a key that expires one minute after the call's time limit.
+
+mod attacks;
+mod background;
+mod calls;
+mod changes;
+mod clock_steps;
+mod cluster_clock;
+mod config;
+mod deploy;
+mod engine;
+mod identity;
+#[cfg(any(test, feature = "testing"))]
+pub mod kit;
+mod logs;
+mod metrics;
+mod others;
+mod packages;
+pub mod record;
+mod registry;
+mod runs;
+mod secrets;
+mod service;
+mod start;
+mod store;
+#[cfg(test)]
+mod test_bed;
+mod timers;
+
+pub use engine::{EngineConfig, EngineOptions};
+pub use others::PeerFunctions;
+pub use service::FunctionService;
+pub use start::{FunctionDependencies, NodeFunctions};
+
+/// The hidden command of this program that locks a worker in.
+pub const SANDBOX_COMMAND: &str = "function-sandbox";

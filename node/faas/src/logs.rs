@@ -1,0 +1,552 @@
+//! What calls have printed and come to: kept for some days as documents, many calls in one, so that a log costs a small part of a call.
+//!
+//! A log never fails or delays a call. While the database takes nothing, what there is to write waits, and the oldest of it is dropped
+//! when it is too much; what the database refuses is dropped at once. The node's own log says how much.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use bson::doc;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::limits::{
+    LOG_BATCH_BYTES, LOG_BYTES_MAX, LOG_CALLS_MAX, LOG_PAUSE, RETRY_PAUSE_MIN,
+};
+use yunbase_base::system_store::{Scope, SystemStore, record};
+use yunbase_docdb_core::op::FindOp;
+
+use crate::record::{LOGS, LogBatch, LogRecord};
+
+/// Bytes that a document needs for a call, and for a line of it, beyond their texts.
+const CALL_BYTES: usize = 256;
+const LINE_BYTES: usize = 64;
+/// Batches that one reading of the log asks for at a time.
+const PAGE: u64 = 50;
+/// Batches that one question to the log may look through: it is asked for a time or a function where there are more.
+const LOOKED_AT_MAX: usize = 20_000;
+/// Two nodes write their batches up to so long after one another's clocks, in milliseconds: who follows the log looks back as far.
+const OVERLAP_MS: i64 = 5_000;
+
+/// Writes the log of this node's calls, and reads everybody's.
+#[derive(Clone)]
+pub(crate) struct CallLog(Arc<Inner>);
+
+struct Inner {
+    store: SystemStore,
+    clock: Arc<dyn Clock>,
+    node: u64,
+    waiting: Mutex<Waiting>,
+    /// There is a batch's worth of calls.
+    full: Notify,
+    written: AtomicU32,
+}
+
+#[derive(Default)]
+struct Waiting {
+    calls: VecDeque<Entry>,
+    bytes: usize,
+    dropped: u64,
+}
+
+/// A call that waits to be written.
+struct Entry {
+    env: String,
+    call: LogRecord,
+    bytes: usize,
+}
+
+/// Which calls to read.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct LogQuery {
+    /// Of one function; empty = of all.
+    pub(crate) function: String,
+    /// That ended since then, in milliseconds since 1970.
+    pub(crate) since_ms: i64,
+    /// Only those that failed.
+    pub(crate) failures: bool,
+    /// Only those that printed, or failed with, a text that holds this; empty = all.
+    pub(crate) text: String,
+    /// Only those of a request; empty = all.
+    pub(crate) request_id: String,
+}
+
+/// Where a reader is that follows the log.
+#[derive(Debug, Default)]
+pub(crate) struct Followed {
+    /// Batches that it has seen, of the last while.
+    seen: HashSet<String>,
+    newest_ms: i64,
+}
+
+impl CallLog {
+    pub(crate) fn new(store: SystemStore, clock: Arc<dyn Clock>, node: u64) -> Self {
+        Self(Arc::new(Inner {
+            store,
+            clock,
+            node,
+            waiting: Mutex::default(),
+            full: Notify::new(),
+            written: AtomicU32::new(0),
+        }))
+    }
+
+    /// Has a call written, soon. The runner bounds what one may print: it always fits into a document.
+    pub(crate) fn add(&self, env: &str, call: LogRecord) {
+        let entry = Entry {
+            env: env.to_owned(),
+            bytes: bytes_of(&call),
+            call,
+        };
+        let mut waiting = self.0.waiting.lock();
+        waiting.push(entry);
+        if waiting.bytes >= LOG_BATCH_BYTES {
+            self.0.full.notify_one();
+        }
+    }
+
+    /// Writes until the node stops, and then what is left.
+    pub(crate) async fn run(self, mut stopping: watch::Receiver<bool>) {
+        loop {
+            let stops = tokio::select! {
+                () = tokio::time::sleep(LOG_PAUSE) => false,
+                () = self.0.full.notified() => false,
+                _ = stopping.wait_for(|stopping| *stopping) => true,
+            };
+            let is_written = self.write().await;
+            if stops {
+                return;
+            }
+            if !is_written {
+                // Else the end of every call would have everything tried again.
+                tokio::select! {
+                    () = tokio::time::sleep(RETRY_PAUSE_MIN) => {}
+                    _ = stopping.wait_for(|stopping| *stopping) => {}
+                }
+            }
+        }
+    }
+
+    /// Writes what waits; `false` when some of it has to wait longer.
+    async fn write(&self) -> bool {
+        let (calls, dropped) = {
+            let mut waiting = self.0.waiting.lock();
+            waiting.bytes = 0;
+            let dropped = std::mem::take(&mut waiting.dropped);
+            (std::mem::take(&mut waiting.calls), dropped)
+        };
+        if dropped > 0 {
+            tracing::warn!(
+                dropped,
+                "function calls are missing from the log because the database did not accept them"
+            );
+        }
+        let mut by_env: BTreeMap<String, Vec<Entry>> = BTreeMap::new();
+        for entry in calls {
+            by_env.entry(entry.env.clone()).or_default().push(entry);
+        }
+        let mut left = Vec::new();
+        for (env, entries) in by_env {
+            let mut batches = batches(entries).into_iter();
+            for entries in batches.by_ref() {
+                let refused = self.insert(&env, entries).await;
+                if !refused.is_empty() {
+                    left.extend(refused);
+                    break;
+                }
+            }
+            // The others would wait for the same in vain.
+            left.extend(batches.flatten());
+        }
+        let is_written = left.is_empty();
+        self.0.waiting.lock().put_back(left);
+        is_written
+    }
+
+    /// Writes a batch; gives back what is worth another attempt.
+    async fn insert(&self, env: &str, entries: Vec<Entry>) -> Vec<Entry> {
+        let scope = Scope {
+            env: env.to_owned(),
+            request_id: "function-log".to_owned(),
+        };
+        let now_ms = self.0.clock.now_unix_ms();
+        let count = self.0.written.fetch_add(1, Ordering::Relaxed);
+        let functions: BTreeSet<&str> = entries
+            .iter()
+            .map(|entry| entry.call.function.as_str())
+            .collect();
+        let functions = functions.into_iter().map(str::to_owned).collect();
+        // Moved there and back: a copy of each call would cost more than to write it.
+        let (sizes, calls) = entries
+            .into_iter()
+            .map(|entry| (entry.bytes, entry.call))
+            .unzip::<_, _, Vec<_>, _>();
+        let batch = LogBatch {
+            id: format!("{now_ms:013}-{}-{count:08x}", self.0.node),
+            at: bson::DateTime::from_millis(now_ms),
+            functions,
+            calls,
+        };
+        let Err(failure) = self.0.store.insert(&scope, LOGS, &batch).await else {
+            return Vec::new();
+        };
+        if failure.retry == Retry::Never {
+            // Again, it would be refused again, and everything behind it would wait for ever.
+            tracing::warn!(env, %failure, "the database rejected function log entries; dropping them");
+            self.0.waiting.lock().dropped += batch.calls.len() as u64;
+            return Vec::new();
+        }
+        tracing::debug!(env, %failure, "failed to write the function log; retrying");
+        let calls = sizes.into_iter().zip(batch.calls);
+        let entries = calls.map(|(bytes, call)| Entry {
+            env: env.to_owned(),
+            call,
+            bytes,
+        });
+        entries.collect()
+    }
+
+    /// The last `limit` calls that match, the oldest of them first.
+    pub(crate) async fn last(
+        &self,
+        scope: &Scope,
+        query: &LogQuery,
+        limit: usize,
+        followed: &mut Followed,
+    ) -> Result<Vec<LogRecord>, Failure> {
+        let mut calls = Vec::new();
+        let mut before = String::from("~");
+        for _ in 0..LOOKED_AT_MAX / PAGE as usize {
+            let range = doc! { "$gte": first_id(query.since_ms), "$lt": &before };
+            let batches = self.page(scope, query, range, -1).await?;
+            let Some(oldest) = batches.last() else {
+                break;
+            };
+            before.clone_from(&oldest.id);
+            for batch in batches {
+                followed.see(&batch);
+                let matching = batch.calls.into_iter().rev();
+                calls.extend(matching.filter(|call| query.matches(call)));
+                if calls.len() >= limit {
+                    break;
+                }
+            }
+            if calls.len() >= limit {
+                break;
+            }
+        }
+        calls.truncate(limit);
+        Ok(by_time(calls))
+    }
+
+    /// What has come since `followed` was last asked for.
+    pub(crate) async fn next(
+        &self,
+        scope: &Scope,
+        query: &LogQuery,
+        followed: &mut Followed,
+    ) -> Result<Vec<LogRecord>, Failure> {
+        let from_ms = query.since_ms.max(followed.newest_ms - OVERLAP_MS);
+        let mut after = first_id(from_ms);
+        let mut calls = Vec::new();
+        loop {
+            let batches = self.page(scope, query, doc! { "$gt": &after }, 1).await?;
+            let Some(newest) = batches.last() else {
+                break;
+            };
+            after.clone_from(&newest.id);
+            for batch in batches {
+                if followed.see(&batch) {
+                    calls.extend(batch.calls.into_iter().filter(|call| query.matches(call)));
+                }
+            }
+        }
+        followed.forget_old();
+        Ok(by_time(calls))
+    }
+
+    async fn page(
+        &self,
+        scope: &Scope,
+        query: &LogQuery,
+        ids: bson::Document,
+        direction: i32,
+    ) -> Result<Vec<LogBatch>, Failure> {
+        let mut filter = doc! { "_id": ids };
+        if !query.function.is_empty() {
+            filter.insert("functions", &query.function);
+        }
+        if !query.request_id.is_empty() {
+            filter.insert("calls.request_id", &query.request_id);
+        }
+        let raw = |document: &bson::Document| {
+            bson::RawDocumentBuf::try_from(document)
+                .map_err(|error| Failure::new("SYS_ERR", error.to_string(), Retry::Never))
+        };
+        let find = FindOp {
+            filter: raw(&filter)?,
+            sort: raw(&doc! { "_id": direction })?,
+            limit: Some(PAGE),
+            ..FindOp::default()
+        };
+        let found = self
+            .0
+            .store
+            .find(scope, LOGS, find, ReadLevel::Linearizable);
+        let (documents, _) = found.await?;
+        documents.iter().map(record).collect()
+    }
+}
+
+/// The bytes that a call takes in a document, at most.
+fn bytes_of(call: &LogRecord) -> usize {
+    // A batch names its functions once more.
+    let texts = call.request_id.len() + 2 * call.function.len();
+    let lines = call.lines.iter().map(|line| LINE_BYTES + line.text.len());
+    CALL_BYTES + texts + call.outcome.len() + call.message.len() + lines.sum::<usize>()
+}
+
+impl Waiting {
+    fn push(&mut self, entry: Entry) {
+        self.bytes += entry.bytes;
+        self.calls.push_back(entry);
+        while self.calls.len() > LOG_CALLS_MAX || self.bytes > LOG_BYTES_MAX {
+            let Some(oldest) = self.calls.pop_front() else {
+                return;
+            };
+            self.bytes -= oldest.bytes;
+            self.dropped += 1;
+        }
+    }
+
+    /// Takes back what could not be written: it is older than what has come since.
+    fn put_back(&mut self, entries: Vec<Entry>) {
+        if entries.is_empty() {
+            return;
+        }
+        let newer = std::mem::take(&mut self.calls);
+        self.bytes = 0;
+        let all = entries.into_iter().chain(newer);
+        all.for_each(|entry| self.push(entry));
+    }
+}
+
+impl LogQuery {
+    fn matches(&self, call: &LogRecord) -> bool {
+        let holds = |text: &str| text.contains(&self.text);
+        (self.function.is_empty() || call.function == self.function)
+            && (self.request_id.is_empty() || call.request_id == self.request_id)
+            && !(self.failures && call.outcome == OK)
+            && (self.text.is_empty()
+                || holds(&call.message)
+                || call.lines.iter().any(|line| holds(&line.text)))
+    }
+}
+
+/// The outcome of a call that has returned something.
+pub(crate) const OK: &str = "ok";
+
+impl Followed {
+    /// Whether a batch is seen for the first time.
+    fn see(&mut self, batch: &LogBatch) -> bool {
+        self.newest_ms = self.newest_ms.max(batch.at.timestamp_millis());
+        self.seen.insert(batch.id.clone())
+    }
+
+    fn forget_old(&mut self) {
+        let oldest = first_id(self.newest_ms - 2 * OVERLAP_MS);
+        self.seen.retain(|id| *id >= oldest);
+    }
+}
+
+/// In the order in which they ended, on whatever nodes that was.
+fn by_time(mut calls: Vec<LogRecord>) -> Vec<LogRecord> {
+    calls.sort_by_key(|call| {
+        call.started_at_ms
+            .saturating_mul(1000)
+            .saturating_add(call.took_us)
+    });
+    calls
+}
+
+/// What no batch of that time or later comes before.
+fn first_id(ms: i64) -> String {
+    format!("{:013}", ms.max(0))
+}
+
+fn batches(entries: Vec<Entry>) -> Vec<Vec<Entry>> {
+    let mut batches: Vec<Vec<Entry>> = Vec::new();
+    let mut bytes = 0;
+    for entry in entries {
+        bytes += entry.bytes;
+        match batches.last_mut() {
+            Some(batch) if bytes <= LOG_BATCH_BYTES => batch.push(entry),
+            _ => {
+                bytes = entry.bytes;
+                batches.push(vec![entry]);
+            }
+        }
+    }
+    batches
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use yunbase_base::call::{Call, CallFuture, Execute};
+    use yunbase_base::clock::SystemClock;
+    use yunbase_base::functions::call::Source;
+    use yunbase_base::testing::{Bed, ENV};
+    use yunbase_functions::{Level, LogLine};
+
+    use super::*;
+    use crate::store;
+
+    fn call(number: i64, function: &str, text: &str) -> LogRecord {
+        LogRecord {
+            request_id: format!("r{number}"),
+            function: function.into(),
+            version: 1,
+            started_at_ms: number,
+            took_us: 5,
+            outcome: if text == "bad" { "FAILED" } else { OK }.into(),
+            message: String::new(),
+            source: Source::Call,
+            cold: false,
+            memory_kib: 1,
+            lines: vec![LogLine {
+                at_ms: number,
+                level: Level::Info,
+                text: text.into(),
+            }],
+            cut_bytes: 0,
+            node: 1,
+        }
+    }
+
+    fn ids(calls: &[LogRecord]) -> Vec<&str> {
+        calls.iter().map(|call| call.request_id.as_str()).collect()
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn calls_are_found_by_function_text_failure_and_request() {
+        let bed = Bed::new();
+        let store = store::open(bed.clone(), Duration::from_secs(5));
+        let log = CallLog::new(store, Arc::new(SystemClock), 1);
+        let scope = Scope {
+            env: ENV.into(),
+            request_id: "t".into(),
+        };
+        for (number, (function, text)) in [("a", "one"), ("b", "two"), ("a", "bad"), ("a", "one")]
+            .into_iter()
+            .enumerate()
+        {
+            log.add(ENV, call(number as i64, function, text));
+            log.write().await;
+        }
+        let all = LogQuery::default();
+        let of_a = LogQuery {
+            function: "a".into(),
+            ..all.clone()
+        };
+        let failures = LogQuery {
+            failures: true,
+            ..all.clone()
+        };
+        let with_text = LogQuery {
+            text: "on".into(),
+            ..all.clone()
+        };
+        let of_request = LogQuery {
+            request_id: "r1".into(),
+            ..all.clone()
+        };
+        for (query, limit, expected) in [
+            (&all, 9, vec!["r0", "r1", "r2", "r3"]),
+            (&all, 2, vec!["r2", "r3"]),
+            (&of_a, 9, vec!["r0", "r2", "r3"]),
+            (&failures, 9, vec!["r2"]),
+            (&with_text, 9, vec!["r0", "r3"]),
+            (&of_request, 9, vec!["r1"]),
+        ] {
+            let mut anew = Followed::default();
+            let found = log.last(&scope, query, limit, &mut anew).await;
+            assert_eq!(ids(&found.expect("read")), expected, "{query:?}");
+        }
+        let mut followed = Followed::default();
+        log.last(&scope, &all, 1, &mut followed)
+            .await
+            .expect("read");
+        log.add(ENV, call(4, "a", "new"));
+        log.write().await;
+        let new = log.next(&scope, &all, &mut followed).await.expect("read");
+        assert!(ids(&new).contains(&"r4"));
+        let none = log.next(&scope, &all, &mut followed).await.expect("read");
+        assert!(none.is_empty(), "{none:?}");
+    }
+
+    /// A database that takes nothing.
+    struct Refusing(Retry);
+
+    impl Execute for Refusing {
+        fn execute(&self, _call: Call) -> CallFuture {
+            let failure = Failure::new("REFUSED", "no", self.0);
+            Box::pin(std::future::ready(Err(failure)))
+        }
+    }
+
+    #[tokio::test]
+    async fn what_is_refused_for_good_is_in_nobodys_way() {
+        for (retry, waits, drops) in [
+            (Retry::Never, 0, 3),
+            (Retry::Safe, 3, 0),
+            (Retry::SameSequence, 3, 0),
+        ] {
+            let store = store::open(Arc::new(Refusing(retry)), Duration::from_secs(5));
+            let log = CallLog::new(store, Arc::new(SystemClock), 1);
+            for number in 0..3 {
+                log.add(ENV, call(number, "a", "text"));
+            }
+            assert_eq!(log.write().await, waits == 0);
+            let waiting = log.0.waiting.lock();
+            assert_eq!((waiting.calls.len(), waiting.dropped), (waits, drops));
+            let bytes: usize = waiting.calls.iter().map(|entry| entry.bytes).sum();
+            assert_eq!(waiting.bytes, bytes);
+            assert!(
+                waiting
+                    .calls
+                    .iter()
+                    .is_sorted_by_key(|e| e.call.started_at_ms)
+            );
+        }
+    }
+
+    #[test]
+    fn whatever_a_call_prints_is_counted_as_it_is_stored() {
+        let short = call(0, "a", "one");
+        let mut long = call(1, "a", "");
+        long.lines = vec![long.lines[0].clone(); 4096];
+        for call in [short, long] {
+            let stored = bson::serialize_to_vec(&call).expect("BSON").len();
+            assert!((stored..2 * stored).contains(&bytes_of(&call)), "{stored}");
+        }
+    }
+
+    #[test]
+    fn what_cannot_be_written_is_bounded_and_counted() {
+        let mut waiting = Waiting::default();
+        for number in 0..LOG_CALLS_MAX as i64 + 5 {
+            waiting.push(Entry {
+                env: ENV.into(),
+                call: call(number, "a", ""),
+                bytes: 1,
+            });
+        }
+        assert_eq!((waiting.calls.len(), waiting.dropped), (LOG_CALLS_MAX, 5));
+        let oldest = waiting.calls.front().map(|entry| entry.call.started_at_ms);
+        assert_eq!(oldest, Some(5));
+    }
+}

@@ -1,0 +1,436 @@
+//! Packages of functions on this node: fetched from the chunks of the cluster when they are first needed, checked, unpacked, and kept
+//! for as long as anybody calls them. What an earlier process has kept is checked again before its first call, since a function that
+//! the disk has damaged would fail at every call, as if its author had written it so. `source` reads packages for people, and makes
+//! new ones.
+
+mod source;
+
+use std::collections::HashMap;
+use std::fs::File;
+use std::io::{BufReader, Write as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures::StreamExt as _;
+use parking_lot::Mutex;
+use tokio::sync::{Semaphore, watch};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_files::Files;
+use yunbase_files::record::Content;
+use yunbase_functions::package::{self, PackageError, PackageLimits, Summary};
+
+use crate::record::VersionRecord;
+pub(crate) use source::NewCode;
+
+/// A package that was not called for so long is removed; the next call fetches it again.
+const UNUSED_MAX: Duration = Duration::from_secs(86_400);
+/// Pause between two looks for such packages.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// The unpacked packages of this node.
+#[derive(Clone)]
+pub(crate) struct Packages(Arc<Inner>);
+
+struct Inner {
+    files: Files,
+    shelf: Shelf,
+    limits: PackageLimits,
+    /// Who fetches what: others wait.
+    turns: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
+    /// Of those who read and change packages by hand.
+    source_turns: Semaphore,
+}
+
+/// The packages that are here.
+struct Shelf {
+    /// Each is a folder of this one, named by its digest.
+    folder: PathBuf,
+    /// By digest. Packages come and go under this lock, so that what is named here is here.
+    kept: Mutex<HashMap<String, Kept>>,
+}
+
+/// A package that is here.
+struct Kept {
+    /// When it was last called.
+    used: Instant,
+    /// Whether this process has unpacked or checked it.
+    is_whole: bool,
+}
+
+impl Packages {
+    /// The packages below `folder`.
+    pub(crate) fn open(files: Files, folder: PathBuf) -> std::io::Result<Self> {
+        Ok(Self(Arc::new(Inner {
+            files,
+            shelf: Shelf::open(folder)?,
+            limits: PackageLimits::default(),
+            turns: Mutex::default(),
+            source_turns: Semaphore::new(source::TURNS_MAX),
+        })))
+    }
+
+    /// Makes sure that the package of a version is here.
+    pub(crate) async fn ready(&self, version: &VersionRecord) -> Result<(), Failure> {
+        let digest = &version.digest;
+        if self.0.shelf.touch(digest) {
+            return Ok(());
+        }
+        let turn = self
+            .0
+            .turns
+            .lock()
+            .entry(digest.clone())
+            .or_default()
+            .clone();
+        let _turn = turn.lock().await;
+        let fetched = match self.is_kept(digest).await {
+            true => Ok(()),
+            false => {
+                let bytes = bytes_of(version);
+                self.fetch(&version.content, bytes).await.map(drop)
+            }
+        };
+        self.0.turns.lock().remove(digest);
+        fetched
+    }
+
+    /// Whether a package is here, and whole.
+    async fn is_kept(&self, digest: &str) -> bool {
+        if self.0.shelf.touch(digest) {
+            return true;
+        }
+        let (inner, digest) = (self.0.clone(), digest.to_owned());
+        let checked =
+            tokio::task::spawn_blocking(move || inner.shelf.check(&digest, &inner.limits));
+        checked.await.unwrap_or(false)
+    }
+
+    /// Fetches the package of a version to be, and checks that the module with its handler is there.
+    pub(crate) async fn examine(
+        &self,
+        content: &Content,
+        bytes: u64,
+        module: &str,
+    ) -> Result<Summary, Failure> {
+        let summary = self.fetch(content, bytes).await?;
+        self.check(&summary, module).await?;
+        Ok(summary)
+    }
+
+    /// Fetches and unpacks a package, whatever it holds.
+    async fn fetch(&self, content: &Content, bytes: u64) -> Result<Summary, Failure> {
+        let package = self.receive(content, bytes).await?;
+        self.unpack(package).await
+    }
+
+    /// Fetches a package as it is stored.
+    async fn receive(&self, content: &Content, bytes: u64) -> Result<Arc<PackageFile>, Failure> {
+        let package = self.new_file()?;
+        let mut parts = Box::pin(self.0.files.blobs().read(content, 0..bytes));
+        while let Some(part) = parts.next().await {
+            let part = part?;
+            // One write at a time, of some hundred kilobytes: less than a thread of its own would cost.
+            let written = (&package.file).write_all(&part);
+            written.map_err(|error| failed(&error))?;
+        }
+        Ok(package)
+    }
+
+    /// Unpacks a package, whatever it holds, to where workers find it.
+    async fn unpack(&self, package: Arc<PackageFile>) -> Result<Summary, Failure> {
+        let inner = self.0.clone();
+        on_thread(move || {
+            let unpacking = package.path.with_extension("folder");
+            let mut content = package.open()?;
+            let unpacked = package::unpack(&mut content, &unpacking, &inner.limits);
+            let summary = unpacked.map_err(refused)?;
+            let put = inner.shelf.put(&unpacking, &summary.digest);
+            put.map_err(|error| failed(&error))?;
+            Ok(summary)
+        })
+        .await
+    }
+
+    /// Refuses an unpacked package without the module that has the handler.
+    async fn check(&self, package: &Summary, module: &str) -> Result<(), Failure> {
+        let (place, module) = (self.place(package), module.to_owned());
+        on_thread(move || package::check_function(&place, &module).map_err(refused)).await
+    }
+
+    /// Where an unpacked package is.
+    fn place(&self, package: &Summary) -> PathBuf {
+        self.0.shelf.folder.join(&package.digest)
+    }
+
+    /// An empty file for a package.
+    fn new_file(&self) -> Result<Arc<PackageFile>, Failure> {
+        let path = self.0.shelf.unused_name("tar");
+        let file = File::create_new(&path).map_err(|error| failed(&error))?;
+        Ok(Arc::new(PackageFile { path, file }))
+    }
+
+    /// Removes what nobody has called for a long time, until the node stops.
+    pub(crate) async fn run(self, mut stopping: watch::Receiver<bool>) {
+        loop {
+            tokio::select! {
+                () = tokio::time::sleep(SWEEP_INTERVAL) => {}
+                _ = stopping.wait_for(|stopping| *stopping) => return,
+            }
+            let packages = self.clone();
+            let swept = tokio::task::spawn_blocking(move || packages.0.shelf.sweep(UNUSED_MAX));
+            if let Err(error) = swept.await {
+                tracing::warn!(%error, "failed to remove unused function packages");
+            }
+        }
+    }
+}
+
+impl Shelf {
+    /// With what an earlier process has left in `folder`.
+    fn open(folder: PathBuf) -> std::io::Result<Self> {
+        std::fs::create_dir_all(&folder)?;
+        let mut kept = HashMap::new();
+        for entry in std::fs::read_dir(&folder)? {
+            let entry = entry?;
+            match entry.file_name().into_string() {
+                Ok(name) if is_digest(&name) => {
+                    let unchecked = Kept {
+                        used: Instant::now(),
+                        is_whole: false,
+                    };
+                    kept.insert(name, unchecked);
+                }
+                // What it did not bring to an end.
+                _ => remove(&entry.path()),
+            }
+        }
+        Ok(Self {
+            folder,
+            kept: Mutex::new(kept),
+        })
+    }
+
+    /// A path that nothing has. What is left of it after a crash goes with the next start.
+    fn unused_name(&self, ending: &str) -> PathBuf {
+        let name = format!("{:032x}.{ending}", rand::random::<u128>());
+        self.folder.join(name)
+    }
+
+    /// Whether a package is here, and known to be whole; it counts as used.
+    fn touch(&self, digest: &str) -> bool {
+        match self.kept.lock().get_mut(digest) {
+            Some(kept) if kept.is_whole => {
+                kept.used = Instant::now();
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Looks whether a package that an earlier process has left is whole, and removes it if not.
+    fn check(&self, digest: &str, limits: &PackageLimits) -> bool {
+        if !self.kept.lock().contains_key(digest) {
+            return false;
+        }
+        let found = package::digest_of(&self.folder.join(digest), limits);
+        let is_whole = found.as_ref().is_ok_and(|found| found == digest);
+        if is_whole {
+            if let Some(kept) = self.kept.lock().get_mut(digest) {
+                kept.is_whole = true;
+            }
+            return self.touch(digest);
+        }
+        let aside = {
+            let mut kept = self.kept.lock();
+            // It came anew while the old one was looked at.
+            if kept.get(digest).is_some_and(|kept| kept.is_whole) {
+                return true;
+            }
+            kept.remove(digest).and_then(|_| self.put_aside(digest))
+        };
+        let error = found.err().map(tracing::field::display);
+        tracing::warn!(
+            digest,
+            error,
+            "function package is corrupt on this node's disk; fetching it again"
+        );
+        aside.iter().for_each(|path| remove(path));
+        false
+    }
+
+    /// Takes over an unpacked package, unless another version has brought the same.
+    fn put(&self, unpacked: &Path, digest: &str) -> std::io::Result<()> {
+        let place = self.folder.join(digest);
+        let mut old = None;
+        let put = {
+            let mut kept = self.kept.lock();
+            if kept.get(digest).is_some_and(|kept| kept.is_whole) {
+                Ok(())
+            } else {
+                // What an earlier process has left there may be damaged.
+                if place.exists() {
+                    old = self.put_aside(digest);
+                }
+                std::fs::rename(unpacked, &place)
+            }
+            .map(|()| {
+                let whole = Kept {
+                    used: Instant::now(),
+                    is_whole: true,
+                };
+                kept.insert(digest.to_owned(), whole);
+            })
+        };
+        remove(unpacked);
+        old.iter().for_each(|path| remove(path));
+        put
+    }
+
+    /// Removes what nobody has called for so long.
+    fn sweep(&self, unused_max: Duration) {
+        let mut unused = Vec::new();
+        self.kept.lock().retain(|digest, kept| {
+            let keep = kept.used.elapsed() < unused_max;
+            if !keep {
+                unused.extend(self.put_aside(digest));
+            }
+            keep
+        });
+        unused.iter().for_each(|path| remove(path));
+    }
+
+    /// Empties the place of a package at once, since to delete it takes long, and whoever wants it meanwhile must fetch it anew.
+    /// Gives where it is now.
+    fn put_aside(&self, digest: &str) -> Option<PathBuf> {
+        let aside = self.unused_name("unused");
+        match std::fs::rename(self.folder.join(digest), &aside) {
+            Ok(()) => Some(aside),
+            Err(error) => {
+                tracing::warn!(digest, %error, "failed to move a package for deletion");
+                None
+            }
+        }
+    }
+}
+
+/// A package as one file, which goes when this does.
+struct PackageFile {
+    path: PathBuf,
+    file: File,
+}
+
+impl PackageFile {
+    /// Reads it from its beginning.
+    fn open(&self) -> Result<BufReader<File>, Failure> {
+        let opened = File::open(&self.path);
+        opened.map(BufReader::new).map_err(|error| failed(&error))
+    }
+}
+
+impl Drop for PackageFile {
+    fn drop(&mut self) {
+        remove(&self.path);
+    }
+}
+
+/// Does what blocks a thread on one that nobody waits for.
+async fn on_thread<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| failed(&error))?
+}
+
+/// Bytes of a version's package.
+fn bytes_of(version: &VersionRecord) -> u64 {
+    u64::try_from(version.package_bytes).unwrap_or(0)
+}
+
+fn remove(path: &Path) {
+    let removed = match path.is_dir() {
+        true => std::fs::remove_dir_all(path),
+        false => std::fs::remove_file(path),
+    };
+    if let Err(error) = removed
+        && error.kind() != std::io::ErrorKind::NotFound
+    {
+        tracing::warn!(path = %path.display(), %error, "failed to remove leftover package files");
+    }
+}
+
+fn is_digest(name: &str) -> bool {
+    name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+/// The disk, or a thread: another node, or another time, may do better.
+fn failed(error: &dyn std::fmt::Display) -> Failure {
+    let message = format!("the function's package could not be unpacked: {error}");
+    Failure::new("RESOURCE_UNAVAILABLE", message, Retry::Safe)
+}
+
+fn refused(error: PackageError) -> Failure {
+    match error {
+        PackageError::Refused(why) => {
+            let message = format!("invalid package: {why}");
+            Failure::new("INVALID_PARAM", message, Retry::Never)
+        }
+        error @ PackageError::Io { .. } => failed(&error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicBool, Ordering};
+
+    use super::*;
+
+    #[test]
+    fn a_package_that_comes_while_it_is_swept_away_is_whole_or_not_there() {
+        const FILES: usize = 40;
+        let folder = tempfile::tempdir().unwrap();
+        let shelf = Shelf::open(folder.path().to_owned()).unwrap();
+        let is_over = AtomicBool::new(false);
+        let mut fewest = FILES;
+        std::thread::scope(|scope| {
+            scope.spawn(|| {
+                while !is_over.load(Ordering::Relaxed) {
+                    shelf.sweep(Duration::ZERO);
+                }
+            });
+            for _ in 0..300 {
+                let unpacked = shelf.unused_name("folder");
+                std::fs::create_dir(&unpacked).unwrap();
+                for file in 0..FILES {
+                    std::fs::write(unpacked.join(file.to_string()), "").unwrap();
+                }
+                shelf.put(&unpacked, "package").unwrap();
+                let kept = shelf.kept.lock();
+                if kept.contains_key("package") {
+                    let files = std::fs::read_dir(folder.path().join("package"));
+                    fewest = fewest.min(files.map_or(0, Iterator::count));
+                }
+            }
+            is_over.store(true, Ordering::Relaxed);
+        });
+        assert_eq!(fewest, FILES);
+        shelf.sweep(Duration::ZERO);
+        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
+    }
+    #[test]
+    fn a_fetched_package_takes_the_place_of_what_was_left_and_outlives_its_check() {
+        let folder = tempfile::tempdir().unwrap();
+        let shelf = Shelf::open(folder.path().to_owned()).unwrap();
+        let place = folder.path().join("package");
+        std::fs::create_dir(&place).unwrap();
+        std::fs::write(place.join("damaged"), "").unwrap();
+        let unpacked = shelf.unused_name("folder");
+        std::fs::create_dir(&unpacked).unwrap();
+        std::fs::write(unpacked.join("whole"), "").unwrap();
+        shelf.put(&unpacked, "package").unwrap();
+        // As a check ends that began before: what it has read is no package of this name.
+        assert!(shelf.check("package", &PackageLimits::default()));
+        assert!(place.join("whole").exists() && !place.join("damaged").exists());
+        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
+    }
+}

@@ -1,0 +1,284 @@
+//! Functions as documents of their environment.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use yunbase_base::functions::call::Source;
+use yunbase_files::record::Content;
+use yunbase_functions::LogLine;
+
+/// Functions: [`FunctionRecord`], by name.
+pub const FUNCTIONS: &str = "_sys.functions";
+/// What calls have printed and come to: [`LogBatch`].
+pub const LOGS: &str = "_sys.function_logs";
+/// Calls that may be asked for again: [`RunRecord`].
+pub const RUNS: &str = "_sys.function_runs";
+/// Timers of live versions: [`TimerRecord`].
+pub const TIMERS: &str = "_sys.function_timers";
+/// Triggers by changes, and where they are in the change log: [`ChangeRecord`].
+pub const CHANGES: &str = "_sys.function_changes";
+/// Changes that a function could not take: [`DeadLetter`].
+pub const DEAD_LETTERS: &str = "_sys.function_dead_letters";
+
+/// A function.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub struct FunctionRecord {
+    /// Its name.
+    #[serde(rename = "_id")]
+    pub name: String,
+    /// Number of the live version.
+    pub version: i64,
+    /// Number that the next version gets: numbers are never given again.
+    pub next_version: i64,
+    /// Another random number with every attempt to change the function, its variables or secrets: a worker is used only for calls of
+    /// the one that it was loaded for.
+    pub generation: i64,
+    /// Environment variables.
+    #[serde(default)]
+    pub variables: BTreeMap<String, String>,
+    /// Secrets, each sealed so that only nodes of the cluster can read it.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, String>,
+    /// Milliseconds since 1970.
+    pub created_at_ms: i64,
+    /// Milliseconds since 1970.
+    pub updated_at_ms: i64,
+}
+
+/// A timer of a version.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timer {
+    /// Unique among the function's triggers.
+    pub name: String,
+    /// Seven fields.
+    pub cron: String,
+    /// IANA name.
+    pub time_zone: String,
+    /// What becomes of times that passed while nobody could run it.
+    pub missed: Missed,
+    /// Given to the function as `Message`.
+    #[serde(default)]
+    pub message: String,
+}
+
+/// What becomes of due times that passed while nobody could run the function.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Missed {
+    /// Nothing.
+    Skip,
+    /// One run for all of them.
+    #[default]
+    Once,
+}
+
+/// A trigger by changes of documents.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeTrigger {
+    /// Unique among the function's triggers.
+    pub name: String,
+    /// The collection.
+    pub collection: String,
+    /// Any of `insert`, `update`, `delete`; never empty.
+    pub kinds: Vec<String>,
+    /// A query in Extended JSON; empty = all.
+    #[serde(default)]
+    pub filter: String,
+    /// Runs after the first one.
+    pub retries: i64,
+}
+
+/// What a version is, beside its code.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VersionConfig {
+    /// The module with the handler, without `.js`.
+    pub module: String,
+    /// Its member.
+    pub member: String,
+    /// Seconds.
+    pub timeout_s: i64,
+    /// MiB.
+    pub memory_mib: i64,
+    /// Calls at once in one process.
+    pub concurrency: i64,
+    /// Timers.
+    #[serde(default)]
+    pub timers: Vec<Timer>,
+    /// Triggers by changes.
+    #[serde(default)]
+    pub changes: Vec<ChangeTrigger>,
+    /// Paths that call it over HTTP, each with `/` in front and none at the end.
+    #[serde(default)]
+    pub http_paths: Vec<String>,
+    /// Hosts that it may reach; empty = all that the nodes' policy allows.
+    #[serde(default)]
+    pub allowed_hosts: Vec<String>,
+}
+
+/// A version. It is never changed.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct VersionRecord {
+    /// `{function}/{number}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The function.
+    pub function: String,
+    /// From 1.
+    pub number: i64,
+    /// Of the package's content: equal for equal code, and the name of the unpacked package on every node.
+    pub digest: String,
+    /// Bytes of its files together.
+    pub size: i64,
+    /// Files in it.
+    pub files: i64,
+    /// The package: tar; empty where a listing left it out.
+    #[serde(default)]
+    pub content: Content,
+    /// Bytes of the package.
+    pub package_bytes: i64,
+    /// The rest.
+    pub config: VersionConfig,
+    /// Milliseconds since 1970.
+    pub created_at_ms: i64,
+    /// Who deployed it, as the audit log has it.
+    pub created_by: String,
+}
+
+/// Calls that ended on one node about the same time. Together they cost one write.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct LogBatch {
+    /// `{milliseconds since 1970, 13 digits}-{node}-{number}`: by time.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The same time: the database removes the batch some days after.
+    pub at: bson::DateTime,
+    /// The functions that are in it, once each.
+    pub functions: Vec<String>,
+    /// The calls.
+    pub calls: Vec<LogRecord>,
+}
+
+/// A call, for the log.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct LogRecord {
+    /// Travels from the caller through everything that the function does.
+    pub request_id: String,
+    /// The function.
+    pub function: String,
+    /// Number of its version.
+    pub version: i64,
+    /// When it began, in milliseconds since 1970.
+    pub started_at_ms: i64,
+    /// Microseconds.
+    pub took_us: i64,
+    /// `ok`, or the code of the error.
+    pub outcome: String,
+    /// What went wrong.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// What made the call.
+    pub source: Source,
+    /// Whether a worker had to load the function first.
+    pub cold: bool,
+    /// Largest resident memory of the worker, in KiB.
+    pub memory_kib: i64,
+    /// What the function has printed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lines: Vec<LogLine>,
+    /// Bytes that were printed beyond the bound.
+    #[serde(default)]
+    pub cut_bytes: i64,
+    /// The node that ran it.
+    pub node: i64,
+}
+
+/// A call that may be asked for again under its request id: it runs once, and its result is kept for a while.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RunRecord {
+    /// `{who asks}/{function}/{request id}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// When it was claimed or ended: the database removes the record some time after.
+    pub at: bson::DateTime,
+    /// The node that runs it.
+    pub node: i64,
+    /// From 1; more where a node died while it ran it.
+    pub attempt: i64,
+    /// Another value with each renewal while it runs, and 0 when it is free: whoever has seen the same one for a whole lease may take
+    /// the call over. The end of the lease by the clock of its node, in milliseconds since 1970, which no other node relies on.
+    pub lease_ms: i64,
+    /// What came of it; `None` = it runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<RunOutcome>,
+}
+
+/// What came of a call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunOutcome {
+    /// What the function returned: JSON.
+    Returned {
+        /// The result.
+        result: String,
+        /// Number of the version that ran.
+        version: i64,
+    },
+    /// The function failed.
+    Failed {
+        /// The code of the error.
+        code: String,
+        /// One sentence.
+        message: String,
+    },
+}
+
+/// A timer of a live version. A due time is run as the call of one request id, so it runs once whoever tries; then `due`
+/// becomes the next one.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TimerRecord {
+    /// `{function}/{timer}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The function.
+    pub function: String,
+    /// The timer.
+    pub timer: Timer,
+    /// The next due time.
+    pub due: bson::DateTime,
+    /// Set while it runs, or is thought to: every due time up to here is answered for by this run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken: Option<bson::DateTime>,
+}
+
+/// A trigger of a live version, and how far it is.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ChangeRecord {
+    /// `{function}/{trigger}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The function.
+    pub function: String,
+    /// The trigger.
+    pub trigger: ChangeTrigger,
+    /// Every change up to here was taken: a position in the change log of the environment's group.
+    pub position: String,
+}
+
+/// A change that a function could not take.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DeadLetter {
+    /// `{function}/{trigger}/{position}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The function.
+    pub function: String,
+    /// The trigger.
+    pub trigger: String,
+    /// The event as the function was given it: JSON.
+    pub event: String,
+    /// Why the last run failed.
+    pub message: String,
+    /// Runs.
+    pub attempts: i64,
+    /// When it was given up.
+    pub at: bson::DateTime,
+}

@@ -1,0 +1,203 @@
+//! What a call runs: the live version of a function, or one that the caller names.
+//!
+//! Each call reads the function's one document, from this node's own replica where it has one, which costs some microseconds; so a
+//! deploy or a rollback counts as soon as the replica has it, without any news to wait for or to lose. What belongs to a version
+//! never changes and is remembered, and so is what the same document said the last time.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bson::RawDocumentBuf;
+use moka::sync::Cache;
+use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::collections::VERSIONS;
+use yunbase_base::system_store::{Scope, SystemStore, record};
+use yunbase_functions::Version;
+
+use crate::record::{FUNCTIONS, FunctionRecord, VersionRecord};
+use crate::secrets::Secrets;
+
+/// Versions that are remembered.
+const KNOWN_MAX: u64 = 10_000;
+/// How long one that is not called is remembered.
+const KNOWN_LIFE: Duration = Duration::from_secs(3600);
+
+/// A version as it runs. Not to be printed: it holds secrets.
+pub(crate) struct Runnable {
+    /// What is known of it.
+    pub(crate) version: VersionRecord,
+    /// As workers need it.
+    pub(crate) worker: Arc<Version>,
+}
+
+/// What a function's document says is live.
+struct Live {
+    document: RawDocumentBuf,
+    runnable: Arc<Runnable>,
+}
+
+/// Whether this node has a replica of an environment.
+pub(crate) type HasReplica = Arc<dyn Fn(&str) -> bool + Send + Sync>;
+
+/// Finds what calls run.
+#[derive(Clone)]
+pub struct Registry {
+    store: SystemStore,
+    secrets: Secrets,
+    has_replica: HasReplica,
+    /// By [`worker_id`].
+    known: Cache<String, Arc<Runnable>>,
+    /// By [`worker_prefix`].
+    live: Cache<String, Arc<Live>>,
+}
+
+fn cache<T: Clone + Send + Sync + 'static>() -> Cache<String, T> {
+    Cache::builder()
+        .max_capacity(KNOWN_MAX)
+        .time_to_idle(KNOWN_LIFE)
+        .build()
+}
+
+impl Registry {
+    pub(crate) fn new(store: SystemStore, secrets: Secrets, has_replica: HasReplica) -> Self {
+        Self {
+            store,
+            secrets,
+            has_replica,
+            known: cache(),
+            live: cache(),
+        }
+    }
+
+    /// What a call of `function` runs: its live version, or the one of `qualifier`.
+    pub(crate) async fn find(
+        &self,
+        scope: &Scope,
+        function: &str,
+        qualifier: Option<&str>,
+    ) -> Result<Arc<Runnable>, Failure> {
+        let level = match (self.has_replica)(&scope.env) {
+            true => ReadLevel::Stale,
+            false => ReadLevel::Linearizable,
+        };
+        let look = |level| self.store.document(scope, FUNCTIONS, function, level);
+        let mut found = look(level).await?;
+        if found.is_none() && level == ReadLevel::Stale {
+            // Perhaps it was deployed a moment ago, through another node.
+            found = look(ReadLevel::Linearizable).await?;
+        }
+        let document = found.ok_or_else(|| no_function(function))?;
+        if let Some(number) = qualifier.filter(|text| !matches!(*text, "" | "$LATEST")) {
+            let number = number.parse().map_err(|_| no_version(function, number))?;
+            return self.runnable(scope, &record(&document)?, number).await;
+        }
+        let key = worker_prefix(&scope.env, function);
+        if let Some(live) = self.live.get(&key)
+            && live.document == document
+        {
+            return Ok(live.runnable.clone());
+        }
+        let function: FunctionRecord = record(&document)?;
+        let runnable = self.runnable(scope, &function, function.version).await?;
+        let live = Live {
+            document,
+            runnable: runnable.clone(),
+        };
+        self.live.insert(key, Arc::new(live));
+        Ok(runnable)
+    }
+
+    async fn runnable(
+        &self,
+        scope: &Scope,
+        function: &FunctionRecord,
+        number: i64,
+    ) -> Result<Arc<Runnable>, Failure> {
+        let id = worker_id(&scope.env, &function.name, number, function.generation);
+        if let Some(known) = self.known.get(&id) {
+            return Ok(known);
+        }
+        let version = version_id(&function.name, number);
+        let found = self.store.get::<VersionRecord>(scope, VERSIONS, &version);
+        let found = found.await?;
+        let found = found.ok_or_else(|| no_version(&function.name, &number.to_string()))?;
+        let runnable = Arc::new(self.make(&scope.env, function, found.record)?);
+        self.known.insert(id, runnable.clone());
+        Ok(runnable)
+    }
+
+    /// A version as it runs with the variables of `function`.
+    pub(crate) fn make(
+        &self,
+        env: &str,
+        function: &FunctionRecord,
+        version: VersionRecord,
+    ) -> Result<Runnable, Failure> {
+        let config = &version.config;
+        let mut environment = function.variables.clone();
+        for (name, closed) in &function.secrets {
+            let value = self.secrets.open(env, &function.name, name, closed)?;
+            environment.insert(name.clone(), value);
+        }
+        // Last: nobody can take their place.
+        for (name, value) in [
+            ("TENCENTCLOUD_RUNENV", "SCF"),
+            ("TENCENTCLOUD_REGION", REGION),
+            ("SCF_NAMESPACE", env),
+            ("TCB_ENV", env),
+        ] {
+            environment.insert(name.to_owned(), value.to_owned());
+        }
+        let small = |value: i64| u32::try_from(value).unwrap_or(u32::MAX);
+        Ok(Runnable {
+            worker: Arc::new(Version {
+                id: worker_id(env, &function.name, version.number, function.generation),
+                function: function.name.clone(),
+                package: version.digest.clone(),
+                module: config.module.clone(),
+                member: config.member.clone(),
+                timeout: Duration::from_secs(u64::try_from(config.timeout_s).unwrap_or(0)),
+                memory_mib: small(config.memory_mib),
+                concurrency: small(config.concurrency),
+                environment,
+                allowed_hosts: config.allowed_hosts.clone(),
+            }),
+            version,
+        })
+    }
+}
+
+/// What the SDKs ask for where a function runs; it has no meaning here, but without it they complain at each call.
+pub(crate) const REGION: &str = "ap-shanghai";
+
+/// The `_id` of a version.
+pub(crate) fn version_id(function: &str, number: i64) -> String {
+    format!("{function}/{number}")
+}
+
+/// What workers of a function's versions are told apart by. The generation alone tells versions of one number apart: of a deploy that was
+/// refused and the next one, of a deleted function and its successor.
+fn worker_id(env: &str, function: &str, number: i64, generation: i64) -> String {
+    format!("{}{number}.{generation}", worker_prefix(env, function))
+}
+
+/// What the ids of all workers of a function begin with: neither name can hold a `/` or a `@`.
+pub(crate) fn worker_prefix(env: &str, function: &str) -> String {
+    format!("{env}/{function}@")
+}
+
+pub(crate) fn no_function(name: &str) -> Failure {
+    let name: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
+    let message = format!("function `{name}` does not exist; deploy it, or check its name");
+    Failure::new("FUNCTION_NOT_FOUND", message, Retry::Never)
+}
+
+pub(crate) fn no_version(function: &str, number: &str) -> Failure {
+    let number: String = number
+        .chars()
+        .filter(|c| !c.is_control())
+        .take(32)
+        .collect();
+    let message = format!("function `{function}` has no version `{number}`");
+    Failure::new("FUNCTION_QUALIFIER_NOT_FOUND", message, Retry::Never)
+}

@@ -1,0 +1,454 @@
+//! Calls that may be asked for again: the first who asks claims the request id in a document and runs the function; everybody else
+//! gets the outcome that it had.
+//!
+//! The claim is a lease that its node renews for as long as the call runs. Whoever asks meanwhile watches it, and takes the call over
+//! when it was not renewed for the length of a lease: its node has died, and the function runs a second time, since nobody knows how
+//! far it came. While its node lives it runs once, whoever asks and how often.
+//!
+//! That time is measured by whoever waits, so it does not matter what clocks say. It begins with the first look, and again with the
+//! last renewal after it: a call whose node died is taken over some 10 to 14 seconds after it was asked for again, long before the due
+//! time of a timer counts as missed.
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bson::doc;
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::{FunctionAnswer, FunctionCall};
+use yunbase_base::functions::limits::LEASE;
+use yunbase_base::mutant;
+use yunbase_base::system_store::{Scope, SystemStore};
+
+use crate::record::{RUNS, RunOutcome, RunRecord};
+
+/// First pause between two looks at a call that somebody else runs; they double.
+const WAIT_MIN: Duration = Duration::from_millis(25);
+/// Longest such pause: so much later than need be its outcome is told.
+const WAIT_MAX: Duration = Duration::from_millis(500);
+
+/// The lease of a call that nobody runs.
+const FREE: i64 = 0;
+
+/// Claims calls.
+#[derive(Clone)]
+pub(crate) struct Runs {
+    store: SystemStore,
+    clock: Arc<dyn Clock>,
+    node: i64,
+    lease: Duration,
+}
+
+/// What asking for a call came to.
+enum Claim {
+    /// It is this node's to run.
+    Own(RunRecord),
+    /// It has ended.
+    Ended(RunOutcome),
+    /// Somebody runs it.
+    Elsewhere,
+}
+
+/// Somebody else's claim, as it was when it was last seen to be new.
+struct Seen {
+    attempt: i64,
+    lease_ms: i64,
+    since: Instant,
+}
+
+/// The `_id` of a call. Who asks is a part of it: a request id is whatever text a client likes, and must lead neither to the result of
+/// another user nor to a call that a timer is going to make. The length says where the id of a user ends, whatever is in it.
+fn id_of(call: &FunctionCall) -> String {
+    let who = match &call.caller {
+        Caller::System => "system".to_owned(),
+        // All of them may do the same, and a function that asks again has another key than before.
+        Caller::Administrator { .. } => "administrator".to_owned(),
+        Caller::User(user) => format!("user:{}:{}", user.uid.len(), user.uid),
+    };
+    format!("{who}/{}/{}", call.function, call.request_id)
+}
+
+impl Runs {
+    pub(crate) fn new(store: SystemStore, clock: Arc<dyn Clock>, node: u64) -> Self {
+        Self {
+            store,
+            clock,
+            node: i64::try_from(node).unwrap_or(i64::MAX),
+            lease: LEASE,
+        }
+    }
+
+    /// The outcome of `call`, which `run` is to bring about if nobody has.
+    pub(crate) async fn once<F>(
+        &self,
+        scope: &Scope,
+        call: &FunctionCall,
+        run: impl FnOnce() -> F + Send,
+    ) -> Result<FunctionAnswer, Failure>
+    where
+        F: Future<Output = Result<FunctionAnswer, Failure>> + Send,
+    {
+        let id = id_of(call);
+        let (mut seen, mut wait) = (None, WAIT_MIN);
+        loop {
+            match self.claim(scope, &id, &mut seen).await? {
+                Claim::Own(claimed) => return self.run(scope, claimed, run()).await,
+                Claim::Ended(outcome) => return told(outcome),
+                Claim::Elsewhere if Instant::now() + wait < call.deadline => {
+                    tokio::time::sleep(wait).await;
+                    wait = (wait * 2).min(WAIT_MAX);
+                }
+                Claim::Elsewhere => {
+                    let message = "the call is still running; retry with the same request id";
+                    let code = "FUNCTION_STATUS_ABNORMAL";
+                    return Err(Failure::new(code, message, Retry::SameSequence));
+                }
+            }
+        }
+    }
+
+    /// Claims the call if it is free. Whoever only waits for its outcome writes nothing.
+    async fn claim(
+        &self,
+        scope: &Scope,
+        id: &str,
+        seen: &mut Option<Seen>,
+    ) -> Result<Claim, Failure> {
+        let Some(found) = self.store.get::<RunRecord>(scope, RUNS, id).await? else {
+            let own = self.record(id, 1);
+            return Ok(match self.store.insert(scope, RUNS, &own).await? {
+                true => Claim::Own(own),
+                false => Claim::Elsewhere,
+            });
+        };
+        let found = found.record;
+        if let Some(outcome) = found.outcome {
+            return Ok(Claim::Ended(outcome));
+        }
+        if found.lease_ms != FREE && !self.is_abandoned(&found, seen) {
+            return Ok(Claim::Elsewhere);
+        }
+        let own = self.record(id, found.attempt + 1);
+        // Should it have been renewed in this moment, it is not as found.
+        let as_found = doc! { "_id": id, "attempt": found.attempt, "lease_ms": found.lease_ms };
+        let taken = self.store.replace(scope, RUNS, id, as_found, &own, false);
+        Ok(match taken.await? {
+            true => Claim::Own(own),
+            false => Claim::Elsewhere,
+        })
+    }
+
+    /// Whether a claim was not renewed for the length of a lease, by the time that has passed here.
+    fn is_abandoned(&self, found: &RunRecord, seen: &mut Option<Seen>) -> bool {
+        match seen {
+            Some(seen) if (seen.attempt, seen.lease_ms) == (found.attempt, found.lease_ms) => {
+                seen.since.elapsed() >= self.lease
+            }
+            _ => {
+                *seen = Some(Seen {
+                    attempt: found.attempt,
+                    lease_ms: found.lease_ms,
+                    since: Instant::now(),
+                });
+                false
+            }
+        }
+    }
+
+    fn record(&self, id: &str, attempt: i64) -> RunRecord {
+        let now_ms = self.clock.now_unix_ms();
+        let lease_ms = i64::try_from(self.lease.as_millis()).unwrap_or(i64::MAX);
+        RunRecord {
+            id: id.to_owned(),
+            at: bson::DateTime::from_millis(now_ms),
+            node: self.node,
+            attempt,
+            lease_ms: now_ms.saturating_add(lease_ms),
+            outcome: None,
+        }
+    }
+
+    async fn run(
+        &self,
+        scope: &Scope,
+        claimed: RunRecord,
+        running: impl Future<Output = Result<FunctionAnswer, Failure>> + Send,
+    ) -> Result<FunctionAnswer, Failure> {
+        tokio::pin!(running);
+        let outcome = loop {
+            tokio::select! {
+                outcome = &mut running => break outcome,
+                () = tokio::time::sleep(self.lease / 3) => {
+                    let renewed = self.record(&claimed.id, claimed.attempt);
+                    match self.put(scope, &renewed).await {
+                        Ok(true) => {}
+                        Ok(false) => return Err(taken_over()),
+                        // The lease goes on for a while; the next renewal may get through.
+                        Err(failure) => tracing::debug!(%failure, "failed to renew the lease of a call"),
+                    }
+                }
+            }
+        };
+        let outcome = match outcome {
+            // Only the first one: the call is to run twice, and not for ever.
+            Ok(_) if mutant::has("forget-outcome") && claimed.attempt == 1 => Err(taken_over()),
+            outcome => outcome,
+        };
+        let mut ended = self.record(&claimed.id, claimed.attempt);
+        match &outcome {
+            Ok(answer) => {
+                ended.outcome = Some(RunOutcome::Returned {
+                    result: String::from_utf8_lossy(&answer.result).into_owned(),
+                    version: answer.version,
+                });
+            }
+            Err(failure) if failure.retry == Retry::Never => {
+                ended.outcome = Some(RunOutcome::Failed {
+                    code: failure.code.clone().into_owned(),
+                    message: failure.message.clone(),
+                });
+            }
+            // It has not run, or was cut off: whoever asks next has it run.
+            Err(_) => ended.lease_ms = FREE,
+        }
+        match self.put(scope, &ended).await {
+            Ok(true) => outcome,
+            Ok(false) => Err(taken_over()),
+            Err(failure) => {
+                let message = format!("failed to store the result of the call: {failure}");
+                Err(Failure::new(failure.code, message, Retry::SameSequence))
+            }
+        }
+    }
+
+    /// Puts the record in the place of this node's own; `false` when it is not there any more.
+    async fn put(&self, scope: &Scope, record: &RunRecord) -> Result<bool, Failure> {
+        let own = doc! { "_id": &record.id, "attempt": record.attempt, "node": self.node };
+        self.store
+            .replace(scope, RUNS, &record.id, own, record, false)
+            .await
+    }
+}
+
+fn told(outcome: RunOutcome) -> Result<FunctionAnswer, Failure> {
+    match outcome {
+        RunOutcome::Returned { result, version } => Ok(FunctionAnswer {
+            result: result.into(),
+            version,
+        }),
+        RunOutcome::Failed { code, message } => Err(Failure::new(code, message, Retry::Never)),
+    }
+}
+
+fn taken_over() -> Failure {
+    let message = "another node has taken over the call; retry with the same request id";
+    Failure::new("FUNCTION_STATUS_ABNORMAL", message, Retry::SameSequence)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use yunbase_base::call::{Call, CallFuture, EndUser, Execute, LoginType};
+    use yunbase_base::clock::SystemClock;
+    use yunbase_base::functions::call::Source;
+    use yunbase_base::testing::{Bed, ENV};
+
+    use super::*;
+    use crate::store;
+
+    /// A database that counts what is written.
+    struct Counted {
+        bed: Arc<Bed>,
+        writes: AtomicU32,
+    }
+
+    impl Execute for Counted {
+        fn execute(&self, call: Call) -> CallFuture {
+            let is_write = !call.op.is_read();
+            self.writes.fetch_add(is_write.into(), Ordering::SeqCst);
+            self.bed.execute(call)
+        }
+    }
+
+    /// A clock that is an hour ahead.
+    struct Ahead;
+
+    impl Clock for Ahead {
+        fn now_unix_ms(&self) -> i64 {
+            SystemClock.now_unix_ms() + 3_600_000
+        }
+    }
+
+    fn runs(bed: &Arc<impl Execute>, node: u64, lease: Duration) -> Runs {
+        let store = store::open(bed.clone(), Duration::from_secs(5));
+        Runs {
+            lease,
+            ..Runs::new(store, Arc::new(SystemClock), node)
+        }
+    }
+
+    fn scope() -> Scope {
+        Scope {
+            env: ENV.into(),
+            request_id: "test".into(),
+        }
+    }
+
+    fn call(request_id: &str) -> FunctionCall {
+        FunctionCall {
+            env: ENV.into(),
+            function: "pay".into(),
+            qualifier: None,
+            event: "{}".into(),
+            source: Source::Call,
+            caller: Caller::System,
+            depth: 0,
+            address: None,
+            request_id: request_id.into(),
+            once: true,
+            deadline: Instant::now() + Duration::from_secs(5),
+        }
+    }
+
+    fn answer(text: &str) -> FunctionAnswer {
+        FunctionAnswer {
+            result: text.to_owned().into(),
+            version: 1,
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn many_who_ask_at_once_get_the_outcome_of_one_run() {
+        let bed = Bed::new();
+        let count = AtomicU32::new(0);
+        let asked = (1..=6).map(|node| {
+            let (runs, count) = (runs(&bed, node, LEASE), &count);
+            async move {
+                let run = || async {
+                    tokio::time::sleep(Duration::from_millis(30)).await;
+                    let number = count.fetch_add(1, Ordering::SeqCst);
+                    Ok(answer(&number.to_string()))
+                };
+                runs.once(&scope(), &call("r1"), run).await
+            }
+        });
+        for outcome in futures::future::join_all(asked).await {
+            assert_eq!(outcome, Ok(answer("0")));
+        }
+        let failed = || async { Err(Failure::new("FAILED", "no", Retry::Never)) };
+        let never = || async { panic!("it has ended") };
+        let runs = runs(&bed, 1, LEASE);
+        for _ in 0..2 {
+            let outcome = runs.once(&scope(), &call("r2"), failed).await;
+            assert_eq!(
+                outcome.map_err(|failure| failure.code),
+                Err("FAILED".into())
+            );
+        }
+        let outcome = runs.once(&scope(), &call("r1"), never).await;
+        assert_eq!(outcome, Ok(answer("0")));
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_request_id_is_its_callers_own() {
+        let bed = Bed::new();
+        let runs = runs(&bed, 1, LEASE);
+        let user = |uid: &str| {
+            Caller::User(Arc::new(EndUser {
+                uid: uid.into(),
+                openid: "o".into(),
+                login_type: LoginType::Username,
+                session: "s".into(),
+            }))
+        };
+        let administrator = |key_id: &str| Caller::Administrator {
+            key_id: key_id.into(),
+        };
+        let callers = [
+            (user("a"), "r"),
+            (user("b"), "r"),
+            (user("a/pay/r"), "r"),
+            (user("a"), "r/pay/r"),
+            (user("system"), "r"),
+            (administrator("k1"), "r"),
+            (Caller::System, "r"),
+        ];
+        let asked = |caller: &Caller, request_id: &str| FunctionCall {
+            caller: caller.clone(),
+            ..call(request_id)
+        };
+        for (number, (caller, request_id)) in callers.iter().enumerate() {
+            let own = answer(&number.to_string());
+            let run = || std::future::ready(Ok(own.clone()));
+            let asked = asked(caller, request_id);
+            let outcome = runs.once(&scope(), &asked, run).await;
+            assert_eq!(outcome, Ok(own), "{caller:?}");
+        }
+        // A function that asks again has another key.
+        let never = || async { panic!("it has ended") };
+        let again = asked(&administrator("k2"), "r");
+        let outcome = runs.once(&scope(), &again, never).await;
+        assert_eq!(outcome, Ok(answer("5")));
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_call_whose_node_died_is_taken_over_and_one_that_did_not_start_is_free() {
+        let bed = Bed::new();
+        let lease = Duration::from_millis(150);
+        let dead = runs(&bed, 1, lease);
+        let id = id_of(&call("r1"));
+        let claimed = dead.claim(&scope(), &id, &mut None).await.expect("asked");
+        let Claim::Own(claimed) = claimed else {
+            panic!("nobody else asks");
+        };
+        let next = runs(&bed, 2, lease);
+        let run = || async { Ok(answer("second")) };
+        let outcome = next.once(&scope(), &call("r1"), run).await;
+        assert_eq!(outcome, Ok(answer("second")));
+        // It was not dead, but slow: what it has to say does not count any more.
+        let late = std::future::ready(Ok(answer("first")));
+        let late = dead.run(&scope(), claimed, late).await;
+        assert_eq!(
+            late.map_err(|failure| failure.retry),
+            Err(Retry::SameSequence)
+        );
+
+        let full = || async { Err(Failure::new("FULL", "no worker", Retry::Safe)) };
+        let refused = next.once(&scope(), &call("r2"), full).await;
+        assert!(refused.is_err());
+        let began = Instant::now();
+        let outcome = dead.once(&scope(), &call("r2"), run).await;
+        assert_eq!(outcome, Ok(answer("second")));
+        assert!(began.elapsed() < lease, "without waiting for the lease");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_long_call_keeps_its_claim_whatever_clocks_say_and_who_waits_writes_nothing() {
+        let bed = Bed::new();
+        let lease = Duration::from_millis(300);
+        let watched = Arc::new(Counted {
+            bed: bed.clone(),
+            writes: AtomicU32::new(0),
+        });
+        let (first, second) = (runs(&bed, 1, lease), runs(&watched, 2, lease));
+        let second = Runs {
+            clock: Arc::new(Ahead),
+            ..second
+        };
+        let long = || async {
+            tokio::time::sleep(Duration::from_millis(900)).await;
+            Ok(answer("long"))
+        };
+        let never = || async { panic!("somebody runs it") };
+        let later = async {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+            second.once(&scope(), &call("r1"), never).await
+        };
+        let (scope, call) = (scope(), call("r1"));
+        let (first, second) = tokio::join!(first.once(&scope, &call, long), later);
+        assert_eq!((first, second), (Ok(answer("long")), Ok(answer("long"))));
+        assert_eq!(watched.writes.load(Ordering::SeqCst), 0);
+    }
+}

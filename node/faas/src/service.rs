@@ -1,0 +1,471 @@
+//! The gRPC service `Functions`: deploys, calls and logs for the command line, the console and the Rust SDK, as administrators and
+//! operators.
+//!
+//! Nothing is decided here: the door says who may do what, `deploy`, `calls` and `logs` do it; `wire` spells it for the protocol.
+
+mod wire;
+
+use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::time::{Duration, Instant};
+
+use futures::Stream;
+use futures::stream::{self, StreamExt as _};
+use tonic::{Request, Response, Status};
+use yunbase_auth::audit::OK;
+use yunbase_auth::grpc::{Door, address_of};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Caller, Failure};
+use yunbase_base::functions::call::{CallFunctions as _, FunctionCall, Source};
+use yunbase_base::functions::limits::TIMEOUT_S_MAX;
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::Scope;
+use yunbase_client::proto;
+use yunbase_client::proto::functions_server::{Functions, FunctionsServer};
+
+use crate::calls::{Calls, Parts};
+use crate::config::refused;
+use crate::deploy::{Deployer, Live};
+use crate::logs::{Followed, LogQuery};
+use crate::record::LogRecord;
+use wire::{shown_call, shown_version, status_of};
+
+/// Largest message: an event or a result, or a function as a zip file, and some.
+const MESSAGE_BYTES_MAX: usize = 16 << 20;
+/// Acts that make another version live.
+const MAKE_LIVE: [&str; 2] = ["function.deploy", "function.rollback"];
+/// Longest that a call about an unknown environment waits for this node to catch up with the cluster.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
+/// Calls of one question to the log, and without a number.
+const LOG_CALLS_MAX: usize = 1000;
+const LOG_CALLS: usize = 100;
+/// Pause between two looks for new calls.
+const FOLLOW_PAUSE: Duration = Duration::from_millis(400);
+/// How long the log of a call that has just ended is waited for.
+const ENTRY_WAIT: Duration = Duration::from_secs(2);
+
+/// The service.
+pub struct FunctionService {
+    calls: Calls,
+    deployer: Deployer,
+    door: Door,
+}
+
+/// A caller that was let in.
+struct Admitted {
+    scope: Scope,
+    origin: Origin,
+    caller: Caller,
+    /// May see what functions are told, not only that they exist.
+    reads_data: bool,
+    /// To ask again later, on a stream.
+    standing: yunbase_auth::grpc::Admitted,
+}
+
+impl FunctionService {
+    /// A service that lets in who `door` does.
+    pub fn new(calls: Calls, deployer: Deployer, door: Door) -> Self {
+        Self {
+            calls,
+            deployer,
+            door,
+        }
+    }
+
+    /// The service as tonic mounts it.
+    pub fn into_server(self) -> FunctionsServer<Self> {
+        FunctionsServer::new(self)
+            .max_decoding_message_size(MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX)
+    }
+
+    /// Lets in who may do `action` in `env`.
+    async fn admit<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> Result<Admitted, Status> {
+        let keys = &**self.door.keys();
+        if !keys.has_env(env) {
+            keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
+        }
+        let method = format!("/yunbase.v1.Functions/{method}");
+        let place = Place::Environment(env);
+        let (admitted, origin) = self.door.authorize(request, &method, action, place).await?;
+        let checked = admitted.check_env(keys, env);
+        checked.map_err(|failure| status_of(failure, &origin.request_id))?;
+        Ok(Admitted {
+            scope: Scope {
+                env: env.to_owned(),
+                request_id: origin.request_id.clone(),
+            },
+            reads_data: admitted.access.allows(Action::DataRead, place),
+            caller: admitted.caller.clone(),
+            origin,
+            standing: admitted,
+        })
+    }
+
+    /// Writes down what came of an act, and answers with it.
+    async fn told<T>(
+        &self,
+        admitted: &Admitted,
+        act: Act,
+        outcome: Result<T, Failure>,
+    ) -> Result<T, Status> {
+        let code = match &outcome {
+            Ok(_) => OK,
+            Err(failure) => failure.code.as_ref(),
+        };
+        let audit = self.door.operators().audit();
+        if code == OK && MAKE_LIVE.contains(&act.action) {
+            let Parts {
+                recorder, clock, ..
+            } = self.calls.parts();
+            recorder.deployed(&admitted.scope.env, &act.target, clock.now_unix_ms());
+        }
+        audit
+            .record(&admitted.scope.env, &admitted.origin, act, code)
+            .await;
+        outcome.map_err(|failure| status_of(failure, &admitted.scope.request_id))
+    }
+
+    fn shown(&self, live: Live, reads_data: bool) -> proto::FunctionInfo {
+        let now_ms = self.calls.parts().clock.now_unix_ms();
+        let Live { function, version } = live;
+        proto::FunctionInfo {
+            name: function.name,
+            version: Some(shown_version(version, now_ms)),
+            variables: match reads_data {
+                true => function.variables.into_iter().collect(),
+                false => std::collections::HashMap::new(),
+            },
+            secrets: function.secrets.into_keys().collect(),
+            updated_at_ms: function.updated_at_ms,
+        }
+    }
+
+    /// The log's entry of a call that has just ended; without it, what the caller knows anyway.
+    async fn entry(&self, scope: &Scope, function: &str, request_id: &str) -> Option<LogRecord> {
+        let query = LogQuery {
+            function: function.to_owned(),
+            request_id: request_id.to_owned(),
+            ..LogQuery::default()
+        };
+        let given_up = Instant::now() + ENTRY_WAIT;
+        loop {
+            let mut anew = Followed::default();
+            let found = self
+                .calls
+                .parts()
+                .log
+                .last(scope, &query, 1, &mut anew)
+                .await;
+            match found {
+                Ok(mut calls) if !calls.is_empty() => return calls.pop(),
+                Ok(_) if Instant::now() < given_up => {
+                    tokio::time::sleep(FOLLOW_PAUSE / 4).await;
+                }
+                _ => return None,
+            }
+        }
+    }
+}
+
+type Entries = Pin<Box<dyn Stream<Item = Result<proto::FunctionLogEntry, Status>> + Send>>;
+
+#[tonic::async_trait]
+impl Functions for FunctionService {
+    async fn deploy(
+        &self,
+        request: Request<proto::DeployFunctionsRequest>,
+    ) -> Result<Response<proto::DeployFunctionsResponse>, Status> {
+        let env = &request.get_ref().env;
+        let admitted = self
+            .admit(&request, "Deploy", Action::FunctionChange, env)
+            .await?;
+        let asked = request.into_inner();
+        let names: Vec<String> = asked.functions.iter().map(|one| one.name.clone()).collect();
+        let deployed = async {
+            let deployments = asked.functions.into_iter().map(wire::deployment);
+            let deployments = deployments.collect::<Result<_, _>>()?;
+            let by = &admitted.origin.by;
+            let deployer = &self.deployer;
+            deployer
+                .deploy(&admitted.scope, deployments, by, asked.dry_run)
+                .await
+        };
+        let deployed = deployed.await;
+        let (lives, warnings) = match asked.dry_run {
+            true => deployed.map_err(|failure| status_of(failure, &admitted.scope.request_id))?,
+            false => {
+                let act = Act::new("function.deploy", names.join(","));
+                self.told(&admitted, act, deployed).await?
+            }
+        };
+        let shown = lives.into_iter().map(|live| self.shown(live, true));
+        Ok(Response::new(proto::DeployFunctionsResponse {
+            functions: shown.collect(),
+            warnings,
+        }))
+    }
+
+    async fn list(
+        &self,
+        request: Request<proto::ListFunctionsRequest>,
+    ) -> Result<Response<proto::ListFunctionsResponse>, Status> {
+        let env = &request.get_ref().env;
+        let admitted = self
+            .admit(&request, "List", Action::SchemaView, env)
+            .await?;
+        let lives = self.deployer.list(&admitted.scope).await;
+        let lives = lives.map_err(|failure| status_of(failure, &admitted.scope.request_id))?;
+        let shown = lives
+            .into_iter()
+            .map(|live| self.shown(live, admitted.reads_data));
+        Ok(Response::new(proto::ListFunctionsResponse {
+            functions: shown.collect(),
+        }))
+    }
+
+    async fn describe(
+        &self,
+        request: Request<proto::DescribeFunctionRequest>,
+    ) -> Result<Response<proto::DescribeFunctionResponse>, Status> {
+        let asked = request.get_ref();
+        let admitted = self
+            .admit(&request, "Describe", Action::SchemaView, &asked.env)
+            .await?;
+        let described = async {
+            let live = self.deployer.live(&admitted.scope, &asked.name).await?;
+            let (function, version) =
+                live.ok_or_else(|| crate::registry::no_function(&asked.name))?;
+            let versions = self.deployer.versions(&admitted.scope, &asked.name).await?;
+            let function = function.record;
+            Ok((Live { function, version }, versions))
+        };
+        let described = described.await;
+        let (live, versions) =
+            described.map_err(|failure| status_of(failure, &admitted.scope.request_id))?;
+        let now_ms = self.calls.parts().clock.now_unix_ms();
+        let versions = versions
+            .into_iter()
+            .map(|version| shown_version(version, now_ms));
+        Ok(Response::new(proto::DescribeFunctionResponse {
+            function: Some(self.shown(live, admitted.reads_data)),
+            versions: versions.collect(),
+        }))
+    }
+
+    async fn source(
+        &self,
+        request: Request<proto::FunctionSourceRequest>,
+    ) -> Result<Response<proto::FunctionSourceResponse>, Status> {
+        let asked = request.get_ref();
+        // Code may say what documents do, and more: keys that somebody has left there.
+        let admitted = self
+            .admit(&request, "Source", Action::DataRead, &asked.env)
+            .await?;
+        let number = i64::try_from(asked.number).unwrap_or(i64::MAX);
+        let scope = &admitted.scope;
+        let read = self.deployer.source(scope, &asked.name, number).await;
+        let (number, source) = read.map_err(|failure| status_of(failure, &scope.request_id))?;
+        Ok(Response::new(wire::shown_source(number, source)))
+    }
+
+    async fn deploy_source(
+        &self,
+        request: Request<proto::DeploySourceRequest>,
+    ) -> Result<Response<proto::DeployFunctionsResponse>, Status> {
+        let env = &request.get_ref().env;
+        let admitted = self
+            .admit(&request, "DeploySource", Action::FunctionChange, env)
+            .await?;
+        let asked = request.into_inner();
+        let act = Act::new("function.deploy", &asked.name);
+        let deployed = async {
+            let (scope, by) = (&admitted.scope, &admitted.origin.by);
+            let deployment = wire::source_deployment(asked)?;
+            self.deployer.deploy_source(scope, deployment, by).await
+        };
+        let (live, warnings) = self.told(&admitted, act, deployed.await).await?;
+        Ok(Response::new(proto::DeployFunctionsResponse {
+            functions: vec![self.shown(live, true)],
+            warnings,
+        }))
+    }
+
+    async fn rollback(
+        &self,
+        request: Request<proto::RollbackFunctionRequest>,
+    ) -> Result<Response<proto::RollbackFunctionResponse>, Status> {
+        let env = &request.get_ref().env;
+        let admitted = self
+            .admit(&request, "Rollback", Action::FunctionChange, env)
+            .await?;
+        let asked = request.into_inner();
+        let number = i64::try_from(asked.number).unwrap_or(i64::MAX);
+        let rolled = self
+            .deployer
+            .rollback(&admitted.scope, &asked.name, number)
+            .await;
+        let act = Act::new("function.rollback", &asked.name);
+        let live = self.told(&admitted, act, rolled).await?;
+        Ok(Response::new(proto::RollbackFunctionResponse {
+            function: Some(self.shown(live, true)),
+        }))
+    }
+
+    async fn delete(
+        &self,
+        request: Request<proto::DeleteFunctionRequest>,
+    ) -> Result<Response<proto::DeleteFunctionResponse>, Status> {
+        let env = &request.get_ref().env;
+        let admitted = self
+            .admit(&request, "Delete", Action::FunctionChange, env)
+            .await?;
+        let name = request.into_inner().name;
+        let deleted = self.deployer.delete(&admitted.scope, &name).await;
+        let act = Act::new("function.delete", &name);
+        let existed = self.told(&admitted, act, deleted).await?;
+        Ok(Response::new(proto::DeleteFunctionResponse { existed }))
+    }
+
+    async fn configure(
+        &self,
+        request: Request<proto::ConfigureFunctionRequest>,
+    ) -> Result<Response<proto::ConfigureFunctionResponse>, Status> {
+        let env = &request.get_ref().env;
+        let admitted = self
+            .admit(&request, "Configure", Action::FunctionChange, env)
+            .await?;
+        let asked = request.into_inner();
+        let variables: BTreeMap<String, String> = asked.variables.into_iter().collect();
+        let secrets: BTreeMap<String, String> = asked.secrets.into_iter().collect();
+        // Names only: values may be secrets.
+        let named = variables.keys().chain(secrets.keys()).chain(&asked.removed);
+        let named: Vec<&str> = named.map(String::as_str).collect();
+        let act = Act::new("function.configure", &asked.name).with(named.join(","));
+        let configured = self.deployer.configure(
+            &admitted.scope,
+            &asked.name,
+            variables,
+            &secrets,
+            &asked.removed,
+        );
+        let live = self.told(&admitted, act, configured.await).await?;
+        Ok(Response::new(proto::ConfigureFunctionResponse {
+            function: Some(self.shown(live, true)),
+        }))
+    }
+
+    async fn invoke(
+        &self,
+        request: Request<proto::InvokeFunctionRequest>,
+    ) -> Result<Response<proto::InvokeFunctionResponse>, Status> {
+        let env = &request.get_ref().env;
+        let admitted = self
+            .admit(&request, "Invoke", Action::DataWrite, env)
+            .await?;
+        let address = address_of(&request);
+        let asked = request.into_inner();
+        let request_id = match asked.request_id.is_empty() {
+            true => admitted.scope.request_id.clone(),
+            false => wire::request_id(&asked.request_id)
+                .map_err(|failure| status_of(failure, &admitted.scope.request_id))?,
+        };
+        let checked = match asked.event.trim_ascii() {
+            b"" => Ok(()),
+            event => serde_json::from_slice::<serde::de::IgnoredAny>(event)
+                .map(drop)
+                .map_err(|error| refused(format!("the event is not JSON: {error}"))),
+        };
+        checked.map_err(|failure| status_of(failure, &request_id))?;
+        let outcome = self.calls.call(FunctionCall {
+            env: admitted.scope.env.clone(),
+            function: asked.name.clone(),
+            qualifier: Some(asked.number)
+                .filter(|number| *number > 0)
+                .map(|n| n.to_string()),
+            event: asked.event,
+            source: Source::Invoke,
+            caller: admitted.caller.clone(),
+            depth: 0,
+            address,
+            request_id: request_id.clone(),
+            once: !asked.request_id.is_empty(),
+            deadline: Instant::now() + Duration::from_secs(u64::from(TIMEOUT_S_MAX) + 30),
+        });
+        let answer = outcome
+            .await
+            .map_err(|failure| status_of(failure, &request_id))?;
+        let entry = self.entry(&admitted.scope, &asked.name, &request_id).await;
+        Ok(Response::new(proto::InvokeFunctionResponse {
+            result: answer.result,
+            entry: entry.map(shown_call),
+        }))
+    }
+
+    type LogsStream = Entries;
+
+    async fn logs(
+        &self,
+        request: Request<proto::FunctionLogsRequest>,
+    ) -> Result<Response<Self::LogsStream>, Status> {
+        let env = &request.get_ref().env;
+        let admitted = self.admit(&request, "Logs", Action::DataRead, env).await?;
+        let asked = request.into_inner();
+        let limit = match asked.limit as usize {
+            0 => LOG_CALLS,
+            limit => limit.min(LOG_CALLS_MAX),
+        };
+        let query = LogQuery {
+            function: asked.name,
+            since_ms: asked.since_ms,
+            failures: asked.failures,
+            text: asked.text,
+            request_id: asked.request_id,
+        };
+        let (log, scope) = (self.calls.parts().log.clone(), admitted.scope);
+        let mut followed = Followed::default();
+        let first = log.last(&scope, &query, limit, &mut followed).await;
+        let first = first.map_err(|failure| status_of(failure, &scope.request_id))?;
+        let shown = |calls: Vec<LogRecord>| {
+            let shown = calls.into_iter().map(|call| Ok(shown_call(call)));
+            stream::iter(shown.collect::<Vec<Result<_, Status>>>())
+        };
+        if !asked.follow {
+            return Ok(Response::new(Box::pin(shown(first))));
+        }
+        let (door, begun) = (self.door.clone(), (admitted.standing, followed));
+        let rest = stream::unfold(Some(begun), move |state| {
+            let (log, scope, query) = (log.clone(), scope.clone(), query.clone());
+            let door = door.clone();
+            async move {
+                let (mut standing, mut followed) = state?;
+                loop {
+                    tokio::time::sleep(FOLLOW_PAUSE).await;
+                    let still = door.still(&mut standing, Action::DataRead, &scope.env);
+                    if let Err(failure) = still.await {
+                        let refused = Err(status_of(failure, &scope.request_id));
+                        return Some((stream::iter(vec![refused]), None));
+                    }
+                    match log.next(&scope, &query, &mut followed).await {
+                        Ok(calls) if calls.is_empty() => {}
+                        Ok(calls) => return Some((shown(calls), Some((standing, followed)))),
+                        // A new leader, perhaps: nothing is lost by looking again.
+                        Err(failure) => {
+                            tracing::debug!(%failure, "failed to follow the function log")
+                        }
+                    }
+                }
+            }
+        });
+        Ok(Response::new(Box::pin(shown(first).chain(rest.flatten()))))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,238 @@
+//! Functions, versions and calls between the protocol and this crate.
+
+use tonic::{Code as Class, Status};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ids::adopt_request_id;
+use yunbase_client::proto;
+use yunbase_client::status::failed;
+use yunbase_functions::Level;
+use yunbase_functions::package::{Edits, SourceFiles};
+
+use crate::config::{check_name, config_of, refused};
+use crate::deploy::{CONFLICT, Code, Deployment, SourceDeployment};
+use crate::packages::NewCode;
+use crate::record::{LogRecord, Missed, VersionConfig, VersionRecord};
+use crate::timers;
+
+/// Next times of a timer that are shown.
+const NEXT_TIMES: usize = 3;
+/// Bytes of a zip file: as JSON, in base64, it has to fit into a message too.
+const ZIP_BYTES_MAX: usize = 10 << 20;
+/// Characters of a path that a message repeats.
+const PATH_SHOWN_MAX: usize = 200;
+/// Longest request id.
+const REQUEST_ID_BYTES_MAX: usize = 128;
+
+/// A function to be deployed.
+pub(super) fn deployment(asked: proto::DeployedFunction) -> Result<Deployment, Failure> {
+    check_name(&asked.name)?;
+    let config = asked.config.unwrap_or_default();
+    Ok(Deployment {
+        config: config_of(&asked.name, config)?,
+        code: match asked.package_path.is_empty() {
+            true => Code::Live,
+            false => Code::File {
+                path: asked.package_path,
+                version: asked.package_version,
+            },
+        },
+        name: asked.name,
+        variables: asked.variables.into_iter().collect(),
+        replaces_variables: asked.replaces_variables,
+        base: signed(asked.base),
+        force: asked.force,
+    })
+}
+
+/// A version to be made of what its caller sends.
+pub(super) fn source_deployment(
+    asked: proto::DeploySourceRequest,
+) -> Result<SourceDeployment, Failure> {
+    let is_edited = !asked.files.is_empty() || !asked.removed.is_empty();
+    let code = match (asked.zip.len(), is_edited) {
+        (0, false) => None,
+        (0, true) => Some(NewCode::Edits(Edits {
+            written: asked
+                .files
+                .into_iter()
+                .map(written)
+                .collect::<Result<_, _>>()?,
+            removed: asked.removed,
+        })),
+        (_, true) => {
+            let message =
+                "a zip file replaces all files; send either a zip file or file changes, not both";
+            return Err(refused(message));
+        }
+        (bytes, false) if bytes > ZIP_BYTES_MAX => {
+            let message = format!(
+                "the zip file is {bytes} bytes; the limit per request is {ZIP_BYTES_MAX}; use `yunbase fn deploy` for larger packages"
+            );
+            let code = "EXCEED_REQUEST_SIZE_LIMIT";
+            return Err(Failure::new(code, message, Retry::Never));
+        }
+        (_, false) => Some(NewCode::Zip(asked.zip)),
+    };
+    Ok(SourceDeployment {
+        name: asked.name,
+        code,
+        config: asked.config,
+        base: signed(asked.base),
+        force: asked.force,
+    })
+}
+
+/// Path and content of a file to be written. Without a text it is one that was shown without: to write it would empty it.
+fn written(file: proto::SourceFile) -> Result<(String, Vec<u8>), Failure> {
+    match file.text {
+        Some(text) => Ok((file.path, text.into_bytes())),
+        None => Err(refused(format!(
+            "the file {:?} has no text; omit unchanged files",
+            file.path.chars().take(PATH_SHOWN_MAX).collect::<String>()
+        ))),
+    }
+}
+
+/// The files of a version.
+pub(super) fn shown_source(number: i64, source: SourceFiles) -> proto::FunctionSourceResponse {
+    let count = |count: u64| u32::try_from(count).unwrap_or(u32::MAX);
+    let files = source.files.into_iter().map(|file| proto::SourceFile {
+        path: file.path,
+        bytes: file.bytes,
+        text: file.text,
+    });
+    proto::FunctionSourceResponse {
+        number: unsigned(number),
+        files: files.collect(),
+        installed_files: count(source.installed_files),
+        installed_bytes: source.installed_bytes,
+        more_files: count(source.more_files),
+    }
+}
+
+/// The id by which a caller asks for a call, perhaps again. Another one in its place would have the call run again.
+pub(super) fn request_id(asked: &str) -> Result<String, Failure> {
+    let adopted = adopt_request_id(Some(asked), REQUEST_ID_BYTES_MAX);
+    match adopted == asked {
+        true => Ok(adopted),
+        false => Err(refused(format!(
+            "invalid request id: use at most {REQUEST_ID_BYTES_MAX} letters, digits, `-`, `_`, `.` and `:`"
+        ))),
+    }
+}
+
+fn signed(value: u64) -> i64 {
+    i64::try_from(value).unwrap_or(i64::MAX)
+}
+
+fn unsigned(value: i64) -> u64 {
+    u64::try_from(value).unwrap_or(0)
+}
+
+fn small(value: i64) -> u32 {
+    u32::try_from(value).unwrap_or(u32::MAX)
+}
+
+pub(super) fn shown_version(version: VersionRecord, now_ms: i64) -> proto::FunctionVersion {
+    proto::FunctionVersion {
+        number: unsigned(version.number),
+        digest: version.digest,
+        bytes: unsigned(version.size),
+        files: small(version.files),
+        config: Some(shown_config(version.config, now_ms)),
+        created_at_ms: version.created_at_ms,
+        created_by: version.created_by,
+    }
+}
+
+fn shown_config(config: VersionConfig, now_ms: i64) -> proto::FunctionConfig {
+    let timers = config.timers.into_iter().map(|timer| proto::TimerTrigger {
+        next_ms: timers::next(&timer, now_ms, NEXT_TIMES),
+        name: timer.name,
+        cron: timer.cron,
+        time_zone: timer.time_zone,
+        missed: match timer.missed {
+            Missed::Skip => "skip".to_owned(),
+            Missed::Once => "once".to_owned(),
+        },
+        message: timer.message,
+    });
+    let changes = config
+        .changes
+        .into_iter()
+        .map(|change| proto::ChangeTrigger {
+            name: change.name,
+            collection: change.collection,
+            kinds: change.kinds,
+            filter: change.filter,
+            retries: small(change.retries),
+        });
+    proto::FunctionConfig {
+        handler: format!("{}.{}", config.module, config.member),
+        timeout_s: small(config.timeout_s),
+        memory_mib: small(config.memory_mib),
+        concurrency: small(config.concurrency),
+        timers: timers.collect(),
+        changes: changes.collect(),
+        http_paths: config.http_paths,
+        allowed_hosts: config.allowed_hosts,
+    }
+}
+
+pub(super) fn shown_call(call: LogRecord) -> proto::FunctionLogEntry {
+    let lines = call.lines.into_iter().map(|line| proto::FunctionLogLine {
+        at_ms: line.at_ms,
+        level: match line.level {
+            Level::Debug => "debug",
+            Level::Info => "info",
+            Level::Warn => "warn",
+            Level::Error => "error",
+        }
+        .to_owned(),
+        text: line.text,
+    });
+    proto::FunctionLogEntry {
+        request_id: call.request_id,
+        function: call.function,
+        number: unsigned(call.version),
+        started_at_ms: call.started_at_ms,
+        took_us: unsigned(call.took_us),
+        outcome: call.outcome,
+        message: call.message,
+        source: call.source.as_str().to_owned(),
+        cold: call.cold,
+        memory_kib: unsigned(call.memory_kib),
+        lines: lines.collect(),
+        cut_bytes: unsigned(call.cut_bytes),
+        node: unsigned(call.node),
+    }
+}
+
+/// A failure as a status.
+#[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
+pub(super) fn status_of(failure: Failure, request_id: &str) -> Status {
+    let class = match failure.code.as_ref() {
+        "INVALID_PARAM" | "FUNCTION_PARAM_INVALID" => Class::InvalidArgument,
+        "INVALID_ENV" | "FUNCTION_NOT_FOUND" | "FUNCTION_QUALIFIER_NOT_FOUND" => Class::NotFound,
+        CONFLICT => Class::FailedPrecondition,
+        "PERMISSION_DENIED" => Class::PermissionDenied,
+        "EXCEED_REQUEST_SIZE_LIMIT"
+        | "EXCEED_REQUEST_LIMIT"
+        | "EXCEED_CONCURRENT_REQUEST_LIMIT"
+        | "FUNCTION_EXCEED_RESOURCE_LIMIT"
+        | "RESOURCE_INSUFFICIENT" => Class::ResourceExhausted,
+        "SERVER_TIMEOUT" | "RESOURCE_NOT_INITIAL" | "RESOURCE_UNAVAILABLE" => Class::Unavailable,
+        // The function's own fault, not the service's.
+        "FUNCTION_INVOCATION_FAILED"
+        | "FUNCTION_STATUS_ABNORMAL"
+        | "FUNCTION_TIME_LIMIT_EXCEEDED"
+        | "FUNCTION_MEMORY_LIMIT_EXCEEDED" => Class::Aborted,
+        _ => Class::Internal,
+    };
+    let retry = match failure.retry {
+        Retry::Never => proto::Retry::Never,
+        Retry::Safe => proto::Retry::Safe,
+        Retry::SameSequence => proto::Retry::SameSequence,
+    };
+    failed(class, &failure.code, failure.message, retry, request_id)
+}

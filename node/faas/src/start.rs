@@ -1,0 +1,237 @@
+//! Puts the functions of a node together, starts what goes on by itself, and ends it.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use futures::future::BoxFuture;
+use prometheus_client::registry::Registry as MetricsRegistry;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use yunbase_auth::Auth;
+use yunbase_auth::grpc::Door;
+use yunbase_base::call::Execute;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::functions::call::{CallFunctions, FunctionDoor};
+use yunbase_base::functions::keys::FunctionKeys;
+use yunbase_base::functions::paths::Paths;
+use yunbase_base::leadership::Lead;
+use yunbase_files::Files;
+use yunbase_functions::Gateway;
+use yunbase_insight::Recorder;
+use yunbase_net::peer_proto::FunctionsReport;
+use yunbase_net::peers::EndpointFactory;
+
+use crate::background::Background;
+use crate::calls::{self, Calls};
+use crate::clock_steps::{ClockSteps, Earliest, Latest};
+use crate::cluster_clock::ClusterClock;
+use crate::deploy::{self, Deployer};
+use crate::engine::{Engine, EngineOptions};
+use crate::identity::Identities;
+use crate::logs::CallLog;
+use crate::metrics::CallMetrics;
+use crate::others::Others;
+use crate::packages::Packages;
+use crate::registry::Registry;
+use crate::runs::Runs;
+use crate::secrets::Secrets;
+use crate::{FunctionService, PeerFunctions, changes, store, timers};
+
+/// The components that [`NodeFunctions`] is built from.
+pub struct FunctionDependencies {
+    /// This node.
+    pub node: u64,
+    /// Carries out what is asked of documents.
+    pub execute: Arc<dyn Execute>,
+    /// The groups that this node leads.
+    pub lead: Arc<dyn Lead>,
+    /// Counts calls.
+    pub recorder: Arc<Recorder>,
+    /// The cluster.
+    pub map: SharedMap,
+    /// Reaches other nodes.
+    pub endpoints: EndpointFactory,
+    /// Has the packages.
+    pub files: Files,
+    /// Knows users.
+    pub auth: Arc<Auth>,
+    /// Tells the time.
+    pub clock: Arc<dyn Clock>,
+    /// How functions run here.
+    pub options: EngineOptions,
+    /// Serves what functions ask of their cluster.
+    pub gateway: Arc<dyn Gateway>,
+    /// Longest that a question about documents waits.
+    pub timeout: Duration,
+}
+
+/// The functions of a node.
+#[derive(Clone)]
+pub struct NodeFunctions {
+    calls: Calls,
+    deployer: Deployer,
+    engine: Engine,
+    packages: Packages,
+    log: CallLog,
+    keys: FunctionKeys,
+    paths: Paths,
+    background: Arc<Background>,
+    cluster_clock: Arc<ClusterClock>,
+}
+
+impl NodeFunctions {
+    /// Functions over these parts.
+    pub fn new(parts: impl Into<FunctionDependencies>) -> anyhow::Result<Self> {
+        Self::build(parts.into())
+    }
+
+    fn build(parts: FunctionDependencies) -> anyhow::Result<Self> {
+        let FunctionDependencies {
+            node,
+            execute,
+            lead,
+            recorder,
+            map,
+            endpoints,
+            files,
+            auth,
+            clock,
+            options,
+            gateway,
+            timeout,
+        } = parts;
+        let store = store::open(execute.clone(), timeout);
+        let secrets = Secrets::of_cluster(map.clone());
+        let has_replica = {
+            let lead = lead.clone();
+            Arc::new(move |env: &str| lead.has_replica_of(env))
+        };
+        let registry = Registry::new(store.clone(), secrets.clone(), has_replica);
+        let packages = Packages::open(files, options.packages()).with_context(|| {
+            format!(
+                "failed to open the packages in {}",
+                options.packages().display()
+            )
+        })?;
+        let engine = Engine::new(options, map.clone(), gateway);
+        let keys = FunctionKeys::of_cluster(map.clone());
+        let steps = ClockSteps::of(clock.clone());
+        let log = CallLog::new(store.clone(), clock.clone(), node);
+        let paths = Paths::new(store.clone());
+        let others = Arc::new(Others::new(node, map.clone(), endpoints));
+        let calls = Calls::new(calls::Parts {
+            registry: registry.clone(),
+            packages: packages.clone(),
+            engine: engine.clone(),
+            identities: Identities::new(keys.clone(), Some(auth), Arc::new(Latest(steps.clone()))),
+            runs: Runs::new(store.clone(), clock.clone(), node),
+            log: log.clone(),
+            metrics: CallMetrics::default(),
+            recorder,
+            others: others.clone(),
+            clock,
+            node,
+        });
+        let cluster_clock = ClusterClock::new(Arc::new(Earliest(steps)), others.clone());
+        let background = Arc::new(Background {
+            store: store.clone(),
+            functions: Arc::new(calls.clone()),
+            lead,
+            clock: cluster_clock.clone(),
+        });
+        let position = Arc::new(move |env: String| -> BoxFuture<'static, _> {
+            let execute = execute.clone();
+            Box::pin(async move {
+                let deadline = Instant::now() + timeout;
+                changes::position(&*execute, &env, deadline).await
+            })
+        });
+        let deployer = Deployer::new(deploy::Parts {
+            store,
+            registry,
+            packages: packages.clone(),
+            engine: engine.clone(),
+            secrets,
+            others,
+            position,
+            clock: cluster_clock.clone(),
+        });
+        Ok(Self {
+            calls,
+            deployer,
+            engine,
+            packages,
+            log,
+            keys,
+            paths,
+            background,
+            cluster_clock,
+        })
+    }
+
+    /// Starts what goes on by itself.
+    pub fn start(&self, stopping: &watch::Receiver<bool>) -> Vec<JoinHandle<()>> {
+        vec![
+            tokio::spawn(self.log.clone().run(stopping.clone())),
+            tokio::spawn(self.packages.clone().run(stopping.clone())),
+            tokio::spawn(self.cluster_clock.clone().run(stopping.clone())),
+            tokio::spawn(self.clone().run_timers(stopping.clone())),
+            tokio::spawn(changes::run(self.background.clone(), stopping.clone())),
+        ]
+    }
+
+    /// Not by a clock that nobody has checked: what it takes for past does not come again.
+    async fn run_timers(self, mut stopping: watch::Receiver<bool>) {
+        tokio::select! {
+            () = self.cluster_clock.compared() => {}
+            _ = stopping.wait_for(|stopping| *stopping) => return,
+        }
+        timers::run(self.background, stopping).await;
+    }
+
+    /// What doors call functions by.
+    pub fn door(&self) -> FunctionDoor {
+        FunctionDoor {
+            calls: Arc::new(self.calls.clone()),
+            keys: self.keys.clone(),
+            paths: self.paths.clone(),
+        }
+    }
+
+    /// Runs functions.
+    pub fn calls(&self) -> Arc<dyn CallFunctions> {
+        Arc::new(self.calls.clone())
+    }
+
+    /// The door for gRPC.
+    pub fn service(&self, door: Door) -> FunctionService {
+        FunctionService::new(self.calls.clone(), self.deployer.clone(), door)
+    }
+
+    /// What other nodes ask.
+    pub fn peer_service(&self) -> PeerFunctions {
+        PeerFunctions::new(
+            self.calls.clone(),
+            self.deployer.clone(),
+            self.cluster_clock.own(),
+        )
+    }
+
+    /// How functions run here.
+    pub fn report(&self) -> FunctionsReport {
+        self.engine.report()
+    }
+
+    /// Adds to a metrics page what functions have done here, and do.
+    pub fn register_metrics(&self, page: &mut MetricsRegistry) {
+        let metrics = &self.calls.parts().metrics;
+        metrics.register(page, &self.engine.facts());
+    }
+
+    /// Ends all workers, those that run until `deadline` at the latest.
+    pub async fn stop(&self, deadline: Instant) {
+        self.engine.stop(deadline).await;
+    }
+}

@@ -1,0 +1,33 @@
+//! The collections of functions: what they are made with.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use yunbase_base::call::Execute;
+use yunbase_base::collections::VERSIONS;
+use yunbase_base::functions::limits::{LOG_LIFE, RUN_LIFE};
+use yunbase_base::system_store::{Index, Layout, SystemStore};
+
+use crate::record::{DEAD_LETTERS, LOGS, RUNS, TIMERS};
+
+/// How long changes that a function could not take are kept.
+const DEAD_LETTER_LIFE: Duration = Duration::from_secs(30 * 86_400);
+
+/// The store of functions.
+pub(crate) fn open(execute: Arc<dyn Execute>, timeout: Duration) -> SystemStore {
+    let layouts = Arc::new(|collection: &str| Layout {
+        indexes: match collection {
+            VERSIONS => vec![Index::of("by_function", &["function", "number"])],
+            LOGS => vec![
+                Index::of("by_function", &["functions", "_id"]),
+                Index::expiry("at", LOG_LIFE),
+            ],
+            RUNS => vec![Index::expiry("at", RUN_LIFE)],
+            TIMERS => vec![Index::of("by_due", &["due"])],
+            DEAD_LETTERS => vec![Index::expiry("at", DEAD_LETTER_LIFE)],
+            _ => Vec::new(),
+        },
+        total: None,
+    });
+    SystemStore::new(execute, timeout, layouts)
+}

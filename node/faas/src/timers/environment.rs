@@ -1,0 +1,116 @@
+//! What is due in one environment. Environments have tasks of their own, so that none waits for the functions of another.
+//!
+//! While nothing is written to the environment's group and nothing is due, nothing is read.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bson::rawdoc;
+use tokio::task::JoinSet;
+use yunbase_base::call::{Failure, ReadLevel};
+use yunbase_base::functions::limits::{LOOK_PAUSE, RETRY_PAUSE_MAX, TIMERS_AT_ONCE};
+use yunbase_base::leadership::Led;
+use yunbase_base::system_store::record;
+use yunbase_docdb_core::op::FindOp;
+
+use super::turn;
+use crate::background::Background;
+use crate::record::{TIMERS, TimerRecord};
+
+/// Runs what is due until this node no longer leads; what runs then is waited for.
+pub(super) async fn follow(background: Arc<Background>, led: Led) {
+    let mut news = led.log.news();
+    let mut turns = JoinSet::new();
+    // The timers whose turn it is, by their tasks.
+    let mut running: HashMap<tokio::task::Id, String> = HashMap::new();
+    let mut next_due: Option<i64> = None;
+    let mut look = true;
+    loop {
+        let leads = background.lead.leads(&led.env);
+        if !leads && turns.is_empty() {
+            return;
+        }
+        let now_ms = background.clock.now_unix_ms();
+        look |= news.has_changed().unwrap_or(false) || next_due.is_some_and(|due| due <= now_ms);
+        if look && leads && running.len() < TIMERS_AT_ONCE {
+            // What is applied from here on is news again.
+            news.mark_unchanged();
+            match due(&background, &led.env, running.len()).await {
+                Ok(timers) => {
+                    look = false;
+                    let waiting = timers
+                        .into_iter()
+                        .filter(|timer| !running.values().any(|id| *id == timer.id));
+                    next_due = None;
+                    for timer in waiting.collect::<Vec<_>>() {
+                        let due = timer.due.timestamp_millis();
+                        if due > now_ms || running.len() >= TIMERS_AT_ONCE {
+                            next_due = Some(due);
+                            break;
+                        }
+                        let (background, env) = (background.clone(), led.env.clone());
+                        let id = timer.id.clone();
+                        let task = turns.spawn(turn::take(background, env, timer.id));
+                        running.insert(task.id(), id);
+                    }
+                }
+                Err(error) => {
+                    tracing::warn!(env = led.env, %error, "failed to check for due timers");
+                    next_due = None;
+                }
+            }
+        }
+        let pause = next_due.map_or(LOOK_PAUSE, |due| {
+            let left = due.saturating_sub(background.clock.now_unix_ms());
+            Duration::from_millis(u64::try_from(left).unwrap_or(0)).min(LOOK_PAUSE)
+        });
+        // With no place free, or nothing to do here, there is nothing to be early for.
+        let waits = !leads || running.len() >= TIMERS_AT_ONCE;
+        tokio::select! {
+            Some(first) = turns.join_next_with_id() => {
+                // Those that end together are followed by one look.
+                let others = std::iter::from_fn(|| turns.try_join_next_with_id());
+                for ended in std::iter::once(first).chain(others) {
+                    match ended {
+                        Ok((task, ())) => {
+                            running.remove(&task);
+                            look = true;
+                        }
+                        Err(error) => {
+                            tracing::error!(env = led.env, %error, "timer run was aborted");
+                            running.remove(&error.id());
+                            // Not at once: it may break off again.
+                            next_due = Some(now_ms + RETRY_PAUSE_MAX.as_millis() as i64);
+                        }
+                    }
+                }
+            }
+            () = tokio::time::sleep(if waits { LOOK_PAUSE } else { pause }) => {}
+        }
+    }
+}
+
+/// The timers that are due first, at least one more than can be taken up beside `running` ones.
+async fn due(
+    background: &Background,
+    env: &str,
+    running: usize,
+) -> Result<Vec<TimerRecord>, Failure> {
+    let find = FindOp {
+        sort: rawdoc! { "due": 1 },
+        limit: Some((TIMERS_AT_ONCE + running + 1) as u64),
+        ..FindOp::default()
+    };
+    let scope = Background::scope(env, "timers");
+    // This replica leads. Should it be behind all the same, whose turn it is reads anew.
+    let found = background
+        .store
+        .find(&scope, TIMERS, find, ReadLevel::Stale)
+        .await?;
+    found
+        .0
+        .iter()
+        .map(record::<TimerRecord>)
+        .collect::<Result<_, _>>()
+}

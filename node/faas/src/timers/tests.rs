@@ -1,0 +1,272 @@
+//! Timers while leaders come and go and clocks jump: no due time runs twice or is lost.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use rand::SeedableRng as _;
+use rand::rngs::StdRng;
+use tokio::time::sleep;
+use yunbase_base::functions::limits::TIMERS_AT_ONCE;
+use yunbase_base::testing::{ENV, OTHER_ENV};
+
+use super::*;
+use crate::background::time_text;
+use crate::record::{Missed, TIMERS};
+use crate::test_bed::{Bed, Behaviour, Functions, Node, START_MS, move_leadership};
+
+fn timer(name: &str, cron: &str, missed: Missed) -> Timer {
+    Timer {
+        name: name.to_owned(),
+        cron: cron.to_owned(),
+        time_zone: String::new(),
+        missed,
+        message: "hello".to_owned(),
+    }
+}
+
+async fn deploy(bed: &Arc<Bed>, env: &str, timer: &Timer) {
+    let record = record("f", timer, None, START_MS).unwrap();
+    bed.put(env, TIMERS, &record.id, &record).await;
+}
+
+fn node(bed: &Arc<Bed>, functions: &Arc<Functions>) -> Node {
+    Node::new(bed, functions, |background, stopping| {
+        Box::pin(run(background, stopping))
+    })
+}
+
+/// When the runs of a timer were due, in the order in which they ran.
+fn ran(functions: &Functions, timer: &str) -> Vec<String> {
+    let runs = functions.runs().into_iter();
+    let runs = runs.filter(|run| run.event["TriggerName"] == timer);
+    runs.map(|run| run.event["Time"].as_str().unwrap().to_owned())
+        .collect()
+}
+
+fn minutes(range: std::ops::RangeInclusive<i64>) -> Vec<String> {
+    range.map(|n| time_text(START_MS + n * 60_000)).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_due_time_runs_twice_or_is_lost_whoever_leads() {
+    for seed in 0..8 {
+        let bed = Bed::new();
+        let functions = Functions::new(seed, |_, random| {
+            use rand::Rng as _;
+            let behaviour = match random.random_range(0..20) {
+                0 => Behaviour::NoWorker,
+                1 => Behaviour::Silent,
+                2 => Behaviour::Fails,
+                _ => Behaviour::Returns,
+            };
+            (
+                behaviour,
+                Duration::from_millis(random.random_range(0..4000)),
+            )
+        });
+        let timers = [
+            ("a", "*/10 * * * * * *", 10),
+            ("b", "5 * * * * * *", 60),
+            ("c", "*/7 * * * * * *", 0),
+        ];
+        for (name, cron, _) in timers {
+            deploy(&bed, ENV, &timer(name, cron, Missed::Once)).await;
+        }
+        let mut nodes = [(); 3].map(|()| node(&bed, &functions));
+        let mut random = StdRng::seed_from_u64(seed);
+        let time = Duration::from_secs(1200);
+        move_leadership(&mut nodes, &mut random, time).await;
+        sleep(Duration::from_secs(100)).await;
+        let mut ends = BTreeMap::new();
+        for run in functions.runs() {
+            let name = run.event["TriggerName"].as_str().unwrap().to_owned();
+            if let Some(Some(end)) = ends.insert(name, run.ended) {
+                assert!(run.began >= end, "seed {seed}: {run:?} overlaps");
+            }
+        }
+        for (name, cron, _) in timers {
+            let due = next(&timer(name, cron, Missed::Once), START_MS, 2000);
+            let times = ran(&functions, name);
+            let expected = due.into_iter().map(time_text).take(times.len());
+            assert_eq!(times, expected.collect::<Vec<_>>(), "seed {seed}");
+            let last = times.last().unwrap();
+            assert!(
+                *last >= time_text(START_MS + 1_220_000),
+                "seed {seed}: {name} is only at {last}"
+            );
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn times_that_nobody_could_run_are_passed_over_or_have_one_run() {
+    let bed = Bed::new();
+    let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::from_secs(1)));
+    deploy(&bed, ENV, &timer("skip", "0 * * * * * *", Missed::Skip)).await;
+    deploy(&bed, ENV, &timer("once", "0 * * * * * *", Missed::Once)).await;
+    let node = node(&bed, &functions);
+    sleep(Duration::from_secs(630)).await;
+    node.lead(true);
+    sleep(Duration::from_secs(120)).await;
+    assert_eq!(ran(&functions, "skip"), minutes(10..=12));
+    assert_eq!(
+        ran(&functions, "once"),
+        [minutes(1..=1), minutes(10..=12)].concat()
+    );
+    let event = &functions.runs()[0].event;
+    assert_eq!(
+        (&event["Type"], &event["Message"]),
+        (&"Timer".into(), &"hello".into())
+    );
+    node.stop().await;
+    sleep(Duration::from_secs(300)).await;
+    assert_eq!(ran(&functions, "skip"), minutes(10..=12));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_long_run_is_not_overlapped_and_what_it_missed_runs_once() {
+    let bed = Bed::new();
+    let functions = Functions::new(0, |call, _| {
+        let is_first = call.request_id.ends_with(&(START_MS + 60_000).to_string());
+        (
+            Behaviour::Returns,
+            Duration::from_secs(if is_first { 310 } else { 1 }),
+        )
+    });
+    deploy(&bed, ENV, &timer("t", "0 * * * * * *", Missed::Once)).await;
+    let node = node(&bed, &functions);
+    node.lead(true);
+    sleep(Duration::from_secs(430)).await;
+    // The first one ends at 6:10; what was due at 2 to 5 is late then.
+    assert_eq!(
+        ran(&functions, "t"),
+        [minutes(1..=2), minutes(6..=7)].concat()
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_clock_that_is_put_back_runs_nothing_again() {
+    let bed = Bed::new();
+    let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
+    deploy(&bed, ENV, &timer("t", "0 * * * * * *", Missed::Once)).await;
+    let node = node(&bed, &functions);
+    node.lead(true);
+    sleep(Duration::from_secs(190)).await;
+    bed.skew_ms.store(-120_000, Ordering::Relaxed);
+    sleep(Duration::from_secs(110)).await;
+    assert_eq!(ran(&functions, "t"), minutes(1..=3));
+    sleep(Duration::from_secs(90)).await;
+    assert_eq!(ran(&functions, "t"), minutes(1..=4));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_environment_whose_functions_hang_delays_no_other() {
+    let bed = Bed::new();
+    let functions = Functions::new(0, |call, _| {
+        let hangs = call.env == ENV;
+        (
+            Behaviour::Returns,
+            Duration::from_secs(if hangs { 100_000 } else { 0 }),
+        )
+    });
+    for number in 0..TIMERS_AT_ONCE + 10 {
+        deploy(
+            &bed,
+            ENV,
+            &timer(&format!("h{number}"), "0 * * * * * *", Missed::Once),
+        )
+        .await;
+    }
+    deploy(&bed, OTHER_ENV, &timer("t", "0 * * * * * *", Missed::Once)).await;
+    let node = node(&bed, &functions);
+    node.lead(true);
+    sleep(Duration::from_secs(190)).await;
+    assert_eq!(ran(&functions, "t"), minutes(1..=3));
+    assert_eq!(functions.runs().len(), TIMERS_AT_ONCE + 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn thousands_of_timers_cost_nothing_while_none_is_due() {
+    let bed = Bed::new();
+    let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
+    for number in 0..2000 {
+        deploy(
+            &bed,
+            ENV,
+            &timer(&format!("t{number}"), "0 0 0 1 2 * *", Missed::Once),
+        )
+        .await;
+    }
+    bed.finish_builds();
+    let node = node(&bed, &functions);
+    node.lead(true);
+    sleep(Duration::from_secs(5)).await;
+    let before = bed.calls.load(Ordering::Relaxed);
+    sleep(Duration::from_secs(86_400)).await;
+    assert_eq!(bed.calls.load(Ordering::Relaxed), before);
+    // A new one is noticed all the same.
+    deploy(&bed, ENV, &timer("new", "0 * * * * * *", Missed::Skip)).await;
+    sleep(Duration::from_secs(120)).await;
+    assert!(!ran(&functions, "new").is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_timer_that_has_run_for_the_last_time_is_removed() {
+    let bed = Bed::new();
+    let functions = Functions::new(0, |_, _| (Behaviour::Fails, Duration::ZERO));
+    let last = timer("t", "0 1 8 1 1 * 2026", Missed::Once);
+    deploy(&bed, ENV, &last).await;
+    let node = node(&bed, &functions);
+    node.lead(true);
+    sleep(Duration::from_secs(90)).await;
+    // It failed, and that was that.
+    assert_eq!(ran(&functions, "t"), minutes(1..=1));
+    assert_eq!(bed.documents(ENV, TIMERS).len(), 0);
+    assert_eq!(record("f", &last, None, START_MS + 90_000), None);
+}
+
+#[test]
+fn a_deploy_leaves_timers_alone_whose_times_are_the_same() {
+    let old = timer("t", "0 0 * * * * *", Missed::Once);
+    let before = TimerRecord {
+        taken: Some(DateTime::from_millis(5)),
+        ..record("f", &old, None, START_MS).unwrap()
+    };
+    let later = START_MS + 86_400_000;
+    let other_message = Timer {
+        message: "other".into(),
+        ..old.clone()
+    };
+    let after = record("f", &other_message, Some(&before), later).unwrap();
+    assert_eq!((after.due, after.taken), (before.due, before.taken));
+    assert_eq!(after.timer.message, "other");
+    let other_time = Timer {
+        cron: "0 30 * * * * *".into(),
+        ..old
+    };
+    let after = record("f", &other_time, Some(&before), later).unwrap();
+    assert_eq!(
+        (after.due.timestamp_millis(), after.taken),
+        (later + 1_800_000, None)
+    );
+}
+
+#[test]
+fn a_timer_that_can_never_run_is_refused() {
+    assert_eq!(
+        check(&timer("daily", "0 0 9 * * * *", Missed::Once)),
+        Ok(())
+    );
+    for (name, cron) in [
+        ("t", "0 0 0 31 2 * *"),
+        ("9", "0 0 9 * * * *"),
+        ("a b", "0 0 9 * * * *"),
+        ("t", "daily"),
+    ] {
+        assert!(
+            check(&timer(name, cron, Missed::Once)).is_err(),
+            "{name} {cron}"
+        );
+    }
+}

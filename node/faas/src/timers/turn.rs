@@ -1,0 +1,165 @@
+//! One due time of a timer, from its taking up to the next one.
+//!
+//! First the timer's document says that the time is taken up, then the function is called, then the document moves on to the next
+//! time. Whoever finds a time taken up asks for the same call again, however late it is: it may have begun.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use bson::DateTime;
+use bytes::Bytes;
+use serde_json::json;
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, LATE};
+use yunbase_base::system_store::{Changes, Kept};
+
+use super::schedule::Schedule;
+use crate::background::{Background, Pauses, time_text};
+use crate::record::{Missed, TIMERS, TimerRecord};
+
+/// Takes up the due time of a timer, and returns when the timer has moved on. What fails for want of a leader or a worker is tried
+/// again while this node leads.
+pub(super) async fn take(background: Arc<Background>, env: String, id: String) {
+    let turn = Turn {
+        background: &background,
+        env: &env,
+        id: &id,
+    };
+    let mut pauses = Pauses::of(&id);
+    loop {
+        match turn.attempt().await {
+            Ok(true) => return,
+            Ok(false) => {}
+            Err(error) => {
+                let pause = pauses.next();
+                tracing::warn!(env, timer = id, %error, ?pause, "failed to run a timer; retrying");
+                tokio::time::sleep(pause).await;
+            }
+        }
+        if !background.lead.leads(&env) {
+            return;
+        }
+    }
+}
+
+struct Turn<'a> {
+    background: &'a Background,
+    env: &'a str,
+    id: &'a str,
+}
+
+impl Turn<'_> {
+    /// `false`: the document has changed meanwhile, and says what to do now.
+    async fn attempt(&self) -> Result<bool, Failure> {
+        let store = &self.background.store;
+        let scope = Background::scope(self.env, self.id);
+        let Some(mut kept) = store.get::<TimerRecord>(&scope, TIMERS, self.id).await? else {
+            return Ok(true);
+        };
+        let now_ms = self.background.clock.now_unix_ms();
+        let due_ms = kept.record.due.timestamp_millis();
+        if due_ms > now_ms {
+            return Ok(true);
+        }
+        let is_fresh = kept.record.taken.is_none();
+        let taken = match kept.record.taken {
+            Some(taken) => taken,
+            None => {
+                let on_time = now_ms - LATE.as_millis() as i64;
+                let is_missed = due_ms < on_time;
+                if is_missed && kept.record.timer.missed == Missed::Skip {
+                    tracing::info!(
+                        env = self.env,
+                        timer = self.id,
+                        due = time_text(due_ms),
+                        "no node could run the timer in time; skipping this run"
+                    );
+                    return self.move_on(&kept, on_time).await;
+                }
+                let taken = DateTime::from_millis(if is_missed { on_time } else { due_ms });
+                match self.mark(&kept, Some(taken)).await? {
+                    Some(marked) => kept = marked,
+                    None => return Ok(false),
+                }
+                taken
+            }
+        };
+        let outcome = self
+            .background
+            .functions
+            .call(self.call(&kept.record))
+            .await;
+        if let Err(failure) = outcome
+            && failure.retry != Retry::Never
+        {
+            if is_fresh && failure.retry == Retry::Safe {
+                // Nobody has begun it, so that it can still be missed like any other.
+                self.mark(&kept, None).await?;
+            }
+            return Err(failure);
+        }
+        self.move_on(&kept, taken.timestamp_millis()).await
+    }
+
+    async fn mark(
+        &self,
+        kept: &Kept<TimerRecord>,
+        taken: Option<DateTime>,
+    ) -> Result<Option<Kept<TimerRecord>>, Failure> {
+        let scope = Background::scope(self.env, self.id);
+        let marked = TimerRecord {
+            taken,
+            ..kept.record.clone()
+        };
+        let store = &self.background.store;
+        store.swap(&scope, TIMERS, self.id, kept, marked).await
+    }
+
+    fn call(&self, record: &TimerRecord) -> FunctionCall {
+        let due_ms = record.due.timestamp_millis();
+        let event = json!({
+            "Type": "Timer",
+            "TriggerName": record.timer.name,
+            "Time": time_text(due_ms),
+            "Message": record.timer.message,
+        });
+        FunctionCall {
+            env: self.env.to_owned(),
+            function: record.function.clone(),
+            qualifier: None,
+            event: Bytes::from(event.to_string()),
+            source: Source::Timer,
+            caller: Caller::System,
+            depth: 0,
+            address: None,
+            request_id: format!("timer:{}:{}:{due_ms}", record.function, record.timer.name),
+            once: true,
+            deadline: Instant::now() + BACKGROUND_CALL_TIME,
+        }
+    }
+
+    /// Makes the first time after this one and after `after_ms` the next one, and removes a timer that has none.
+    async fn move_on(&self, kept: &Kept<TimerRecord>, after_ms: i64) -> Result<bool, Failure> {
+        let store = &self.background.store;
+        let scope = Background::scope(self.env, self.id);
+        let timer = &kept.record.timer;
+        let after_ms = after_ms.max(kept.record.due.timestamp_millis());
+        let next = Schedule::parse(&timer.cron, &timer.time_zone)
+            .ok()
+            .and_then(|schedule| schedule.next(after_ms));
+        let Some(next) = next else {
+            let mut changes = Changes::default();
+            changes.expect(TIMERS, self.id, kept);
+            changes.remove(TIMERS, self.id);
+            return store.commit(&scope, changes).await;
+        };
+        let moved = TimerRecord {
+            due: DateTime::from_millis(next),
+            taken: None,
+            ..kept.record.clone()
+        };
+        let swapped = store.swap(&scope, TIMERS, self.id, kept, moved).await?;
+        Ok(swapped.is_some())
+    }
+}
