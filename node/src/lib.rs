@@ -48,7 +48,6 @@ pub mod data_service;
 pub mod json_api;
 pub mod metrics;
 pub mod node;
-pub mod s3;
 pub mod surface;
 
 // Paths of release 0.1.0.

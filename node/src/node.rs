@@ -54,6 +54,8 @@ use yunbase_realtime as realtime;
 use yunbase_router::disk_space::{self, Reserve};
 use yunbase_router::forward::{ForwardPool, ForwardServer};
 use yunbase_router::{Router, RouterHandle, maintenance};
+use yunbase_s3 as s3;
+use yunbase_s3::S3Door;
 
 use self::beginning::{found, found_groups, open_groups, start_host};
 use self::opened::Opened;
@@ -71,7 +73,6 @@ use crate::data_service::DataService;
 use crate::json_api::JsonApi;
 use crate::metrics::{NodeHealth, Wanted};
 use crate::node::functions::FunctionParts;
-use crate::s3::{self, S3Door};
 use crate::surface::peer::PeerCalls;
 
 /// Largest message between peers.

@@ -99,9 +99,9 @@ pub mod rules {
 
 pub mod storage {
     pub use crate::api::storage as service;
-    pub use crate::s3;
     pub use yunbase_base::system_store::Scope;
     pub use yunbase_files::*;
+    pub use yunbase_s3 as s3;
 
     pub mod files {
         pub use yunbase_base::system_store::Scope;

@@ -13,9 +13,9 @@ use s3s::stream::ByteStream as _;
 use s3s::{S3Error, S3ErrorCode, S3Result, StdError, TrailingHeaders, s3_error};
 use tokio::io::{AsyncRead, ReadBuf};
 
-use super::arrival::{Arrival, Stop};
-use super::checksums::Checksums;
-use super::error::custom;
+use crate::arrival::{Arrival, Stop};
+use crate::checksums::Checksums;
+use crate::error::custom;
 
 /// What was wrong with a content.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -11,16 +11,16 @@ use yunbase_files::files::{Condition, NewFile};
 use yunbase_files::limits::PARTS_MAX;
 use yunbase_files::record::UploadRecord;
 
-use super::auth::Asked;
-use super::checksums::{Checksums, sent_checksums};
-use super::conditions::conditions;
-use super::door::S3Door;
-use super::headers::{carried, kept};
-use super::limits::{PART_BYTES_MAX, UPLOAD_ID_BYTES_MAX};
-use super::upload_body::UploadBody;
-use super::uploads::{Surroundings, check_size, md5, refused};
-use super::wishes::{check_customer_key, wishes};
-use super::{error, moment};
+use crate::auth::Asked;
+use crate::checksums::{Checksums, sent_checksums};
+use crate::conditions::conditions;
+use crate::door::S3Door;
+use crate::headers::{carried, kept};
+use crate::limits::{PART_BYTES_MAX, UPLOAD_ID_BYTES_MAX};
+use crate::upload_body::UploadBody;
+use crate::uploads::{Surroundings, check_size, md5, refused};
+use crate::wishes::{check_customer_key, wishes};
+use crate::{error, moment};
 
 impl S3Door {
     /// CreateMultipartUpload.

@@ -14,11 +14,11 @@ use yunbase_files::limits::{LIST_FILES_MAX, PARTS_MAX};
 use yunbase_files::path::FilePath;
 use yunbase_files::record::{FileRecord, PartRecord};
 
-use super::auth::Asked;
-use super::conditions::{etag, of_write};
-use super::door::S3Door;
-use super::error;
-use super::limits::PART_BYTES_MIN;
+use crate::auth::Asked;
+use crate::conditions::{etag, of_write};
+use crate::door::S3Door;
+use crate::error;
+use crate::limits::PART_BYTES_MIN;
 
 impl S3Door {
     /// CompleteMultipartUpload.

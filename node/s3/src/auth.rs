@@ -22,7 +22,7 @@ use yunbase_base::collections::check_env_name;
 use yunbase_base::identity::random_id;
 use yunbase_base::system_store::Scope;
 
-use super::limits::{CATCH_UP_TIMEOUT, PRESIGNED_LIFE_MAX};
+use crate::limits::{CATCH_UP_TIMEOUT, PRESIGNED_LIFE_MAX};
 
 /// The id of a request, put into its extensions where it comes in.
 #[derive(Debug, Clone)]

@@ -18,12 +18,12 @@ use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
 use tokio::sync::Semaphore;
 use yunbase_base::identity::random_id;
 
-use super::arrival::{Arrival, ArrivingBody, Patience};
-use super::auth::RequestId;
-use super::chunks::Chunks;
-use super::limits::{DRAIN_TIME_MAX, DRAINED_BYTES_MAX, REQUESTS_MAX, XML_BODY_TIME_MAX};
-use super::upload_body::Fault;
-use super::{signed, xml};
+use crate::arrival::{Arrival, ArrivingBody, Patience};
+use crate::auth::RequestId;
+use crate::chunks::Chunks;
+use crate::limits::{DRAIN_TIME_MAX, DRAINED_BYTES_MAX, REQUESTS_MAX, XML_BODY_TIME_MAX};
+use crate::upload_body::Fault;
+use crate::{signed, xml};
 
 /// What S3 clients show when something went wrong.
 const REQUEST_ID: &str = "x-amz-request-id";

@@ -33,7 +33,7 @@ pub(super) struct Kept {
 /// Such headers of an input. The fields are called the same in all of them.
 macro_rules! kept {
     ($input:expr) => {
-        $crate::s3::headers::Kept {
+        $crate::headers::Kept {
             cache_control: $input.cache_control.clone(),
             content_disposition: $input.content_disposition.clone(),
             content_encoding: $input.content_encoding.clone(),

@@ -5,7 +5,7 @@ use s3s::checksum::ChecksumHasher;
 use s3s::crypto::Checksum as _;
 use s3s::dto::{Checksum, ChecksumAlgorithm};
 
-use super::upload_body::Fault;
+use crate::upload_body::Fault;
 
 /// The header that says what will come after the body.
 const TRAILER: &str = "x-amz-trailer";

@@ -15,7 +15,7 @@ use yunbase_base::testing::ENV;
 use yunbase_files::bed::Bed;
 
 use super::*;
-use crate::s3::limits::XML_REQUESTS_MAX;
+use crate::limits::XML_REQUESTS_MAX;
 
 const HOST: &str = "s3.example";
 const KEY: &str = "AKID";

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use hyper::body::{Frame, SizeHint};
 use tokio::time::{Instant, Sleep};
 
-use super::chunks::{BadChunk, Chunks};
+use crate::chunks::{BadChunk, Chunks};
 
 /// Why a body has ended too early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

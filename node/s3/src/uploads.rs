@@ -8,16 +8,16 @@ use s3s::{S3Error, S3Request, S3Result, TrailingHeaders, s3_error};
 use yunbase_files::error::StorageError;
 use yunbase_files::files::NewFile;
 
-use super::arrival::Arrival;
-use super::auth::Asked;
-use super::checksums::{Checksums, sent_checksums};
-use super::conditions::{etag, of_write};
-use super::door::S3Door;
-use super::error;
-use super::headers::{carried, kept};
-use super::limits::MD5_ETAG_BYTES_MAX;
-use super::upload_body::{Fault, UploadBody};
-use super::wishes::wishes;
+use crate::arrival::Arrival;
+use crate::auth::Asked;
+use crate::checksums::{Checksums, sent_checksums};
+use crate::conditions::{etag, of_write};
+use crate::door::S3Door;
+use crate::error;
+use crate::headers::{carried, kept};
+use crate::limits::MD5_ETAG_BYTES_MAX;
+use crate::upload_body::{Fault, UploadBody};
+use crate::wishes::wishes;
 
 /// What the body of a request needs to know of the rest of it.
 pub(super) struct Surroundings {

@@ -10,8 +10,8 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_files::files::Files;
 use yunbase_files::record::FileRecord;
 
-use super::auth::{Asked, Keyring};
-use super::error;
+use crate::auth::{Asked, Keyring};
+use crate::error;
 
 /// The region that this S3 says it is in, as every S3 must be in one. Requests may be signed for any.
 pub(super) const REGION: &str = "us-east-1";

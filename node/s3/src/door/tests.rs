@@ -16,15 +16,15 @@ use s3s::dto::{
 };
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::testing::ENV;
-use yunbase_consensus::GroupId;
+use yunbase_consensus_types::GroupId;
 use yunbase_files::bed::{Bed, noise};
 
 use super::*;
-use crate::s3::limits::MD5_ETAG_BYTES_MAX;
-use crate::s3::uploads::Surroundings;
+use crate::limits::MD5_ETAG_BYTES_MAX;
+use crate::uploads::Surroundings;
 
 struct Stage {
-    door: S3Door,
+    pub door: S3Door,
     _bed: Bed,
 }
 

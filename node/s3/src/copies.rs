@@ -8,12 +8,12 @@ use yunbase_files::error::StorageError;
 use yunbase_files::files::{ATTEMPTS_MAX, Condition, NewFile, busy};
 use yunbase_files::record::FileRecord;
 
-use super::auth::Asked;
-use super::conditions::{conditions, etag};
-use super::door::S3Door;
-use super::headers::{carried, kept};
-use super::wishes::{check_customer_key, wishes};
-use super::{error, moment};
+use crate::auth::Asked;
+use crate::conditions::{conditions, etag};
+use crate::door::S3Door;
+use crate::headers::{carried, kept};
+use crate::wishes::{check_customer_key, wishes};
+use crate::{error, moment};
 
 impl S3Door {
     /// CopyObject.

@@ -6,7 +6,7 @@ use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
 use yunbase_files::files::Condition;
 use yunbase_files::record::FileRecord;
 
-use super::moment;
+use crate::moment;
 
 /// What a request demands of an object before anything is read of it.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ pub(super) struct Conditions<'a> {
 /// The conditions of an input. The fields are called the same in all of them, and so are those of copies.
 macro_rules! conditions {
     (source of $input:expr) => {
-        $crate::s3::conditions::Conditions {
+        $crate::conditions::Conditions {
             if_match: $input.copy_source_if_match.as_ref(),
             if_none_match: $input.copy_source_if_none_match.as_ref(),
             if_modified_since: $input.copy_source_if_modified_since.as_ref(),
@@ -28,7 +28,7 @@ macro_rules! conditions {
         }
     };
     ($input:expr) => {
-        $crate::s3::conditions::Conditions {
+        $crate::conditions::Conditions {
             if_match: $input.if_match.as_ref(),
             if_none_match: $input.if_none_match.as_ref(),
             if_modified_since: $input.if_modified_since.as_ref(),

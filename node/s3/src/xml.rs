@@ -9,8 +9,8 @@ use s3s::access::{S3Access, S3AccessContext};
 use s3s::{S3Result, s3_error};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::auth::{Asked, Keyring};
-use super::limits::{XML_BODY_BYTES_MAX, XML_REQUESTS_MAX, XML_WAIT_MAX};
+use crate::auth::{Asked, Keyring};
+use crate::limits::{XML_BODY_BYTES_MAX, XML_REQUESTS_MAX, XML_WAIT_MAX};
 
 /// Settings of an object that come as XML.
 const OBJECT_SETTINGS: [&str; 4] = ["acl", "legal-hold", "retention", "tagging"];

@@ -6,9 +6,9 @@ use s3s::dto::{
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
 use yunbase_base::cluster::map::ClusterMap;
 
-use super::auth::Asked;
-use super::door::{REGION, S3Door};
-use super::moment;
+use crate::auth::Asked;
+use crate::door::{REGION, S3Door};
+use crate::moment;
 
 /// Most buckets of one page of their list, as in S3.
 const BUCKETS_MAX: usize = 10_000;
@@ -106,7 +106,7 @@ fn page(
 
 #[cfg(test)]
 mod tests {
-    use yunbase_consensus::GroupId;
+    use yunbase_consensus_types::GroupId;
 
     use super::*;
 

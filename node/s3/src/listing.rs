@@ -15,10 +15,10 @@ use yunbase_files::limits::LIST_FILES_MAX;
 use yunbase_files::record::FileRecord;
 use yunbase_files::{ListQuery, Listing};
 
-use super::auth::Asked;
-use super::conditions::etag;
-use super::door::S3Door;
-use super::{error, moment};
+use crate::auth::Asked;
+use crate::conditions::etag;
+use crate::door::S3Door;
+use crate::{error, moment};
 
 /// What stays as it is when keys are asked for in the form of addresses.
 const PLAIN: &AsciiSet = &NON_ALPHANUMERIC

@@ -10,13 +10,13 @@ use s3s::dto::{
 use s3s::{S3Error, S3Result, s3_error};
 use yunbase_files::record::FileRecord;
 
-use super::auth::Asked;
-use super::conditions::{conditions, etag};
-use super::door::S3Door;
-use super::download::Download;
-use super::headers::Shown;
-use super::wishes::check_customer_key;
-use super::{error, moment};
+use crate::auth::Asked;
+use crate::conditions::{conditions, etag};
+use crate::door::S3Door;
+use crate::download::Download;
+use crate::headers::Shown;
+use crate::wishes::check_customer_key;
+use crate::{error, moment};
 
 /// Ranges are in bytes.
 const BYTES: &str = "bytes";

@@ -9,11 +9,11 @@ use s3s::{S3Result, s3_error};
 use yunbase_files::files::Condition;
 use yunbase_files::path::FilePath;
 
-use super::auth::Asked;
-use super::conditions::of_match;
-use super::door::S3Door;
-use super::error;
-use super::limits::{DELETE_KEYS_MAX, DELETES_AT_ONCE};
+use crate::auth::Asked;
+use crate::conditions::of_match;
+use crate::door::S3Door;
+use crate::error;
+use crate::limits::{DELETE_KEYS_MAX, DELETES_AT_ONCE};
 
 impl S3Door {
     /// DeleteObject.

@@ -8,9 +8,9 @@ use s3s::dto::{
 };
 use s3s::{S3Error, S3Result, s3_error};
 
-use super::error::custom;
-use super::listing::owner;
-use super::wishes::Wishes;
+use crate::error::custom;
+use crate::listing::owner;
+use crate::wishes::Wishes;
 
 /// GetBucketVersioning: never asked for.
 pub(super) fn versioning() -> GetBucketVersioningOutput {

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
-use super::limits::SIGNED_CHUNK_BYTES_MAX;
+use crate::limits::SIGNED_CHUNK_BYTES_MAX;
 
 /// Why chunks are not passed on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

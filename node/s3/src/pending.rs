@@ -7,10 +7,10 @@ use s3s::dto::{
 use s3s::{S3Result, s3_error};
 use yunbase_files::record::{PartRecord, UploadRecord};
 
-use super::auth::Asked;
-use super::door::S3Door;
-use super::listing::{Spelling, owner, page_size};
-use super::{error, moment};
+use crate::auth::Asked;
+use crate::door::S3Door;
+use crate::listing::{Spelling, owner, page_size};
+use crate::{error, moment};
 
 impl S3Door {
     /// ListParts.

@@ -4,11 +4,11 @@
 use s3s::dto::*;
 use s3s::{S3, S3Request, S3Response, S3Result};
 
-use super::absent::{self, Setting, grants_in_headers};
-use super::auth::Asked;
-use super::buckets;
-use super::door::S3Door;
-use super::uploads::Surroundings;
+use crate::absent::{self, Setting, grants_in_headers};
+use crate::auth::Asked;
+use crate::buckets;
+use crate::door::S3Door;
+use crate::uploads::Surroundings;
 
 /// Carries out an operation that looks at nothing of its request but the input, and signs its error.
 macro_rules! carry_out {

@@ -10,12 +10,12 @@ use tokio::sync::watch;
 use yunbase_net::client_address::TrustedProxies;
 use yunbase_net::http::{self, HttpLimits};
 
-use super::arrival::Patience;
-use super::auth::EnvironmentNames;
-use super::door::S3Door;
-use super::front::{Front, answer};
-use super::limits::{READ_BYTES_MAX, XML_BODY_BYTES_MAX};
-use super::xml::Admission;
+use crate::arrival::Patience;
+use crate::auth::EnvironmentNames;
+use crate::door::S3Door;
+use crate::front::{Front, answer};
+use crate::limits::{READ_BYTES_MAX, XML_BODY_BYTES_MAX};
+use crate::xml::Admission;
 
 /// Serves S3 on `listener` until `stop` says so, then lets requests in progress finish.
 pub async fn serve(
