@@ -39,16 +39,12 @@
 //!   `router`; the database checks that they are still in force when it acts.
 //! * A retry of the node's own, and a client's under its session, takes effect once.
 
-pub mod api;
-pub mod cluster;
 mod command;
 pub mod config;
 pub mod console;
-pub mod data_service;
-pub mod json_api;
+pub mod directory;
 pub mod metrics;
 pub mod node;
-pub mod surface;
 
 // Paths of release 0.1.0.
 mod released_paths;

@@ -9,14 +9,13 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
+use yunbase_api::peer::resident_bytes;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::{DiskRoom, Host, LogEngine, NodeId};
 use yunbase_faas::NodeFunctions;
 use yunbase_net::health::Health;
 use yunbase_realtime::metrics::Counters;
 use yunbase_router::Router;
-
-use crate::surface::peer::resident_bytes;
 
 /// The node as `/readyz` and `/metrics` show it.
 pub struct NodeHealth {

@@ -19,6 +19,15 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
+use yunbase_api::cluster::service::ClusterService;
+use yunbase_api::cluster::standing::{self, WasRemoved};
+use yunbase_api::cluster::{join, reconcile, removal};
+use yunbase_api::data_service::DataService;
+use yunbase_api::insight::service::InsightService;
+use yunbase_api::json_api::JsonApi;
+use yunbase_api::peer::PeerCalls;
+use yunbase_api::rules::RulesService;
+use yunbase_api::storage::StorageService;
 use yunbase_auth::audit::service::AuditService;
 use yunbase_auth::audit::{self, Audit};
 use yunbase_auth::grpc::Door;
@@ -27,7 +36,7 @@ use yunbase_auth::operators::{self, OperatorLimits, Operators};
 use yunbase_auth::service::AuthService;
 use yunbase_auth::{Auth, AuthLimits, SystemRandom, rest, sweep};
 use yunbase_base::call::{Execute, KeyDirectory};
-use yunbase_base::clock::now_ms;
+pub use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::direct_io;
@@ -60,20 +69,11 @@ use yunbase_s3::S3Door;
 use self::beginning::{found, found_groups, open_groups, start_host};
 use self::opened::Opened;
 use self::write_down::write_down;
-use crate::api::insight::service::InsightService;
-use crate::api::rules::RulesService;
-use crate::api::storage::StorageService;
-use crate::cluster::directory::Directory;
-use crate::cluster::service::ClusterService;
-use crate::cluster::standing::{self, WasRemoved};
-use crate::cluster::{join, reconcile, removal};
 use crate::config::Config;
 use crate::console;
-use crate::data_service::DataService;
-use crate::json_api::JsonApi;
+use crate::directory::Directory;
 use crate::metrics::{NodeHealth, Wanted};
 use crate::node::functions::FunctionParts;
-use crate::surface::peer::PeerCalls;
 
 /// Largest message between peers.
 const PEER_MESSAGE_BYTES_MAX: usize = 64 << 20;
@@ -450,7 +450,7 @@ impl Node {
         let tickets = realtime::Tickets::new(seal.clone(), &watch_limits);
         let realtime = realtime::Realtime::new(
             handle.clone(),
-            Arc::new(crate::api::realtime::by_rules::ByRules::new(
+            Arc::new(yunbase_api::realtime::by_rules::ByRules::new(
                 realtime::access::KeysOnly(keys.clone()),
                 router.clone(),
                 auth.clone(),
@@ -462,14 +462,14 @@ impl Node {
             stopping.clone(),
         );
         let recorder = router.recorder();
-        let views = crate::api::insight::watch::Views {
+        let views = yunbase_api::insight::watch::Views {
             router: router.clone(),
             map: map.clone(),
             host: host.clone(),
             chunks: chunk_status,
             realtime: realtime.counters(),
         };
-        tasks.push(tokio::spawn(crate::api::insight::watch::run(
+        tasks.push(tokio::spawn(yunbase_api::insight::watch::run(
             recorder.clone(),
             views,
             stopping.clone(),
@@ -658,6 +658,3 @@ impl Node {
         opened.release().await;
     }
 }
-
-// Paths of release 0.1.0.
-pub use yunbase_base::clock::now_ms;

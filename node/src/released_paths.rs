@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "each item is documented where it is defined")]
 
+pub use yunbase_api::json_api;
 pub use yunbase_base::{
     call, direct_io, durable_file, identity, scan_threads, seal, spill, threads,
 };
@@ -28,6 +29,39 @@ pub mod cli {
     pub use crate::command::{config, run, serve};
     pub use yunbase_bench as bench;
     pub use yunbase_cli::*;
+}
+
+pub mod cluster {
+    pub use crate::directory;
+    pub use yunbase_api::cluster::*;
+    pub use yunbase_base::cluster::{changes, map, placement, records, refresh, store};
+
+    pub mod founding {
+        pub use crate::node::membership::{found, node_record};
+        pub use yunbase_api::cluster::founding::*;
+        pub use yunbase_base::collections::check_env_name;
+    }
+
+    pub mod join {
+        pub use crate::node::membership::join;
+        pub use yunbase_api::cluster::join::*;
+    }
+
+    pub mod keys {
+        pub use yunbase_auth::keys::*;
+        pub use yunbase_base::cluster::records::TEMPORARY_KEY_LIFE_MAX;
+    }
+
+    pub mod service {
+        pub use yunbase_api::cluster::service::*;
+        pub use yunbase_base::call::{REASON, REASON_UNSAFE};
+    }
+}
+
+pub mod data_service {
+    pub use yunbase_api::data_service::*;
+    pub use yunbase_auth::grpc::{Admitted, admit};
+    pub use yunbase_router::{Leaders, OpenSessions, SessionFuture};
 }
 
 pub mod forward {
@@ -67,7 +101,7 @@ pub mod group_runtime {
 }
 
 pub mod insight {
-    pub use crate::api::insight::service::InsightService;
+    pub use yunbase_api::insight::service::InsightService;
     pub use yunbase_insight::*;
 }
 
@@ -83,7 +117,7 @@ pub mod operators {
 }
 
 pub mod realtime {
-    pub use crate::api::realtime::by_rules;
+    pub use yunbase_api::realtime::by_rules;
     pub use yunbase_realtime::*;
 }
 
@@ -93,12 +127,12 @@ pub mod router {
 }
 
 pub mod rules {
-    pub use crate::api::rules as service;
+    pub use yunbase_api::rules as service;
     pub use yunbase_rules::*;
 }
 
 pub mod storage {
-    pub use crate::api::storage as service;
+    pub use yunbase_api::storage as service;
     pub use yunbase_base::system_store::Scope;
     pub use yunbase_files::*;
     pub use yunbase_s3 as s3;
@@ -111,6 +145,15 @@ pub mod storage {
     pub mod record {
         pub use yunbase_base::collections::FILES;
         pub use yunbase_files::record::*;
+    }
+}
+
+pub mod surface {
+    pub use yunbase_net::{client_address, cors, health, http, inside, lanes, member_origins};
+
+    pub mod peer {
+        pub use yunbase_api::peer::*;
+        pub use yunbase_net::peers::{MemberDoor, PeerAddresses};
     }
 }
 

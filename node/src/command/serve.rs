@@ -6,14 +6,14 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use nix::sys::signal::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
+use yunbase_api::cluster::join::JoinRefused;
+use yunbase_api::cluster::standing::WasRemoved;
 use yunbase_base::identity::LogLost;
 use yunbase_base::threads;
 use yunbase_cli::exit::Exit;
 use yunbase_consensus::LogError;
 use yunbase_net::tls::TlsError;
 
-use crate::cluster::join::JoinRefused;
-use crate::cluster::standing::WasRemoved;
 use crate::command::config;
 use crate::config::{Config, LogFormat};
 use crate::node::Node;

@@ -10,7 +10,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use yunbase_net::aside;
+use yunbase_net::aside::aside;
 
 /// Folder of the files that have the hash of their content in their names.
 pub(super) const HASHED: &str = "assets/";

@@ -17,7 +17,6 @@ use yunbase_files::blobs::peers::ChunkPeers;
 use yunbase_files::blobs::{BlobLimits, Blobs, releases, repairs};
 use yunbase_files::status::StatusBoard;
 use yunbase_files::{Files, StorageLimits};
-use yunbase_gateway as gateway;
 use yunbase_net::lanes;
 use yunbase_net::peers::PeerAddresses;
 use yunbase_router::Router;

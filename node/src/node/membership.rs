@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use tonic::transport::Endpoint;
 use tonic::{Response, Status};
+use yunbase_api::cluster::join::JoinRefused;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::records::{
     ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
@@ -14,7 +15,6 @@ use yunbase_net::peer_proto::membership_client::MembershipClient;
 use yunbase_net::peer_proto::{JoinRequest, JoinResponse};
 use yunbase_net::tls::{Authority, JoinToken, NewKey, NodeCertificates};
 
-use crate::cluster::join::JoinRefused;
 use crate::config::Config;
 
 /// Longest that a node tries to join before it gives up with an error.

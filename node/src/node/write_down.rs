@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use yunbase_api::cluster::founding;
 use yunbase_auth::Auth;
 use yunbase_auth::operators::Operators;
 use yunbase_base::audit::record::Origin;
@@ -16,7 +17,6 @@ use yunbase_net::tls::Authority;
 
 use super::chunks::{self, ChunkDisks};
 use super::membership;
-use crate::cluster::founding;
 use crate::config::Config;
 
 /// Pause between attempts to write down what a new cluster needs.

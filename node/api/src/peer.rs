@@ -178,6 +178,3 @@ pub fn resident_bytes() -> u64 {
         .and_then(|text| text.split(' ').nth(1)?.parse::<u64>().ok())
         .map_or(0, |pages| pages * PAGE_BYTES)
 }
-
-// Paths of release 0.1.0.
-pub use yunbase_net::peers::{MemberDoor, PeerAddresses};

@@ -1,4 +1,4 @@
 //! The `Insight` gRPC service, and the task that samples the node.
 
-pub(crate) mod service;
-pub(crate) mod watch;
+pub mod service;
+pub mod watch;

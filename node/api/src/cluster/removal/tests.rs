@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use yunbase_base::call::{Call, CallFuture, Execute};
 use yunbase_base::cluster::records::SettingsRecord;
-use yunbase_docdb::op::{Op, OpReply};
+use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_net::peer_proto::{ChunksReport, GroupFiles, InspectResponse, Replica};
 
 use super::*;

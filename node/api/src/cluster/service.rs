@@ -32,7 +32,7 @@ use super::digest::ReplicaState;
 use super::founding;
 use super::inspect::{assemble, best_views};
 use super::removal::{self, Removal, RemovalError};
-use crate::surface::peer::PeerCalls;
+use crate::peer::PeerCalls;
 
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest that creating an environment waits for its login.
@@ -474,6 +474,3 @@ impl Cluster for ClusterService {
         Ok(Response::new(RecentDenialsResponse { denials }))
     }
 }
-
-// Paths of release 0.1.0.
-pub use yunbase_base::call::{REASON, REASON_UNSAFE};

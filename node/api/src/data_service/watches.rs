@@ -211,5 +211,4 @@ fn shown(change: &ResultChange) -> WatchedChange {
 }
 
 #[cfg(test)]
-#[path = "watches_test.rs"]
 mod tests;

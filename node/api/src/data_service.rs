@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 pub(crate) use wire::document;
 pub use wire::with_id;
-use yunbase_auth::grpc::{Admitted, Door, admit};
+use yunbase_auth::grpc::{Admitted, Door};
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Call, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::identity::random_id;
@@ -238,7 +238,3 @@ impl Data for DataService {
         self.watches.open(request).await
     }
 }
-
-// Paths of release 0.1.0.
-pub use yunbase_auth::grpc::{Admitted, admit};
-pub use yunbase_router::{Leaders, OpenSessions, SessionFuture};

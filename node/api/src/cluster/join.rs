@@ -14,11 +14,6 @@ use yunbase_base::cluster::records::{
 };
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_consensus::GroupId;
-
-use super::digest::{DigestError, ReplicaState};
-use super::inspect::Inspect as _;
-use super::standing::WasRemoved;
-pub use crate::node::membership::join;
 use yunbase_net::peer_proto::membership_server::Membership;
 use yunbase_net::peer_proto::{
     DigestRequest, DigestResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse,
@@ -26,7 +21,10 @@ use yunbase_net::peer_proto::{
 use yunbase_net::peers::MemberDoor;
 use yunbase_net::tls::Authority;
 
-use crate::surface::peer::PeerCalls;
+use super::digest::{DigestError, ReplicaState};
+use super::inspect::Inspect as _;
+use super::standing::WasRemoved;
+use crate::peer::PeerCalls;
 
 /// A member does not let this node in; trying again would not help.
 #[derive(Debug, thiserror::Error)]

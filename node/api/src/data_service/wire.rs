@@ -5,7 +5,7 @@ use bytes::Bytes;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::identity::random_id;
 use yunbase_client::proto;
-use yunbase_docdb::op::{
+use yunbase_docdb_core::op::{
     FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel,
 };
 

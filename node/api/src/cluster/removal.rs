@@ -24,7 +24,7 @@ use yunbase_router::Router;
 
 use super::files_left::{FilesLeft, files_left, room_lacking};
 use super::inspect::{Statements, best_views, own_views_of_leaders};
-use crate::surface::peer::PeerCalls;
+use crate::peer::PeerCalls;
 
 /// Pause between looks whether a leaving node has left, on the leader of group 0.
 const PAUSE: Duration = Duration::from_millis(300);
@@ -333,5 +333,4 @@ async fn finish(store: &ClusterStore, node: NodeId, now_ms: i64) -> Result<bool,
 }
 
 #[cfg(test)]
-#[path = "removal_test.rs"]
 mod tests;

@@ -34,7 +34,7 @@ pub struct InsightService {
 
 impl InsightService {
     /// A service that lets in who `door` does, tells what `recorder` remembers and the others do, and takes the time from `now_ms`.
-    pub(crate) fn new(
+    pub fn new(
         recorder: Arc<Recorder>,
         others: Others,
         map: SharedMap,

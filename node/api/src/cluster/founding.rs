@@ -2,7 +2,6 @@
 //!
 //! Every step may be repeated, so a crash in the middle is finished by the next start.
 
-pub use crate::node::membership::{found, node_record};
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::Failure;
 use yunbase_base::cluster::changes::Changes;
@@ -63,6 +62,3 @@ pub async fn ensure_key(
     };
     store.insert(KEYS, &record).await.map(drop)
 }
-
-// Paths of release 0.1.0.
-pub use yunbase_base::collections::check_env_name;

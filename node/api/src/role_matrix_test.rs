@@ -25,12 +25,12 @@ use yunbase_client::proto::{
     DeploySourceRequest, EventsRequest, FunctionFiguresRequest, FunctionSourceRequest,
     SeriesRequest, SlowQueriesRequest, SourceFile, TryRulesRequest,
 };
-use yunbase_docdb::op::{FindOp, IndexField, IndexSpec, Op, OpReply, UpdateOp};
+use yunbase_docdb_core::op::{FindOp, IndexField, IndexSpec, Op, OpReply, UpdateOp};
 use yunbase_faas::kit::Kit;
 use yunbase_insight::{Others, Recorder};
 
-use crate::api::insight::service::InsightService;
-use crate::api::rules::RulesService;
+use crate::insight::service::InsightService;
+use crate::rules::RulesService;
 
 /// Action, owner, developer, viewer: written down once more, so that a slip in the code's table is found.
 const EXPECTED: &[(&str, bool, bool, bool)] = &[
@@ -142,7 +142,7 @@ fn several_roles_add_up_and_keys_open_what_they_are_for() {
 
 #[test]
 fn the_documented_table_is_the_one_in_force() {
-    let source = include_str!("roles.rs");
+    let source = include_str!("../../base/src/roles.rs");
     let rows: Vec<Vec<&str>> = source
         .lines()
         .filter_map(|line| line.strip_prefix("//! | "))

@@ -19,18 +19,23 @@ use yunbase_net::peer_proto::Levels;
 use yunbase_realtime::metrics::Counters;
 use yunbase_router::Router;
 
-use crate::surface::peer::resident_bytes;
+use crate::peer::resident_bytes;
 
 /// Milliseconds between two looks.
 const LOOK_MS: i64 = 1_000;
 
 /// What looks go to.
-pub(crate) struct Views {
-    pub(crate) router: Arc<Router>,
-    pub(crate) map: SharedMap,
-    pub(crate) host: Host,
-    pub(crate) chunks: StatusBoard,
-    pub(crate) realtime: Arc<Counters>,
+pub struct Views {
+    /// The groups of this node.
+    pub router: Arc<Router>,
+    /// The cluster map.
+    pub map: SharedMap,
+    /// The Raft host.
+    pub host: Host,
+    /// The state of the chunk store.
+    pub chunks: StatusBoard,
+    /// The counters of watches.
+    pub realtime: Arc<Counters>,
 }
 
 /// What one look has found.
@@ -58,7 +63,7 @@ struct Before {
 }
 
 /// Runs until `stop` says so.
-pub(crate) async fn run(recorder: Arc<Recorder>, views: Views, mut stop: watch::Receiver<bool>) {
+pub async fn run(recorder: Arc<Recorder>, views: Views, mut stop: watch::Receiver<bool>) {
     let mut before = Before::default();
     let mut kept_ms = now_ms();
     recorder.notice(ClusterEvent {

@@ -47,7 +47,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson;
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_client::proto::FILE_DESCRIPTOR_SET;
-use yunbase_net::aside;
+use yunbase_net::aside::aside;
 use yunbase_net::body::{HeldBody, read as read_body};
 use yunbase_net::limits::Limits;
 use yunbase_net::status::status_of;
@@ -293,5 +293,4 @@ fn headers(content_type: &'static str) -> [(header::HeaderName, &'static str); 2
 }
 
 #[cfg(test)]
-#[path = "json_api_test.rs"]
 mod tests;

@@ -13,7 +13,7 @@ use yunbase_base::identity::DataDir;
 use yunbase_consensus::{GroupId, NodeId};
 use yunbase_router::Router;
 
-use crate::surface::peer::PeerCalls;
+use crate::peer::PeerCalls;
 
 /// Pause between looks.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -1,0 +1,17 @@
+//! The native API and cluster management: the gRPC services for data, rules, storage, insight and the cluster, their
+//! JSON mapping ([`json_api`]), and the tasks that add, place and remove replicas ([`cluster`]).
+//!
+//! This crate connects the lower crates to the wire. It must never serve a call that has not passed the gRPC
+//! authenticator of `yunbase-auth`, or the certificate check on the peer port.
+
+pub mod cluster;
+pub mod data_service;
+pub mod insight;
+pub mod json_api;
+pub mod peer;
+pub mod realtime;
+pub mod rules;
+pub mod storage;
+
+#[cfg(test)]
+mod role_matrix_test;
