@@ -245,5 +245,4 @@ impl Walk {
 }
 
 #[cfg(test)]
-#[path = "segment_test.rs"]
 mod tests;

@@ -146,5 +146,4 @@ fn admit(handler: &dyn PeerHandler, first: proto::Request) -> Result<u64, Respon
 }
 
 #[cfg(test)]
-#[path = "peer_service_test.rs"]
 mod tests;

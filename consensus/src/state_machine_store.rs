@@ -350,5 +350,4 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachineStore {
 }
 
 #[cfg(test)]
-#[path = "state_machine_store_test.rs"]
 mod tests;

@@ -1,14 +1,14 @@
 //! One node: puts the parts together, starts them in order, and stops them in the reverse order.
 //!
 //! `beginning` makes a node and opens its groups, `chunks` opens its disks for files, `opened` lets go of everything, and
-//! `write_down` tells the cluster of the node.
+//! `register` tells the cluster of the node.
 
-mod beginning;
+mod bootstrap;
 mod chunks;
 pub(crate) mod functions;
 pub(crate) mod membership;
 mod opened;
-mod write_down;
+mod registration;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,7 +30,7 @@ use yunbase_api::rules::RulesService;
 use yunbase_api::storage::StorageService;
 use yunbase_auth::audit::service::AuditService;
 use yunbase_auth::audit::{self, Audit};
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::operators::service::OperatorsService;
 use yunbase_auth::operators::{self, OperatorLimits, Operators};
 use yunbase_auth::service::AuthService;
@@ -49,14 +49,14 @@ use yunbase_files::blobs::server::ChunkService;
 use yunbase_files::links::Links;
 use yunbase_files::status::StatusBoard;
 use yunbase_files::transfer::{self, TransferState};
-use yunbase_files::{FileDoor, StorageAccess};
+use yunbase_files::{FileService, StorageAccess};
 use yunbase_gateway as gateway;
 use yunbase_insight as insight;
 use yunbase_insight::PeerInsight;
 use yunbase_net::inside::Inside;
 use yunbase_net::member_origins::MemberOrigins;
 use yunbase_net::peer_proto::{chunks_server, forward_server, functions_server, membership_server};
-use yunbase_net::peers::{EndpointFactory, MemberDoor, PeerAddresses};
+use yunbase_net::peers::{EndpointFactory, PeerAddresses, PeerAuth};
 use yunbase_net::tls::NodeCertificates;
 use yunbase_net::{cors, health, http, lanes};
 use yunbase_realtime as realtime;
@@ -64,11 +64,11 @@ use yunbase_router::disk_space::{self, Reserve};
 use yunbase_router::forward::{ForwardPool, ForwardServer};
 use yunbase_router::{Router, RouterHandle, maintenance};
 use yunbase_s3 as s3;
-use yunbase_s3::S3Door;
+use yunbase_s3::S3Service;
 
-use self::beginning::{found, found_groups, open_groups, start_host};
+use self::bootstrap::{found, found_groups, open_groups, start_host};
 use self::opened::Opened;
-use self::write_down::write_down;
+use self::registration::register;
 use crate::config::Config;
 use crate::console;
 use crate::directory::Directory;
@@ -285,7 +285,7 @@ impl Node {
 
         // Open to peers before the groups are: a group that opens may need them to elect a leader.
         let prompt_server = {
-            let door = MemberDoor::new(map.clone());
+            let door = PeerAuth::new(map.clone());
             let forward = InterceptedService::new(
                 forward_server::ForwardServer::new(ForwardServer::new(Arc::new(handle.clone())))
                     .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
@@ -316,17 +316,17 @@ impl Node {
                 chunks_server::ChunksServer::new(chunks)
                     .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
                     .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX),
-                MemberDoor::new(map.clone()),
+                PeerAuth::new(map.clone()),
             );
             let functions = InterceptedService::new(
                 functions_server::FunctionsServer::new(functions.peer_service())
                     .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
                     .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX),
-                MemberDoor::new(map.clone()),
+                PeerAuth::new(map.clone()),
             );
             let insight = InterceptedService::new(
                 PeerInsight(router.recorder().clone()).into_server(),
-                MemberDoor::new(map.clone()),
+                PeerAuth::new(map.clone()),
             );
             peer_server(&certificates)?
                 .add_service(chunks)
@@ -414,7 +414,7 @@ impl Node {
             config.audit_retention_days,
             stopping.clone(),
         )));
-        let written_down = write_down(
+        let written_down = register(
             store.clone(),
             auth.clone(),
             operators.clone(),
@@ -444,9 +444,9 @@ impl Node {
         tasks.extend(functions.start(&stopping));
 
         let keys: Arc<dyn KeyDirectory> = Arc::new(Directory::new(map.clone(), router.clone()));
-        let door = Door::new(keys.clone(), operators.clone());
+        let door = Authenticator::new(keys.clone(), operators.clone());
         let watch_limits = realtime::limits::Limits::default();
-        let seal = yunbase_base::seal::Seal::of_cluster(map.clone());
+        let seal = yunbase_base::signed_token::TokenSigner::of_cluster(map.clone());
         let tickets = realtime::Tickets::new(seal.clone(), &watch_limits);
         let realtime = realtime::Realtime::new(
             handle.clone(),
@@ -476,7 +476,7 @@ impl Node {
         )));
         let insight_service = InsightService::new(
             recorder.clone(),
-            insight::Others::new(identity.node_id, map.clone(), endpoints),
+            insight::InsightPeers::new(identity.node_id, map.clone(), endpoints),
             map.clone(),
             door.clone(),
             now_ms,
@@ -533,8 +533,8 @@ impl Node {
         let storage_service =
             StorageService::new(files.clone(), links.clone(), door.clone(), now_ms).into_server();
         let function_service = functions.service(door).into_server();
-        let s3_door = S3Door::new(files.clone(), keys.clone(), map.clone(), clock.clone());
-        let file_door = FileDoor::new(files, links, file_access);
+        let s3_door = S3Service::new(files.clone(), keys.clone(), map.clone(), clock.clone());
+        let file_door = FileService::new(files, links, file_access);
         let transfers = TransferState::new(file_door.clone(), keys.clone(), clock.clone());
         let state = gateway::GatewayState {
             execute,

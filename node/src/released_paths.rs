@@ -3,9 +3,7 @@
 #![allow(missing_docs, reason = "each item is documented where it is defined")]
 
 pub use yunbase_api::json_api;
-pub use yunbase_base::{
-    call, direct_io, durable_file, identity, scan_threads, seal, spill, threads,
-};
+pub use yunbase_base::{call, direct_io, durable_file, identity, scan_threads, spill, threads};
 pub use yunbase_net::{multiplex, peer_proto, tls};
 pub use yunbase_router::{disk_space, leader_hints, maintenance, sessions, state_bridge};
 
@@ -89,10 +87,13 @@ pub mod functions {
 pub mod gateway {
     pub use yunbase_base::clock::{Clock, SystemClock};
     pub use yunbase_base::ejson;
-    pub use yunbase_base::functions::call::FunctionDoor;
+    pub use yunbase_base::functions::call::FunctionBackend;
     pub use yunbase_gateway::*;
     pub use yunbase_net::large::LargeRequests;
     pub use yunbase_net::limits::Limits;
+
+    #[deprecated(note = "renamed to `FunctionBackend`")]
+    pub type FunctionDoor = FunctionBackend;
 }
 
 pub mod group_runtime {
@@ -106,9 +107,16 @@ pub mod insight {
 }
 
 pub mod operators {
-    pub use yunbase_auth::grpc as door;
+    pub use yunbase_auth::operators::qr_login as scans;
     pub use yunbase_auth::operators::*;
     pub use yunbase_base::roles;
+
+    pub mod door {
+        pub use yunbase_auth::grpc::*;
+
+        #[deprecated(note = "renamed to `Authenticator`")]
+        pub type Door = Authenticator;
+    }
 
     pub mod manage {
         pub use yunbase_auth::operators::manage::*;
@@ -129,13 +137,44 @@ pub mod router {
 pub mod rules {
     pub use yunbase_api::rules as service;
     pub use yunbase_rules::*;
+
+    #[deprecated(note = "renamed to `Principal`")]
+    pub type Asker<'a> = Principal<'a>;
+}
+
+pub mod seal {
+    pub use yunbase_base::signed_token::*;
+
+    #[deprecated(note = "renamed to `TokenSigner`")]
+    pub type Seal = TokenSigner;
 }
 
 pub mod storage {
     pub use yunbase_api::storage as service;
     pub use yunbase_base::system_store::Scope;
     pub use yunbase_files::*;
-    pub use yunbase_s3 as s3;
+
+    #[deprecated(note = "renamed to `FileService`")]
+    pub type FileDoor = FileService;
+
+    pub mod door {
+        pub use yunbase_files::file_service::*;
+
+        #[deprecated(note = "renamed to `FileService`")]
+        pub type FileDoor = FileService;
+    }
+
+    pub mod s3 {
+        pub use yunbase_s3::*;
+
+        #[deprecated(note = "renamed to `S3Service`")]
+        pub type S3Door = S3Service;
+    }
+
+    pub mod blobs {
+        pub use yunbase_files::blobs::replica_check as audit;
+        pub use yunbase_files::blobs::*;
+    }
 
     pub mod files {
         pub use yunbase_base::system_store::Scope;
@@ -148,16 +187,19 @@ pub mod storage {
     }
 }
 
+pub mod transactions {
+    pub use yunbase_base::transact::{Step, Transact};
+    pub use yunbase_router::transactions::*;
+}
+
 pub mod surface {
     pub use yunbase_net::{client_address, cors, health, http, inside, lanes, member_origins};
 
     pub mod peer {
         pub use yunbase_api::peer::*;
-        pub use yunbase_net::peers::{MemberDoor, PeerAddresses};
-    }
-}
+        pub use yunbase_net::peers::{PeerAddresses, PeerAuth};
 
-pub mod transactions {
-    pub use yunbase_base::transact::{Step, Transact};
-    pub use yunbase_router::transactions::*;
+        #[deprecated(note = "renamed to `PeerAuth`")]
+        pub type MemberDoor = PeerAuth;
+    }
 }

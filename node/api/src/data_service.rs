@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 pub(crate) use wire::document;
 pub use wire::with_id;
-use yunbase_auth::grpc::{Admitted, Door};
+use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Call, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::identity::random_id;
@@ -37,7 +37,7 @@ pub struct DataService {
     sessions: Arc<dyn OpenSessions>,
     leaders: Arc<dyn Leaders>,
     transactions: Arc<dyn Transact>,
-    door: Door,
+    authenticator: Authenticator,
     timeout_max: Duration,
     limits: StreamLimits,
     watches: watches::Watches,
@@ -56,7 +56,7 @@ impl DataService {
         transactions: Arc<dyn Transact>,
         realtime: Realtime,
         recorder: Arc<Recorder>,
-        door: Door,
+        authenticator: Authenticator,
         timeout_max: Duration,
         stopping: watch::Receiver<bool>,
     ) -> Self {
@@ -66,11 +66,11 @@ impl DataService {
             leaders,
             transactions,
             watches: watches::Watches {
-                door: door.clone(),
+                authenticator: authenticator.clone(),
                 realtime,
                 stopping: stopping.clone(),
             },
-            door,
+            authenticator,
             timeout_max,
             limits: StreamLimits::default(),
             recorder,
@@ -122,12 +122,12 @@ impl DataService {
             wanted.min(self.timeout_max)
         };
         let deadline = Instant::now() + timeout;
-        let keys = self.door.keys();
+        let keys = self.authenticator.keys();
         if !keys.has_env(&request.env) {
             keys.catch_up(deadline).await;
         }
         admitted.check_env(&**keys, &request.env)?;
-        self.door.again(&mut admitted).await?;
+        self.authenticator.again(&mut admitted).await?;
         let read_level = wire::read_level(request.read_level());
         let op = request.op.ok_or_else(|| {
             Failure::new(
@@ -177,7 +177,7 @@ impl DataService {
                 let gate = Gate::new(
                     self.execute.clone(),
                     self.transactions.clone(),
-                    Some(self.door.operators().clone()),
+                    Some(self.authenticator.operators().clone()),
                     admitted.access,
                     admitted.address,
                 );
@@ -200,7 +200,7 @@ impl Data for DataService {
         &self,
         request: Request<Streaming<RequestFrame>>,
     ) -> Result<Response<Self::CallStream>, Status> {
-        let admitted = self.door.admit(&request, CALL).await?;
+        let admitted = self.authenticator.admit(&request, CALL).await?;
         let frames = request
             .into_inner()
             .take_while(|frame| std::future::ready(frame.is_ok()))
@@ -223,7 +223,7 @@ impl Data for DataService {
         &self,
         request: Request<proto::Request>,
     ) -> Result<Response<proto::Response>, Status> {
-        let admitted = self.door.admit(&request, EXECUTE).await?;
+        let admitted = self.authenticator.admit(&request, EXECUTE).await?;
         Ok(Response::new(
             self.clone().answer(admitted, request.into_inner()).await,
         ))

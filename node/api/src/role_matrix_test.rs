@@ -7,16 +7,16 @@ use std::time::{Duration, Instant};
 use bson::{RawDocumentBuf, rawdoc};
 use tonic::{Code, Request};
 use yunbase_auth::audit::read::AuditQuery;
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::operators::access::{Access, Operator};
 use yunbase_auth::operators::gate::Gate;
-use yunbase_auth::operators::test_bed::{grant, node};
+use yunbase_auth::operators::testing::{grant, node};
 use yunbase_base::audit::record::{collection_of, index_by_time};
 use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, ReadLevel};
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::roles::{Action, Place, Role, permits};
 use yunbase_base::scan_threads::ScanThreads;
-use yunbase_base::testing::{Bed, ENV, OTHER_ENV};
+use yunbase_base::testing::{ENV, Fixture, OTHER_ENV};
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_client::proto::functions_server::Functions as _;
 use yunbase_client::proto::insight_server::Insight as _;
@@ -26,8 +26,8 @@ use yunbase_client::proto::{
     SeriesRequest, SlowQueriesRequest, SourceFile, TryRulesRequest,
 };
 use yunbase_docdb_core::op::{FindOp, IndexField, IndexSpec, Op, OpReply, UpdateOp};
-use yunbase_faas::kit::Kit;
-use yunbase_insight::{Others, Recorder};
+use yunbase_faas::testing::Kit;
+use yunbase_insight::{InsightPeers, Recorder};
 
 use crate::insight::service::InsightService;
 use crate::rules::RulesService;
@@ -282,7 +282,7 @@ fn every_kind_of_operation() -> Vec<(&'static str, Op)> {
 }
 
 /// Transactions of any id, whose operations are carried out at once.
-struct AtOnce(Arc<Bed>);
+struct AtOnce(Arc<Fixture>);
 
 impl Transact for AtOnce {
     fn begin(&self, _env: &str, _caller: &Caller) -> Result<String, Failure> {
@@ -323,7 +323,7 @@ async fn the_gate_holds_every_operation_to_the_role() {
             if role == Role::Owner && own.is_some() {
                 continue;
             }
-            let bed = Bed::new();
+            let bed = Fixture::new();
             let gate = |access| {
                 let transactions = Arc::new(AtOnce(bed.clone()));
                 Gate::new(bed.clone(), transactions, Some(node(&bed)), access, None)
@@ -432,12 +432,14 @@ async fn code_is_read_and_changed_by_whom_the_table_lets() {
 
 #[tokio::test]
 async fn what_the_cluster_does_is_told_to_whom_the_table_lets() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let operators = node(&bed);
-    let others = Others::new(1, bed.map(), Arc::new(|_| Err("there is one node".into())));
-    let door = Door::new(Arc::new(bed.map()), operators.clone());
+    let others = InsightPeers::new(1, bed.map(), Arc::new(|_| Err("there is one node".into())));
+    let authenticator = Authenticator::new(Arc::new(bed.map()), operators.clone());
     let recorder = Arc::new(Recorder::new(1));
-    let service = InsightService::new(recorder, others, bed.map(), door, || 1_700_000_000_000);
+    let service = InsightService::new(recorder, others, bed.map(), authenticator, || {
+        1_700_000_000_000
+    });
     for role in Role::ALL {
         for own in [None, Some(ENV), Some(OTHER_ENV)] {
             if role == Role::Owner && own.is_some() {
@@ -497,7 +499,7 @@ fn bearing<T>(token: &str, message: T) -> Request<T> {
 
 #[tokio::test]
 async fn the_gate_tells_the_log_of_the_environment_and_of_refusals_that_of_the_cluster() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let operators = node(&bed);
     let gate = |access| {
         let transactions = Arc::new(AtOnce(bed.clone()));
@@ -619,11 +621,11 @@ async fn the_gate_tells_the_log_of_the_environment_and_of_refusals_that_of_the_c
 
 #[tokio::test]
 async fn rules_are_tried_by_whoever_reads_documents_and_sees_users() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let operators = node(&bed);
-    let door = Door::new(Arc::new(bed.map()), operators.clone());
+    let authenticator = Authenticator::new(Arc::new(bed.map()), operators.clone());
     let timeout = Duration::from_secs(5);
-    let service = RulesService::new(bed.clone(), door, ScanThreads::new(), timeout);
+    let service = RulesService::new(bed.clone(), authenticator, ScanThreads::new(), timeout);
     for role in Role::ALL {
         for own in [None, Some(ENV), Some(OTHER_ENV)] {
             if role == Role::Owner && own.is_some() {
@@ -658,7 +660,7 @@ async fn rules_are_tried_by_whoever_reads_documents_and_sees_users() {
 
 #[tokio::test]
 async fn a_log_that_was_left_without_its_index_gets_it() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let by_system = |op| Call {
         caller: Caller::System,
         ..request(ENV, op)

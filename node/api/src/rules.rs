@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::timeout_at;
 use tonic::{Request, Response, Status};
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_base::call::{Call, Caller, EndUser, Execute, Failure, LoginType, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::FILES;
@@ -26,7 +26,7 @@ use yunbase_rules::access::{Permission, Rules, is_system};
 use yunbase_rules::limits::{TRIALS_MAX, TRIED_DOCUMENT_BYTES_MAX};
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::trial::{Part, Trial, Verdict, explain, test};
-use yunbase_rules::{Action, Asker, Documents};
+use yunbase_rules::{Action, Documents, Principal};
 
 use crate::data_service::document;
 
@@ -37,7 +37,7 @@ const MESSAGE_BYTES_MAX: usize = 4 << 20;
 /// The service.
 pub struct RulesService {
     execute: Arc<dyn Execute>,
-    door: Door,
+    authenticator: Authenticator,
     scan_threads: ScanThreads,
     trials: Arc<Semaphore>,
     timeout: Duration,
@@ -47,13 +47,13 @@ impl RulesService {
     /// A service that reads by `execute` and evaluates on `scan_threads`; each trial takes at most `timeout`.
     pub fn new(
         execute: Arc<dyn Execute>,
-        door: Door,
+        authenticator: Authenticator,
         scan_threads: ScanThreads,
         timeout: Duration,
     ) -> Self {
         Self {
             execute,
-            door,
+            authenticator,
             scan_threads,
             trials: Arc::new(Semaphore::new(TRIALS_MAX)),
             timeout,
@@ -103,7 +103,7 @@ impl RulesService {
         let trying = self.scan_threads.run(move || {
             // The thread goes on when the caller stops waiting, and so does its place.
             let _place = place;
-            let asker = Asker {
+            let asker = Principal {
                 user: &user,
                 now_ms: now_ms(),
             };
@@ -125,7 +125,7 @@ impl RulesService {
 
 async fn judged(
     rules: &Rules,
-    asker: Asker<'_>,
+    asker: Principal<'_>,
     trial: Trial<'_>,
     documents: &dyn Documents,
 ) -> Result<TryRulesResponse, Failure> {
@@ -355,7 +355,10 @@ impl RulesRpc for RulesService {
     ) -> Result<Response<TryRulesResponse>, Status> {
         let place = Place::Environment(&request.get_ref().env);
         let reads = roles::Action::DataRead;
-        let (admitted, origin) = self.door.authorize(&request, TRY, reads, place).await?;
+        let (admitted, origin) = self
+            .authenticator
+            .authorize(&request, TRY, reads, place)
+            .await?;
         let request_id = origin.request_id;
         let status = |failure| status_of(failure, &request_id);
         admitted
@@ -364,7 +367,7 @@ impl RulesRpc for RulesService {
             .map_err(status)?;
         let asked = request.into_inner();
         admitted
-            .check_env(&**self.door.keys(), &asked.env)
+            .check_env(&**self.authenticator.keys(), &asked.env)
             .map_err(status)?;
         let reader = Reader {
             execute: self.execute.clone(),

@@ -14,14 +14,14 @@ use futures::stream::{self, Stream, StreamExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError, mpsc};
 use tokio::task::JoinSet;
 use tonic::{Code, Request, Response, Status, Streaming};
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::Scope;
 use yunbase_client::proto;
 use yunbase_client::proto::storage_server::{Storage, StorageServer};
 use yunbase_client::status::advised;
 use yunbase_files::blobs::SPLIT;
-use yunbase_files::blobs::audit::VerifyReport;
+use yunbase_files::blobs::replica_check::VerifyReport;
 use yunbase_files::files::{ATTEMPTS_MAX, busy};
 use yunbase_files::limits::{INLINE_CHUNKS_MAX, LIST_CHUNKS_MAX, LIST_FILES_MAX};
 use yunbase_files::links::Links;
@@ -40,7 +40,7 @@ use wire::status_of;
 pub struct StorageService {
     files: Files,
     links: Links,
-    door: Door,
+    authenticator: Authenticator,
     now_ms: fn() -> i64,
     downloads: Arc<Semaphore>,
     writes: Arc<Semaphore>,
@@ -49,13 +49,18 @@ pub struct StorageService {
 }
 
 impl StorageService {
-    /// A service over `files` that lets in who `door` does.
-    pub fn new(files: Files, links: Links, door: Door, now_ms: fn() -> i64) -> Self {
+    /// A service over `files` that lets in who `authenticator` does.
+    pub fn new(
+        files: Files,
+        links: Links,
+        authenticator: Authenticator,
+        now_ms: fn() -> i64,
+    ) -> Self {
         let downloads_max = files.limits().downloads_max;
         Self {
             files,
             links,
-            door,
+            authenticator,
             now_ms,
             downloads: Arc::new(Semaphore::new(downloads_max)),
             writes: Arc::new(Semaphore::new(WRITES_MAX)),
@@ -77,14 +82,17 @@ impl StorageService {
         action: Action,
         env: &str,
     ) -> Result<Scope, Status> {
-        let keys = &**self.door.keys();
+        let keys = &**self.authenticator.keys();
         if !keys.has_env(env) {
             keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
         }
         let method = format!("/yunbase.v1.Storage/{method}");
         let place = Place::Environment(env);
-        let authorized = self.door.authorize(request, &method, action, place).await;
-        let (admitted, origin) = authorized.map_err(at_the_door)?;
+        let authorized = self
+            .authenticator
+            .authorize(request, &method, action, place)
+            .await;
+        let (admitted, origin) = authorized.map_err(with_retry_advice)?;
         let request_id = origin.request_id;
         admitted
             .check_env(keys, env)
@@ -164,7 +172,7 @@ fn one_of(
 }
 
 /// Whatever the door says, nothing has happened: where it could not tell, the caller may come again.
-fn at_the_door(status: Status) -> Status {
+fn with_retry_advice(status: Status) -> Status {
     match status.code() {
         Code::Unavailable => advised(status, "UNAVAILABLE", proto::Retry::Safe, ""),
         _ => status,
@@ -489,10 +497,10 @@ impl Storage for StorageService {
     ) -> Result<Response<proto::CommitFileResponse>, Status> {
         // Nobody unknown gets a message read; who is known is asked again once it has said where it wants to write.
         let method = "/yunbase.v1.Storage/Commit";
-        self.door
+        self.authenticator
             .admit(&request, method)
             .await
-            .map_err(at_the_door)?;
+            .map_err(with_retry_advice)?;
         let (metadata, extensions, mut messages) = request.into_parts();
         let first = tokio::time::timeout(COMMIT_PAUSE_MAX, messages.message()).await;
         let first = first.map_err(|_| {

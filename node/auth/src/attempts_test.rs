@@ -7,7 +7,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use serde_json::{Value, json};
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::testing::{Bed, ENV, OTHER_ENV, START_MS};
+use yunbase_base::testing::{ENV, Fixture, OTHER_ENV, START_MS};
 
 use crate::records::{THROTTLE, USERS};
 use crate::testing::{PASSWORD, auth_node};
@@ -23,7 +23,7 @@ async fn reason(node: &Auth, env: &str, token: &str) -> Reason {
 
 #[tokio::test]
 async fn forged_access_tokens_open_nothing() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let node = auth_node(&bed);
     let user = node.newcomer(ENV, "alice").await;
     node.end_user(&node.at(ENV), &user.access_token)
@@ -62,7 +62,7 @@ async fn forged_access_tokens_open_nothing() {
 
 #[tokio::test]
 async fn a_token_opens_its_own_environment_and_in_its_time() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     a.newcomer(OTHER_ENV, "alice").await;
@@ -93,7 +93,7 @@ async fn a_token_opens_its_own_environment_and_in_its_time() {
 
 #[tokio::test]
 async fn a_stolen_refresh_token_ends_the_whole_session() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let stolen = a.newcomer(ENV, "alice").await;
     let mut latest: Credentials = stolen.clone();
@@ -116,7 +116,7 @@ async fn a_stolen_refresh_token_ends_the_whole_session() {
 
 #[tokio::test]
 async fn who_only_knows_a_session_id_cannot_end_it() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let node = auth_node(&bed);
     let first = node.newcomer(ENV, "alice").await;
     bed.pass(60_000);
@@ -144,7 +144,7 @@ async fn who_only_knows_a_session_id_cannot_end_it() {
 
 #[tokio::test]
 async fn a_deleted_users_tokens_open_nothing() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     b.delete_user(&b.at(ENV), &user.sub).await.unwrap();
@@ -165,7 +165,7 @@ async fn a_deleted_users_tokens_open_nothing() {
 
 #[tokio::test]
 async fn a_withdrawn_signing_key_is_withdrawn_everywhere() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     b.end_user(&b.at(ENV), &user.access_token).await.unwrap();
@@ -181,7 +181,7 @@ async fn a_withdrawn_signing_key_is_withdrawn_everywhere() {
 
 #[tokio::test]
 async fn guessing_is_slowed_down_on_all_nodes_together() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let nodes = [auth_node(&bed), auth_node(&bed)];
     nodes[0].newcomer(ENV, "alice").await;
     for turn in 0..5 {
@@ -223,7 +223,7 @@ async fn guessing_is_slowed_down_on_all_nodes_together() {
 
 #[tokio::test]
 async fn guesses_made_at_one_time_are_counted_one_by_one() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let node = Arc::new(auth_node(&bed));
     node.newcomer(ENV, "alice").await;
     let guesses = (0..40).map(|_| {
@@ -247,7 +247,7 @@ async fn guesses_made_at_one_time_are_counted_one_by_one() {
 
 #[tokio::test]
 async fn many_names_from_one_address_are_slowed_down_and_take_bounded_room() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let mut node = auth_node(&bed);
     node.limits.throttle_buckets = 8;
     node.limits.throttle_name_free = i64::MAX;
@@ -295,7 +295,7 @@ fn pem_body(pem: &str) -> Vec<u8> {
 
 #[tokio::test]
 async fn only_tickets_of_the_environments_own_key_sign_in() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let key = a.create_ticket_key(&a.at(ENV)).await.unwrap();
     let foreign = a.create_ticket_key(&a.at(OTHER_ENV)).await.unwrap();
@@ -363,7 +363,7 @@ async fn only_tickets_of_the_environments_own_key_sign_in() {
 
 #[tokio::test]
 async fn identifiers_cannot_smuggle_queries_or_other_kinds() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let node = auth_node(&bed);
     let alice = node.newcomer(ENV, "alice").await;
     for name in ["device:x", "{\"$ne\":1}", "name:alice", "", "\0", "alice\0"] {
@@ -379,7 +379,7 @@ async fn identifiers_cannot_smuggle_queries_or_other_kinds() {
 
 #[tokio::test]
 async fn tries_from_a_refused_address_do_not_let_a_name_start_anew() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let node = auth_node(&bed);
     let scope = node.at(ENV);
     let name = Counted::Name("alice".into());

@@ -3,7 +3,7 @@
 use serde_json::json;
 use yunbase_base::call::LoginType;
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::testing::{Bed, ENV, OTHER_ENV, members};
+use yunbase_base::testing::{ENV, Fixture, OTHER_ENV, members};
 
 use crate::records::{GRANTS, SigningKeyRecord, THROTTLE, USERS};
 use crate::sign_in::NewUser;
@@ -13,7 +13,7 @@ use crate::{Reason, web_login_action};
 
 #[tokio::test]
 async fn a_device_keeps_its_anonymous_user_until_that_has_a_name() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let device = Some("0f9d2a3c-aaaa-bbbb-cccc-000000000001");
     let first = a
@@ -69,7 +69,7 @@ async fn a_device_keeps_its_anonymous_user_until_that_has_a_name() {
 
 #[tokio::test]
 async fn two_nodes_cannot_give_one_name_twice() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     a.newcomer(ENV, "alice").await;
     let new = NewUser {
@@ -85,7 +85,7 @@ async fn two_nodes_cannot_give_one_name_twice() {
 
 #[tokio::test]
 async fn refresh_tokens_turn_over_and_a_repeated_request_gets_the_same_answer() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let first = a.newcomer(ENV, "alice").await;
     let second = b.refresh(&b.at(ENV), &first.refresh_token).await.unwrap();
@@ -111,7 +111,7 @@ async fn refresh_tokens_turn_over_and_a_repeated_request_gets_the_same_answer() 
 
 #[tokio::test]
 async fn a_revocation_holds_on_every_node_at_once() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     let other = a
@@ -134,7 +134,7 @@ async fn a_revocation_holds_on_every_node_at_once() {
 
 #[tokio::test]
 async fn disabling_ends_all_sessions_and_enabling_lets_in_again() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     b.set_disabled(&b.at(ENV), &user.sub, true).await.unwrap();
@@ -152,7 +152,7 @@ async fn disabling_ends_all_sessions_and_enabling_lets_in_again() {
 
 #[tokio::test]
 async fn a_new_password_ends_every_other_session() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let here = a.newcomer(ENV, "alice").await;
     let there = b
@@ -183,7 +183,7 @@ async fn a_new_password_ends_every_other_session() {
 
 #[tokio::test]
 async fn a_user_has_a_bounded_number_of_sessions() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let mut node = auth_node(&bed);
     node.limits.sessions_per_user_max = 3;
     let first = node.newcomer(ENV, "alice").await;
@@ -203,7 +203,7 @@ async fn a_user_has_a_bounded_number_of_sessions() {
 
 #[tokio::test]
 async fn signing_keys_are_succeeded_and_old_tokens_stay_good() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let day = 24 * 3_600_000;
     let user = a.newcomer(ENV, "alice").await;
@@ -245,7 +245,7 @@ async fn signing_keys_are_succeeded_and_old_tokens_stay_good() {
 
 #[tokio::test]
 async fn js_sdk_1_signs_in_and_keeps_its_refresh_token() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let node = auth_node(&bed);
     let call = |action: &'static str, body: serde_json::Value| {
         let node = &node;
@@ -319,7 +319,7 @@ async fn js_sdk_1_signs_in_and_keeps_its_refresh_token() {
 
 #[tokio::test]
 async fn administrators_find_users_by_every_id() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let node = auth_node(&bed);
     let alice = node.newcomer(ENV, "alice").await;
     node.newcomer(ENV, "robert").await;

@@ -70,12 +70,12 @@ impl Admitted {
 
 /// Lets callers in by key or as operators.
 #[derive(Clone)]
-pub struct Door {
+pub struct Authenticator {
     keys: Arc<dyn KeyDirectory>,
     operators: Arc<Operators>,
 }
 
-impl Door {
+impl Authenticator {
     /// A door that knows `keys` and `operators`.
     pub fn new(keys: Arc<dyn KeyDirectory>, operators: Arc<Operators>) -> Self {
         Self { keys, operators }

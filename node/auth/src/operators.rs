@@ -24,8 +24,8 @@ pub mod gate;
 pub mod http;
 pub mod limits;
 pub mod manage;
+pub mod qr_login;
 pub mod records;
-pub mod scans;
 pub mod service;
 mod sessions;
 pub mod sweep;
@@ -152,8 +152,8 @@ mod log_test;
 #[cfg(test)]
 mod manage_test;
 #[cfg(test)]
-mod scans_test;
+mod qr_login_test;
 #[cfg(test)]
 mod sessions_test;
 #[cfg(any(test, feature = "testing"))]
-pub mod test_bed;
+pub mod testing;

@@ -31,7 +31,7 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 /// Longest request id taken over from a client.
 const REQUEST_ID_BYTES_MAX: usize = 128;
 
-struct Door {
+struct Endpoint {
     auth: Arc<Auth>,
     requests: Semaphore,
 }
@@ -41,10 +41,10 @@ pub fn router(auth: Arc<Auth>) -> Router {
     let requests = Semaphore::new(auth.limits.requests_in_flight_max);
     Router::new()
         .route("/auth/{*path}", any(answer))
-        .with_state(Arc::new(Door { auth, requests }))
+        .with_state(Arc::new(Endpoint { auth, requests }))
 }
 
-async fn answer(State(door): State<Arc<Door>>, request: HttpRequest) -> Response<Body> {
+async fn answer(State(door): State<Arc<Endpoint>>, request: HttpRequest) -> Response<Body> {
     let began = Instant::now();
     let offered = request
         .headers()
@@ -76,7 +76,7 @@ async fn answer(State(door): State<Arc<Door>>, request: HttpRequest) -> Response
     respond(outcome, &request_id)
 }
 
-impl Door {
+impl Endpoint {
     async fn carry_out(&self, request: HttpRequest, request_id: &str) -> AuthResult<Value> {
         let Ok(_permit) = self.requests.try_acquire() else {
             return Err(AuthError::new(

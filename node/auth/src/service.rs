@@ -13,7 +13,7 @@ use yunbase_client::proto::auth_server::{Auth as AuthRpc, AuthServer};
 use crate::admin::Named;
 use crate::audit::OK;
 use crate::error::{AuthError, Reason};
-use crate::grpc::Door;
+use crate::grpc::Authenticator;
 use crate::records::{self, UserRecord};
 use crate::sign_in::NewUser;
 use crate::store::Scope;
@@ -27,16 +27,16 @@ const MESSAGE_BYTES_MAX: usize = 64 << 10;
 /// The service.
 pub struct AuthService {
     auth: Arc<Auth>,
-    door: Door,
+    authenticator: Authenticator,
     timeout: Duration,
 }
 
 impl AuthService {
     /// A service over `auth`; each request is answered within `timeout`.
-    pub fn new(auth: Arc<Auth>, door: Door, timeout: Duration) -> Self {
+    pub fn new(auth: Arc<Auth>, authenticator: Authenticator, timeout: Duration) -> Self {
         Self {
             auth,
-            door,
+            authenticator,
             timeout,
         }
     }
@@ -56,8 +56,11 @@ impl AuthService {
     ) -> Result<Admitted, Status> {
         let method = format!("/yunbase.v1.Auth/{method}");
         let place = Place::Environment(env);
-        let (admitted, origin) = self.door.authorize(request, &method, action, place).await?;
-        let keys = &**self.door.keys();
+        let (admitted, origin) = self
+            .authenticator
+            .authorize(request, &method, action, place)
+            .await?;
+        let keys = &**self.authenticator.keys();
         admitted.check_env(keys, env).map_err(refused)?;
         let scope = self
             .auth
@@ -77,7 +80,7 @@ impl AuthService {
             Ok(_) => OK,
             Err(error) => error.reason.action_code(),
         };
-        self.door
+        self.authenticator
             .operators()
             .audit()
             .record(&admitted.scope.env, &admitted.origin, act, code)

@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use yunbase_base::call::Execute;
-use yunbase_base::testing::Bed;
+use yunbase_base::testing::Fixture;
 
 use crate::{Auth, AuthLimits, Credentials, Scope, SystemRandom};
 
 pub(crate) const PASSWORD: &str = "correct-horse-1";
 
 /// A node. All nodes of a bed see the same documents at each commit.
-pub(crate) fn auth_node(bed: &Arc<Bed>) -> Auth {
+pub(crate) fn auth_node(bed: &Arc<Fixture>) -> Auth {
     let limits = AuthLimits {
         argon2_memory_kib: 64,
         argon2_passes: 1,

@@ -21,7 +21,7 @@ pub mod mutant;
 pub mod priority;
 pub mod roles;
 pub mod scan_threads;
-pub mod seal;
+pub mod signed_token;
 pub mod spill;
 pub mod system_store;
 pub mod threads;

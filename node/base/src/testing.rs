@@ -23,7 +23,7 @@ pub const OTHER_ENV: &str = "other";
 pub const START_MS: i64 = 1_700_000_000_000;
 
 /// The database that all nodes share.
-pub struct Bed {
+pub struct Fixture {
     database: Database,
     map: SharedMap,
     log_index: AtomicU64,
@@ -31,20 +31,20 @@ pub struct Bed {
     now_ms: AtomicI64,
 }
 
-impl Clock for Bed {
+impl Clock for Fixture {
     fn now_unix_ms(&self) -> i64 {
         self.now_ms.load(Ordering::Relaxed)
     }
 }
 
-impl Execute for Bed {
+impl Execute for Fixture {
     fn execute(&self, call: Call) -> CallFuture {
         let outcome = self.carry_out(call);
         Box::pin(async move { outcome })
     }
 }
 
-impl Bed {
+impl Fixture {
     pub fn new() -> Arc<Self> {
         let database = Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap();
         let bed = Arc::new(Self {

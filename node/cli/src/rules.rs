@@ -15,7 +15,7 @@ use yunbase_client::proto::RecentDenialsRequest;
 use yunbase_client::{Client, Collection};
 use yunbase_rules::access::Permission;
 use yunbase_rules::trial::{Part, Trial, explain, test};
-use yunbase_rules::{Action, Asker, Documents, Rules};
+use yunbase_rules::{Action, Documents, Principal, Rules};
 
 use crate::ejson;
 use crate::environment::{Environment, EnvironmentArgs};
@@ -334,8 +334,8 @@ impl TrialArgs {
 }
 
 impl Attempt {
-    fn asker(&self) -> Asker<'_> {
-        Asker {
+    fn asker(&self) -> Principal<'_> {
+        Principal {
             user: &self.user,
             now_ms: self.now_ms,
         }

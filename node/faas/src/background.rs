@@ -136,11 +136,11 @@ mod tests {
 
     use super::*;
     use crate::record::{TIMERS, TimerRecord};
-    use crate::test_bed::{Bed, START_MS, scope};
+    use crate::trigger_fixture::{Fixture, START_MS, scope};
 
     #[tokio::test(start_paused = true)]
     async fn a_record_is_swapped_again_without_being_read_and_only_as_it_is() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let store = bed.store();
         let timer = crate::record::Timer {
             name: "t".into(),

@@ -16,8 +16,8 @@ use crate::engine::Engine;
 use crate::identity::Identities;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
-use crate::others::{Others, Ran};
 use crate::packages::Packages;
+use crate::peer_client::{PeerClient, Ran};
 use crate::record::LogRecord;
 use crate::registry::{Registry, Runnable};
 use crate::runs::Runs;
@@ -39,7 +39,7 @@ pub(crate) struct Parts {
     pub(crate) log: CallLog,
     pub(crate) metrics: CallMetrics,
     pub(crate) recorder: Arc<Recorder>,
-    pub(crate) others: Arc<Others>,
+    pub(crate) others: Arc<PeerClient>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) node: u64,
 }

@@ -88,12 +88,12 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::test_bed::Bed;
+    use crate::trigger_fixture::Fixture;
 
     #[tokio::test(start_paused = true)]
     async fn a_step_is_believed_only_when_it_has_lasted() {
         for step in [3_600_000, -3_600_000] {
-            let bed = Bed::new();
+            let bed = Fixture::new();
             let steps = ClockSteps::of(bed.clone());
             let errors_with = |skew: i64| {
                 bed.skew_ms.store(skew, Ordering::Relaxed);

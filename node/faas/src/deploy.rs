@@ -22,8 +22,8 @@ use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore};
 
 use crate::config::{check_name, check_variables, refused};
 use crate::engine::Engine;
-use crate::others::Others;
 use crate::packages::Packages;
+use crate::peer_client::PeerClient;
 use crate::record::{
     CHANGES, ChangeRecord, FUNCTIONS, FunctionRecord, TIMERS, TimerRecord, VersionConfig,
     VersionRecord,
@@ -52,7 +52,7 @@ pub(crate) struct Parts {
     pub(crate) packages: Packages,
     pub(crate) engine: Engine,
     pub(crate) secrets: Secrets,
-    pub(crate) others: Arc<Others>,
+    pub(crate) others: Arc<PeerClient>,
     pub(crate) position: PositionOf,
     pub(crate) clock: Arc<dyn Clock>,
 }

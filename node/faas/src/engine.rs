@@ -18,7 +18,7 @@ use yunbase_functions::sandbox::{
 use yunbase_functions::{Gateway, Runner, RunnerFacts, RunnerOptions};
 use yunbase_net::peer_proto::{FunctionsReport, ProtectionReport};
 
-use crate::attacks::Attacks;
+use crate::sandbox_self_test::SandboxSelfTest;
 
 /// A node that could not start its runner tries again after this.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
@@ -96,7 +96,7 @@ struct Inner {
     /// The runner once it is there: nobody waits for a lock then.
     runner: std::sync::OnceLock<Runner>,
     report: parking_lot::Mutex<FunctionsReport>,
-    attacks: Attacks,
+    attacks: SandboxSelfTest,
 }
 
 #[derive(Default)]
@@ -115,7 +115,7 @@ impl Engine {
             state: Mutex::default(),
             runner: std::sync::OnceLock::new(),
             report: parking_lot::Mutex::default(),
-            attacks: Attacks::default(),
+            attacks: SandboxSelfTest::default(),
         }))
     }
 

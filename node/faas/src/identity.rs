@@ -184,7 +184,7 @@ fn source(call: &FunctionCall, user: Option<&EndUser>) -> &'static str {
 }
 
 /// The event; in calls of WeChat users it says who asks. That stands last, where no client's own member can take its place.
-/// Others cannot say there that they are somebody from WeChat.
+/// PeerClient cannot say there that they are somebody from WeChat.
 fn event(call: &FunctionCall, user: Option<&EndUser>, known: &KnownAs) -> Bytes {
     let text = match call.event.trim_ascii() {
         b"" => b"{}",

@@ -9,7 +9,6 @@
 //! * A call with a client request id runs once while its node is alive; a repeated call returns the first outcome.
 //! * A function acts for its caller with a key that expires one minute after the call's time limit.
 
-mod attacks;
 mod background;
 mod calls;
 mod changes;
@@ -19,25 +18,26 @@ mod config;
 mod deploy;
 mod engine;
 mod identity;
-#[cfg(any(test, feature = "testing"))]
-pub mod kit;
 mod logs;
 mod metrics;
-mod others;
 mod packages;
+mod peer_client;
 pub mod record;
 mod registry;
 mod runs;
+mod sandbox_self_test;
 mod secrets;
 mod service;
 mod start;
 mod store;
-#[cfg(test)]
-mod test_bed;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
 mod timers;
+#[cfg(test)]
+mod trigger_fixture;
 
 pub use engine::{EngineConfig, EngineOptions};
-pub use others::PeerFunctions;
+pub use peer_client::PeerFunctions;
 pub use service::FunctionService;
 pub use start::{FunctionDependencies, NodeFunctions};
 

@@ -399,7 +399,7 @@ mod tests {
     use yunbase_base::call::{Call, CallFuture, Execute};
     use yunbase_base::clock::SystemClock;
     use yunbase_base::functions::call::Source;
-    use yunbase_base::testing::{Bed, ENV};
+    use yunbase_base::testing::{ENV, Fixture};
     use yunbase_functions::{Level, LogLine};
 
     use super::*;
@@ -433,7 +433,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn calls_are_found_by_function_text_failure_and_request() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let store = store::open(bed.clone(), Duration::from_secs(5));
         let log = CallLog::new(store, Arc::new(SystemClock), 1);
         let scope = Scope {

@@ -253,14 +253,14 @@ mod tests {
     use yunbase_base::call::{Call, CallFuture, EndUser, Execute, LoginType};
     use yunbase_base::clock::SystemClock;
     use yunbase_base::functions::call::Source;
-    use yunbase_base::testing::{Bed, ENV};
+    use yunbase_base::testing::{ENV, Fixture};
 
     use super::*;
     use crate::store;
 
     /// A database that counts what is written.
     struct Counted {
-        bed: Arc<Bed>,
+        bed: Arc<Fixture>,
         writes: AtomicU32,
     }
 
@@ -321,7 +321,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn many_who_ask_at_once_get_the_outcome_of_one_run() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let count = AtomicU32::new(0);
         let asked = (1..=6).map(|node| {
             let (runs, count) = (runs(&bed, node, LEASE), &count);
@@ -353,7 +353,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_request_id_is_its_callers_own() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let runs = runs(&bed, 1, LEASE);
         let user = |uid: &str| {
             Caller::User(Arc::new(EndUser {
@@ -395,7 +395,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_call_whose_node_died_is_taken_over_and_one_that_did_not_start_is_free() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let lease = Duration::from_millis(150);
         let dead = runs(&bed, 1, lease);
         let id = id_of(&call("r1"));
@@ -426,7 +426,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_long_call_keeps_its_claim_whatever_clocks_say_and_who_waits_writes_nothing() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let lease = Duration::from_millis(300);
         let watched = Arc::new(Counted {
             bed: bed.clone(),

@@ -6,26 +6,26 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::seal::{Kind, Seal};
+use yunbase_base::signed_token::{Kind, TokenSigner};
 
 /// Encrypts and decrypts.
 #[derive(Clone)]
 pub(crate) struct Secrets {
-    seal: Seal,
+    seal: TokenSigner,
 }
 
 impl Secrets {
     /// With the key of the cluster whose map this is.
     pub(crate) fn of_cluster(map: SharedMap) -> Self {
         Self {
-            seal: Seal::of_cluster(map),
+            seal: TokenSigner::of_cluster(map),
         }
     }
 
     #[cfg(any(test, feature = "testing"))]
     pub(crate) fn fixed(key: [u8; 32]) -> Self {
         Self {
-            seal: Seal::fixed(key),
+            seal: TokenSigner::fixed(key),
         }
     }
 

@@ -13,7 +13,7 @@ use futures::Stream;
 use futures::stream::{self, StreamExt as _};
 use tonic::{Request, Response, Status};
 use yunbase_auth::audit::OK;
-use yunbase_auth::grpc::{Door, address_of};
+use yunbase_auth::grpc::{Authenticator, address_of};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::functions::call::{CallFunctions as _, FunctionCall, Source};
@@ -48,7 +48,7 @@ const ENTRY_WAIT: Duration = Duration::from_secs(2);
 pub struct FunctionService {
     calls: Calls,
     deployer: Deployer,
-    door: Door,
+    authenticator: Authenticator,
 }
 
 /// A caller that was let in.
@@ -63,12 +63,12 @@ struct Admitted {
 }
 
 impl FunctionService {
-    /// A service that lets in who `door` does.
-    pub fn new(calls: Calls, deployer: Deployer, door: Door) -> Self {
+    /// A service that lets in who `authenticator` does.
+    pub fn new(calls: Calls, deployer: Deployer, authenticator: Authenticator) -> Self {
         Self {
             calls,
             deployer,
-            door,
+            authenticator,
         }
     }
 
@@ -87,13 +87,16 @@ impl FunctionService {
         action: Action,
         env: &str,
     ) -> Result<Admitted, Status> {
-        let keys = &**self.door.keys();
+        let keys = &**self.authenticator.keys();
         if !keys.has_env(env) {
             keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
         }
         let method = format!("/yunbase.v1.Functions/{method}");
         let place = Place::Environment(env);
-        let (admitted, origin) = self.door.authorize(request, &method, action, place).await?;
+        let (admitted, origin) = self
+            .authenticator
+            .authorize(request, &method, action, place)
+            .await?;
         let checked = admitted.check_env(keys, env);
         checked.map_err(|failure| status_of(failure, &origin.request_id))?;
         Ok(Admitted {
@@ -119,7 +122,7 @@ impl FunctionService {
             Ok(_) => OK,
             Err(failure) => failure.code.as_ref(),
         };
-        let audit = self.door.operators().audit();
+        let audit = self.authenticator.operators().audit();
         if code == OK && MAKE_LIVE.contains(&act.action) {
             let Parts {
                 recorder, clock, ..
@@ -439,15 +442,15 @@ impl Functions for FunctionService {
         if !asked.follow {
             return Ok(Response::new(Box::pin(shown(first))));
         }
-        let (door, begun) = (self.door.clone(), (admitted.standing, followed));
+        let (authenticator, begun) = (self.authenticator.clone(), (admitted.standing, followed));
         let rest = stream::unfold(Some(begun), move |state| {
             let (log, scope, query) = (log.clone(), scope.clone(), query.clone());
-            let door = door.clone();
+            let authenticator = authenticator.clone();
             async move {
                 let (mut standing, mut followed) = state?;
                 loop {
                     tokio::time::sleep(FOLLOW_PAUSE).await;
-                    let still = door.still(&mut standing, Action::DataRead, &scope.env);
+                    let still = authenticator.still(&mut standing, Action::DataRead, &scope.env);
                     if let Err(failure) = still.await {
                         let refused = Err(status_of(failure, &scope.request_id));
                         return Some((stream::iter(vec![refused]), None));

@@ -9,11 +9,11 @@ use prometheus_client::registry::Registry as MetricsRegistry;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use yunbase_auth::Auth;
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::functions::call::{CallFunctions, FunctionDoor};
+use yunbase_base::functions::call::{CallFunctions, FunctionBackend};
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::functions::paths::Paths;
 use yunbase_base::leadership::Lead;
@@ -32,8 +32,8 @@ use crate::engine::{Engine, EngineOptions};
 use crate::identity::Identities;
 use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
-use crate::others::Others;
 use crate::packages::Packages;
+use crate::peer_client::PeerClient;
 use crate::registry::Registry;
 use crate::runs::Runs;
 use crate::secrets::Secrets;
@@ -120,7 +120,7 @@ impl NodeFunctions {
         let steps = ClockSteps::of(clock.clone());
         let log = CallLog::new(store.clone(), clock.clone(), node);
         let paths = Paths::new(store.clone());
-        let others = Arc::new(Others::new(node, map.clone(), endpoints));
+        let others = Arc::new(PeerClient::new(node, map.clone(), endpoints));
         let calls = Calls::new(calls::Parts {
             registry: registry.clone(),
             packages: packages.clone(),
@@ -192,8 +192,8 @@ impl NodeFunctions {
     }
 
     /// What doors call functions by.
-    pub fn door(&self) -> FunctionDoor {
-        FunctionDoor {
+    pub fn door(&self) -> FunctionBackend {
+        FunctionBackend {
             calls: Arc::new(self.calls.clone()),
             keys: self.keys.clone(),
             paths: self.paths.clone(),
@@ -206,7 +206,7 @@ impl NodeFunctions {
     }
 
     /// The door for gRPC.
-    pub fn service(&self, door: Door) -> FunctionService {
+    pub fn service(&self, door: Authenticator) -> FunctionService {
         FunctionService::new(self.calls.clone(), self.deployer.clone(), door)
     }
 

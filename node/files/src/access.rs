@@ -24,7 +24,7 @@ use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::access::Permission;
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::trial::{Trial, test};
-use yunbase_rules::{Action, Asker, Documents, RuleCache, Rules};
+use yunbase_rules::{Action, Documents, Principal, RuleCache, Rules};
 
 use crate::error::{StorageError, StorageResult};
 use crate::path::FilePath;
@@ -113,7 +113,7 @@ impl StorageAccess {
         if trial.before.is_none() && trial.after.is_none() {
             return Err(StorageError::NotFound(path.to_string()));
         }
-        let asker = Asker {
+        let asker = Principal {
             user,
             now_ms: now_ms(),
         };

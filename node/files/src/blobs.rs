@@ -17,19 +17,19 @@
 //! | `surplus` | removes copies that belong on other nodes |
 //! | `limits` | every bound |
 
-pub mod audit;
 pub mod collect;
 pub mod content;
 mod departures;
 mod found;
-mod here;
 mod lanes;
 pub mod layout;
 pub mod limits;
+mod local;
 pub mod peers;
 mod read;
 pub mod releases;
 pub mod repairs;
+pub mod replica_check;
 pub mod server;
 mod spread;
 mod surplus;
@@ -44,10 +44,10 @@ use tokio::sync::Semaphore;
 use yunbase_chunkstore::split::SplitAlgorithm;
 use yunbase_chunkstore::{ChunkHash, SplitParameters, Store};
 
-use self::here::Throttle;
 use self::lanes::Lanes;
 use self::layout::SharedLayout;
 pub use self::limits::BlobLimits;
+use self::local::Throttle;
 use self::peers::ChunkPeers;
 use self::releases::Releases;
 use self::repairs::Repairs;

@@ -3,9 +3,9 @@
 use yunbase_chunkstore::ChunkHash;
 
 use crate::FileRecord;
-use crate::bed::{Bed, new_file, noise, read, scope};
+use crate::cluster_fixture::{Fixture, new_file, noise, read, scope};
 
-async fn put(bed: &Bed, path: &str, seed: u64) -> (FileRecord, Vec<u8>) {
+async fn put(bed: &Fixture, path: &str, seed: u64) -> (FileRecord, Vec<u8>) {
     let content = noise(1_000_000, seed);
     let files = &bed.nodes[0].files;
     let stored = files.put(&scope(), new_file(path), &content[..]).await;
@@ -18,7 +18,7 @@ fn chunks_of(record: &FileRecord) -> Vec<ChunkHash> {
 }
 
 /// How many of these chunks a node has.
-async fn count(bed: &Bed, at: usize, hashes: &[ChunkHash]) -> usize {
+async fn count(bed: &Fixture, at: usize, hashes: &[ChunkHash]) -> usize {
     let store = bed.nodes[at].files.blobs().store();
     let infos = store.infos(hashes.to_vec()).await.expect("looked up");
     infos.iter().flatten().count()
@@ -26,7 +26,7 @@ async fn count(bed: &Bed, at: usize, hashes: &[ChunkHash]) -> usize {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_leaving_node_has_is_copied_to_others_and_it_gets_nothing_new() {
-    let mut bed = Bed::new(4).await;
+    let mut bed = Fixture::new(4).await;
     // Node 1 is empty: of some chunks only 4 and one other have a copy.
     let (record, content) = put(&bed, "before", 1).await;
     bed.restart(0, true).await;
@@ -53,7 +53,7 @@ async fn what_a_leaving_node_has_is_copied_to_others_and_it_gets_nothing_new() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leaving_node_is_waited_for_when_only_it_can_have_chunks() {
-    let mut bed = Bed::new(3).await;
+    let mut bed = Fixture::new(3).await;
     let (record, content) = put(&bed, "f", 1).await;
     bed.set_members_leaving(1..=3, &[3]);
     bed.stop(2).await;

@@ -107,12 +107,12 @@ impl Files {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bed::{Bed, new_file, noise, scope};
+    use crate::cluster_fixture::{Fixture, new_file, noise, scope};
     use crate::{Condition, FilePath, NewFile};
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_content_is_stored_once_and_its_files_are_counted() {
-        let bed = Bed::new(1).await;
+        let bed = Fixture::new(1).await;
         let (files, scope) = (&bed.nodes[0].files, scope());
         let content = noise(100_000, 1);
         let put = async |new: NewFile, content: &[u8]| {

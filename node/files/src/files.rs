@@ -14,12 +14,12 @@ use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::FILES;
-use yunbase_base::seal::Seal;
+use yunbase_base::signed_token::TokenSigner;
 use yunbase_base::system_store::{Changes, Scope, SystemStore};
 use yunbase_chunkstore::{ChunkHash, UploadId};
 
-use crate::blobs::audit::{Auditor, VerifyReport};
 use crate::blobs::collect::Collector;
+use crate::blobs::replica_check::{Auditor, VerifyReport};
 use crate::blobs::{Blobs, WriteOptions};
 use crate::error::{StorageError, StorageResult};
 use crate::limits::{
@@ -81,7 +81,7 @@ pub(super) struct Inner {
     pub(super) collector: Arc<Collector>,
     pub(super) clock: Arc<dyn Clock>,
     pub(super) limits: StorageLimits,
-    pub(super) seal: Seal,
+    pub(super) seal: TokenSigner,
     /// Bytes of chunks that may be read at once to check proofs.
     pub(super) proof_reads: Arc<Semaphore>,
 }
@@ -109,7 +109,7 @@ impl Files {
         );
         let manifests = Manifests::new(store.clone());
         let auditor = Arc::new(Auditor::new(blobs.clone(), manifests.clone(), map.clone()));
-        let seal = Seal::of_cluster(map.clone());
+        let seal = TokenSigner::of_cluster(map.clone());
         let collector = Collector::new(blobs.clone(), manifests, map, clock.clone(), grace);
         let collector = Arc::new(collector);
         Self {
@@ -428,12 +428,12 @@ mod tests {
     use yunbase_base::testing::OTHER_ENV;
 
     use super::*;
-    use crate::bed::{self, Bed, new_file};
+    use crate::cluster_fixture::{self, Fixture, new_file};
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_copy_onto_itself_undoes_nothing() {
-        let bed = Bed::new(1).await;
-        let (files, scope) = (&bed.nodes[0].files, bed::scope());
+        let bed = Fixture::new(1).await;
+        let (files, scope) = (&bed.nodes[0].files, cluster_fixture::scope());
         let put = async |content: &[u8]| {
             let put = files.put(&scope, new_file("a"), content).await;
             put.expect("stored")

@@ -10,8 +10,10 @@ use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use tokio::io::{AsyncRead, ReadBuf};
 
-use crate::bed::{Bed, GRACE, LEASE, files_below, new_file, noise, read, read_range, scope};
-use crate::blobs::audit::VerifyReport;
+use crate::blobs::replica_check::VerifyReport;
+use crate::cluster_fixture::{
+    Fixture, GRACE, LEASE, files_below, new_file, noise, read, read_range, scope,
+};
 use crate::files::{Condition, Files};
 use crate::list::ListQuery;
 use crate::path::FilePath;
@@ -31,7 +33,7 @@ async fn get(files: &Files, path: &str) -> StorageResult<Option<Vec<u8>>> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_was_put_through_one_node_is_read_through_all() {
-    let bed = Bed::new(3).await;
+    let bed = Fixture::new(3).await;
     for (number, bytes) in [0, 1, 8_191, 100_000, 3_000_000].into_iter().enumerate() {
         let content = noise(bytes, number as u64);
         let path = format!("a/{bytes}.bin");
@@ -57,7 +59,7 @@ async fn what_was_put_through_one_node_is_read_through_all() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn more_nodes_than_copies_hold_what_belongs_on_them() {
-    let bed = Bed::new(5).await;
+    let bed = Fixture::new(5).await;
     let content = noise(2_000_000, 1);
     let record = put(&bed.nodes[0].files, "f", &content)
         .await
@@ -83,7 +85,7 @@ async fn more_nodes_than_copies_hold_what_belongs_on_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dead_node_stops_neither_puts_nor_gets_and_catches_up() {
-    let mut bed = Bed::new(3).await;
+    let mut bed = Fixture::new(3).await;
     let before = noise(1_000_000, 1);
     put(&bed.nodes[0].files, "before", &before)
         .await
@@ -113,7 +115,7 @@ async fn a_dead_node_stops_neither_puts_nor_gets_and_catches_up() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wiped_node_fills_up_again() {
-    let mut bed = Bed::new(3).await;
+    let mut bed = Fixture::new(3).await;
     let content = noise(3_000_000, 1);
     let record = put(&bed.nodes[0].files, "f", &content)
         .await
@@ -154,7 +156,7 @@ async fn damage_on_a_disk_is_found_and_repaired_and_never_served() {
 /// Damages each segment of one of three nodes while it is dead. All nodes serve the file whole after that, and what the
 /// first verification found is repaired at the second.
 async fn damaged_while_dead(damage: impl Fn(&Path)) -> VerifyReport {
-    let mut bed = Bed::new(3).await;
+    let mut bed = Fixture::new(3).await;
     let content = noise(2_000_000, 1);
     let record = put(&bed.nodes[0].files, "f", &content)
         .await
@@ -184,7 +186,7 @@ async fn damaged_while_dead(damage: impl Fn(&Path)) -> VerifyReport {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn conditions_hold_in_the_instant_of_the_change() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let files = &bed.nodes[0].files;
     let here = scope();
     let with = |condition: Condition| {
@@ -233,7 +235,7 @@ async fn conditions_hold_in_the_instant_of_the_change() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn md5_is_compared_and_sizes_are_bounded() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let files = &bed.nodes[0].files;
     let mut new = new_file("f");
     new.md5_etag = true;
@@ -263,7 +265,7 @@ async fn md5_is_compared_and_sizes_are_bounded() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deleted_file_comes_back_unless_there_is_another() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let files = &bed.nodes[0].files;
     let content = noise(200_000, 3);
     let first = put(files, "a/f", &content).await.expect("stored");
@@ -309,7 +311,7 @@ async fn a_deleted_file_comes_back_unless_there_is_another() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn listings_go_by_prefix_and_page() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let files = &bed.nodes[0].files;
     let paths = ["a", "a/1", "a/2", "a/b/3", "a/b/4", "b", "图/1", "图/2"];
     for path in paths {
@@ -358,7 +360,7 @@ async fn listings_go_by_prefix_and_page() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn parts_become_a_file() {
-    let bed = Bed::new(3).await;
+    let bed = Fixture::new(3).await;
     let files = &bed.nodes[0].files;
     let upload = files
         .begin_upload(&scope(), new_file("big"))
@@ -458,7 +460,7 @@ impl AsyncRead for Breaks {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_that_breaks_leaves_nothing_past_its_grace() {
-    let bed = Bed::new(3).await;
+    let bed = Fixture::new(3).await;
     let files = &bed.nodes[0].files;
     let broken = files
         .put(&scope(), new_file("f"), Breaks(noise(3_000_000, 1)))
@@ -498,7 +500,7 @@ struct Model {
 /// between, on three nodes, against a model.
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_named_is_collected_and_nothing_unnamed_stays() {
-    let mut bed = Bed::new(3).await;
+    let mut bed = Fixture::new(3).await;
     let mut random = StdRng::seed_from_u64(5);
     let mut model = Model::default();
     let mut deleted = 0;

@@ -17,9 +17,9 @@ pub mod address;
 pub mod blobs;
 mod deleted;
 mod detail;
-pub mod door;
 pub mod error;
 pub mod file_id;
+pub mod file_service;
 pub mod files;
 pub mod limits;
 pub mod links;
@@ -38,9 +38,9 @@ mod usage;
 pub use access::StorageAccess;
 pub use deleted::DeletedPage;
 pub use detail::FileDetail;
-pub use door::FileDoor;
 pub use error::{StorageError, StorageResult};
 pub use file_id::FileId;
+pub use file_service::FileService;
 pub use files::{Condition, FileBody, Files, NewFile};
 pub use limits::StorageLimits;
 pub use list::{ListQuery, Listing};
@@ -50,7 +50,7 @@ pub use record::FileRecord;
 pub use usage::{Held, Usage};
 
 #[cfg(any(test, feature = "testing"))]
-pub mod bed;
+pub mod cluster_fixture;
 #[cfg(test)]
 mod departures_test;
 #[cfg(test)]

@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::seal::{Kind, Seal};
+use yunbase_base::signed_token::{Kind, TokenSigner};
 
 use crate::path::FilePath;
 
 /// Gives out addresses and checks them.
 #[derive(Clone)]
 pub struct Links {
-    seal: Seal,
+    seal: TokenSigner,
 }
 
 /// The right to write one file, as the caller had it when it asked for an address.
@@ -44,7 +44,7 @@ impl Links {
     /// Links of the cluster whose map this is.
     pub fn of_cluster(map: SharedMap) -> Self {
         Self {
-            seal: Seal::of_cluster(map),
+            seal: TokenSigner::of_cluster(map),
         }
     }
 
@@ -53,7 +53,7 @@ impl Links {
     #[cfg(any(test, feature = "testing"))]
     pub fn fixed(key: [u8; 32]) -> Self {
         Self {
-            seal: Seal::fixed(key),
+            seal: TokenSigner::fixed(key),
         }
     }
 

@@ -11,7 +11,7 @@
 //! as good as the content that it was made of, for as long as that is stored.
 
 use subtle::ConstantTimeEq as _;
-use yunbase_base::seal::{Kind, Seal};
+use yunbase_base::signed_token::{Kind, TokenSigner};
 use yunbase_chunkstore::{ChunkHash, UploadId};
 use yunbase_client::storage::proof::{PROOF_BYTES, proof_of};
 
@@ -45,7 +45,7 @@ pub struct Tickets {
 
 impl Tickets {
     /// Those of `upload` in `env`; `None` until the node knows its cluster.
-    pub fn of(seal: &Seal, env: &str, upload: UploadId) -> Option<Self> {
+    pub fn of(seal: &TokenSigner, env: &str, upload: UploadId) -> Option<Self> {
         let key = seal.key(Kind::Chunks, env, &upload.0.to_be_bytes())?;
         Some(Self { key })
     }
@@ -84,7 +84,7 @@ mod tests {
     #[test]
     fn a_ticket_is_good_for_one_chunk_in_one_upload_of_one_environment() {
         let tickets = |key, env, upload| {
-            Tickets::of(&Seal::fixed([key; 32]), env, UploadId(upload)).expect("a known key")
+            Tickets::of(&TokenSigner::fixed([key; 32]), env, UploadId(upload)).expect("a known key")
         };
         let (one, other) = (ChunkHash::of(b"one"), ChunkHash::of(b"other"));
         let ticket = tickets(7, "demo", 1).issue(&one);

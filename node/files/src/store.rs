@@ -64,14 +64,14 @@ pub(super) fn size_path(collection: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use yunbase_base::system_store::Scope;
-    use yunbase_base::testing::{Bed, ENV};
+    use yunbase_base::testing::{ENV, Fixture};
     use yunbase_docdb_core::op::{Op, OpReply};
 
     use super::*;
 
     #[tokio::test]
     async fn files_are_found_by_owner_where_their_rules_came_before_them() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let life = Duration::from_secs(60);
         let store = open(bed, life, life, life);
         let scope = Scope {

@@ -10,29 +10,29 @@ use yunbase_base::call::{Call, Caller, Execute as _, ReadLevel};
 use yunbase_base::clock::Clock;
 use yunbase_base::collections::FILES;
 use yunbase_base::system_store::Scope;
-use yunbase_base::testing::Bed as Documents;
+use yunbase_base::testing::Fixture as Documents;
 use yunbase_docdb_core::op::Op;
 
-use crate::bed::Bed;
+use crate::cluster_fixture::Fixture;
 use crate::links::Links;
-use crate::{FileDoor, StorageAccess};
+use crate::{FileService, StorageAccess};
 
 /// A node with files.
 pub struct Stage {
-    pub door: Arc<FileDoor>,
-    bed: Bed,
+    pub door: Arc<FileService>,
+    bed: Fixture,
     /// Holds the rules of files, beside the documents of the bed.
     rules: Arc<Documents>,
 }
 
 impl Stage {
     pub async fn new() -> Self {
-        let bed = Bed::new(1).await;
+        let bed = Fixture::new(1).await;
         let rules = Documents::new();
         let access = StorageAccess::new(rules.clone(), Duration::from_secs(5));
         let files = bed.nodes[0].files.clone();
         Self {
-            door: FileDoor::new(files, Links::fixed([7; 32]), access),
+            door: FileService::new(files, Links::fixed([7; 32]), access),
             bed,
             rules,
         }

@@ -47,8 +47,8 @@ use yunbase_base::ids::adopt_request_id;
 use yunbase_base::system_store::Scope;
 
 use crate::address;
-use crate::door::FileDoor;
 use crate::error::{StorageError, StorageResult};
+use crate::file_service::FileService;
 
 pub use known::user_metadata;
 
@@ -59,7 +59,7 @@ const REQUEST_ID_BYTES_MAX: usize = 128;
 /// What transfers need from the node around them.
 #[derive(Clone)]
 pub struct TransferState {
-    door: Arc<FileDoor>,
+    door: Arc<FileService>,
     keys: Arc<dyn KeyDirectory>,
     clock: Arc<dyn Clock>,
     uploads: Arc<Semaphore>,
@@ -68,7 +68,7 @@ pub struct TransferState {
 
 impl TransferState {
     /// Transfers of the files behind `door`, in the environments that `keys` knows.
-    pub fn new(door: Arc<FileDoor>, keys: Arc<dyn KeyDirectory>, clock: Arc<dyn Clock>) -> Self {
+    pub fn new(door: Arc<FileService>, keys: Arc<dyn KeyDirectory>, clock: Arc<dyn Clock>) -> Self {
         let limits = door.files.limits();
         Self {
             uploads: Arc::new(Semaphore::new(limits.uploads_max)),

@@ -106,7 +106,7 @@ fn told(described: &Document) -> Option<(String, Told)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bed::{Bed, new_file, scope};
+    use crate::cluster_fixture::{Fixture, new_file, scope};
     use crate::{Condition, FilePath, FileRecord};
 
     fn held(count: u64, bytes: u64) -> Held {
@@ -115,7 +115,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn what_comes_and_goes_is_counted() {
-        let bed = Bed::new(1).await;
+        let bed = Fixture::new(1).await;
         let (files, scope) = (&bed.nodes[0].files, scope());
         let usage = async || files.usage(&scope).await.expect("counted");
         let put = async |path: &str, bytes: usize| {
@@ -153,7 +153,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn files_from_before_there_were_totals_are_counted_when_asked_for() {
-        let bed = Bed::new(1).await;
+        let bed = Fixture::new(1).await;
         let (files, scope) = (&bed.nodes[0].files, scope());
         let store = &files.inner().store;
         let collection = FILES.to_owned();

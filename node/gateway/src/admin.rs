@@ -10,9 +10,9 @@ use yunbase_net::{codes, head};
 
 use crate::actions::{self, CallContext};
 use crate::bearer::Identity;
-use crate::door::Trace;
 use crate::envelope::Answer;
 use crate::environment::Named;
+use crate::handler::Trace;
 use crate::params::Params;
 use crate::signature::{self, SignedRequest};
 use crate::{GatewayState, functions, operator, storage, ws_sign};

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use yunbase_docdb_core::op::{FindOp, Op, UpdateOp};
 use yunbase_net::limits::Limits;
 
+use crate::fake_backend::{NOW_UNIX_MS, StandIn};
 use crate::router_test::{KEY, act, code_of, node, post, request};
-use crate::stand_in::{NOW_UNIX_MS, StandIn};
 
 #[tokio::test]
 async fn inserts_make_ids_and_put_them_first() {

@@ -18,7 +18,7 @@ use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_base::ejson::write_json_string;
-use yunbase_base::functions::call::{FunctionCall, FunctionDoor, Source};
+use yunbase_base::functions::call::{FunctionBackend, FunctionCall, Source};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
 use yunbase_base::roles::Action;
 use yunbase_net::body::Members;
@@ -26,8 +26,8 @@ use yunbase_net::client_address::ClientAddress;
 use yunbase_net::{codes, head};
 
 use crate::actions::{self, CallContext};
-use crate::door::{Patience, Trace};
 use crate::envelope::Answer;
+use crate::handler::{DeadlineExtension, Trace};
 use crate::params::{Params, wrong};
 use crate::rest::{Proving, credentials, method};
 use crate::{GatewayState, operator};
@@ -193,7 +193,7 @@ fn request_id_of(key: &HeaderValue, bytes_max: usize) -> String {
     }
 }
 
-fn door(state: &GatewayState) -> Result<&FunctionDoor, Failure> {
+fn door(state: &GatewayState) -> Result<&FunctionBackend, Failure> {
     state.functions.as_ref().ok_or_else(|| {
         let message = "functions are not available on this node; use another node, or retry after this one has started";
         Failure::new(codes::RESOURCE_NOT_INITIAL, message, Retry::Safe)
@@ -208,7 +208,7 @@ fn address_of(parts: &Parts) -> Option<std::net::IpAddr> {
 /// Has the door wait for a function; says until when.
 fn wait_longer(parts: &Parts) -> Instant {
     let until = Instant::now() + CALL_MAX;
-    if let Some(patience) = parts.extensions.get::<Patience>() {
+    if let Some(patience) = parts.extensions.get::<DeadlineExtension>() {
         patience.extend(until);
     }
     until

@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 use yunbase_net::limits::Limits;
 
+use crate::fake_backend::{StandIn, access_token};
 use crate::router;
-use crate::stand_in::{StandIn, access_token};
 
 const ACTIONS: &[&str] = &[
     "database.addCollection",

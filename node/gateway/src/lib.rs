@@ -10,10 +10,10 @@
 mod actions;
 mod admin;
 mod bearer;
-mod door;
 mod envelope;
 mod environment;
 mod functions;
+mod handler;
 mod operator;
 mod outgoing;
 mod params;
@@ -32,9 +32,9 @@ use yunbase_auth::Auth;
 use yunbase_auth::operators::Operators;
 use yunbase_base::call::{Caller, Execute, Failure, KeyDirectory, TokenVerifier};
 use yunbase_base::clock::Clock;
-use yunbase_base::functions::call::FunctionDoor;
+use yunbase_base::functions::call::FunctionBackend;
 use yunbase_base::transact::Transact;
-use yunbase_files::FileDoor;
+use yunbase_files::FileService;
 use yunbase_files::transfer::TransferState;
 use yunbase_insight::Recorder;
 use yunbase_net::large::LargeRequests;
@@ -57,11 +57,11 @@ pub struct GatewayState {
     /// Keeps transactions.
     pub transactions: Arc<dyn Transact>,
     /// Files; `None` where there is no cluster.
-    pub files: Option<Arc<FileDoor>>,
+    pub files: Option<Arc<FileService>>,
     /// Content of files, for the calls that carry it; `None` where there is no cluster.
     pub transfers: Option<TransferState>,
     /// Functions; `None` where there is no cluster.
-    pub functions: Option<FunctionDoor>,
+    pub functions: Option<FunctionBackend>,
     /// Gives out tickets for sockets.
     pub tickets: Tickets,
     /// Where requests with a large body run.
@@ -95,27 +95,27 @@ impl GatewayState {
 /// The routes of the doors: `POST /admin`, `POST /web`, everything below `/v1/database`, `/v1/storages` and `/v1/functions`, and
 /// the paths of functions below `/http`.
 pub fn router(state: GatewayState) -> Router {
-    let door = Arc::new(door::Door::new(state));
+    let door = Arc::new(handler::Gateway::new(state));
     Router::new()
-        .route("/admin", post(door::admin))
-        .route("/web", post(door::web))
-        .route("/v1/database/{*path}", any(door::rest))
-        .route("/v1/storages/{*path}", any(door::storages))
-        .route("/v1/functions/{name}", any(door::functions))
-        .route("/http/{env}", any(door::http_access))
-        .route("/http/{env}/{*path}", any(door::http_access))
+        .route("/admin", post(handler::admin))
+        .route("/web", post(handler::web))
+        .route("/v1/database/{*path}", any(handler::rest))
+        .route("/v1/storages/{*path}", any(handler::storages))
+        .route("/v1/functions/{name}", any(handler::functions))
+        .route("/http/{env}", any(handler::http_access))
+        .route("/http/{env}/{*path}", any(handler::http_access))
         .with_state(door)
 }
 
 #[cfg(test)]
 mod documents_test;
 #[cfg(test)]
+mod fake_backend;
+#[cfg(test)]
 mod fuzz_test;
 #[cfg(test)]
 mod rest_test;
 #[cfg(test)]
 mod router_test;
-#[cfg(test)]
-mod stand_in;
 #[cfg(test)]
 mod web_test;

@@ -13,8 +13,8 @@ use yunbase_base::call::Caller;
 use yunbase_docdb_core::op::{FindOp, Op, UpdateOp};
 use yunbase_net::limits::Limits;
 
+use crate::fake_backend::{StandIn, access_token};
 use crate::router;
-use crate::stand_in::{StandIn, access_token};
 
 const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 const KEY: &str = "Bearer AKIDLIMITED.SKLIMITED";

@@ -13,7 +13,7 @@ use yunbase_base::call::{Caller, ReadLevel};
 use yunbase_docdb_core::op::Op;
 use yunbase_net::limits::Limits;
 
-use crate::stand_in::{Frozen, SESSION_TOKEN, StandIn};
+use crate::fake_backend::{Frozen, SESSION_TOKEN, StandIn};
 use crate::{GatewayState, router};
 
 pub(super) const KEY: &str = "Bearer AKIDEXAMPLE.SKEXAMPLE";

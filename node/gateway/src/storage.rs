@@ -29,7 +29,7 @@ use yunbase_base::system_store::Scope;
 use yunbase_files::files::{ATTEMPTS_MAX, busy};
 use yunbase_files::links::{TicketCondition, UploadTicket};
 use yunbase_files::{
-    Condition, FileDoor, FileId, FilePath, FileRecord, NewFile, StorageError, StorageResult,
+    Condition, FileId, FilePath, FileRecord, FileService, NewFile, StorageError, StorageResult,
     address,
 };
 use yunbase_net::{codes, head};
@@ -42,7 +42,7 @@ const FILES_MAX: usize = 50;
 
 /// What one request does with files.
 struct FileCalls<'a> {
-    door: &'a FileDoor,
+    door: &'a FileService,
     scope: Scope,
     caller: &'a Caller,
     /// What the client calls this node, such as `https://files.example.com`.
@@ -108,7 +108,7 @@ impl<'a> FileCalls<'a> {
 
     /// The path that an id names.
     fn path_of(&self, id: &str) -> StorageResult<FilePath> {
-        FileDoor::path_of(&self.scope, id)
+        FileService::path_of(&self.scope, id)
     }
 
     /// The path that a copy names: by id, or as it is.
@@ -324,7 +324,11 @@ impl<'a> FileCalls<'a> {
         let new = NewFile {
             metadata: copied_metadata(&record, copying.metadata.as_ref()),
             owner,
-            ..copy_of(&record, target.clone(), FileDoor::condition_of(condition))
+            ..copy_of(
+                &record,
+                target.clone(),
+                FileService::condition_of(condition),
+            )
         };
         let env = &self.scope.env;
         match self.door.files.copy(&self.scope, env, &record, new).await {

@@ -13,9 +13,9 @@ use yunbase_net::client_address::ClientAddress;
 use yunbase_net::{codes, head};
 
 use crate::actions::{self, CallContext};
-use crate::door::Trace;
 use crate::envelope::Answer;
 use crate::environment::Named;
+use crate::handler::Trace;
 use crate::params::Params;
 use crate::{GatewayState, bearer, functions, operator, storage, ws_sign};
 

@@ -12,8 +12,8 @@ use yunbase_base::call::Caller;
 use yunbase_docdb_core::op::Op;
 use yunbase_net::limits::Limits;
 
+use crate::fake_backend::{StandIn, access_token};
 use crate::router;
-use crate::stand_in::{StandIn, access_token};
 
 async fn send(node: &Arc<StandIn>, uri: &str, body: &Value) -> Value {
     let request = Request::post(uri)

@@ -21,6 +21,6 @@ pub mod series;
 mod times;
 
 pub use called::EndedCall;
-pub use peers::{Others, PeerInsight};
+pub use peers::{InsightPeers, PeerInsight};
 pub use queries::Ran;
 pub use recorder::Recorder;

@@ -28,14 +28,14 @@ use crate::series::Grid;
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// The other nodes.
-pub struct Others {
+pub struct InsightPeers {
     node: u64,
     map: SharedMap,
     endpoints: EndpointFactory,
     channels: Mutex<HashMap<u64, Channel>>,
 }
 
-impl Others {
+impl InsightPeers {
     /// The others as `node` reaches them.
     pub fn new(node: u64, map: SharedMap, endpoints: EndpointFactory) -> Self {
         Self {

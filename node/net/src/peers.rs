@@ -17,11 +17,11 @@ pub type EndpointFactory = Arc<dyn Fn(u64) -> Result<Endpoint, String> + Send + 
 /// Lets calls through only from callers with a certificate of the cluster's authority, which TLS has verified by then,
 /// and not from nodes that were removed: their certificates stay as good as any.
 #[derive(Clone)]
-pub struct MemberDoor {
+pub struct PeerAuth {
     map: SharedMap,
 }
 
-impl MemberDoor {
+impl PeerAuth {
     /// A door that knows who was removed by `map`.
     pub fn new(map: SharedMap) -> Self {
         Self { map }
@@ -53,7 +53,7 @@ impl MemberDoor {
     }
 }
 
-impl Interceptor for MemberDoor {
+impl Interceptor for PeerAuth {
     fn call(&mut self, request: tonic::Request<()>) -> Result<tonic::Request<()>, Status> {
         self.admit(request.extensions())?;
         Ok(request)
@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn a_removed_node_is_not_let_in_and_a_stranger_is_neither() {
         let map = SharedMap::default();
-        let door = MemberDoor::new(map.clone());
+        let door = PeerAuth::new(map.clone());
         assert!(door.check(3).is_ok());
         map.set(ClusterMap {
             removed: [3].into(),

@@ -14,7 +14,6 @@ use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::Retention;
 use yunbase_docdb_core::op::Op;
 
-use crate::bed::{Bed, ENV, NOW_MS, Subscriber as Client, raw};
 use crate::evaluation::Evaluation;
 use crate::follow::{Follower, Join};
 use crate::limits::Limits;
@@ -23,6 +22,7 @@ use crate::outbox::{Next, Outbox, Subscriber, Watch};
 use crate::query::{Compiled, WatchQuery};
 use crate::replay::{self, Replay, Replayed};
 use crate::source::ChangeSource as _;
+use crate::testing::{ENV, Fixture, NOW_MS, Subscriber as Client, raw};
 
 fn limits() -> Arc<Limits> {
     Arc::new(Limits {
@@ -78,7 +78,7 @@ fn document(rng: &mut SmallRng, id: i32) -> Document {
     document
 }
 
-fn write(bed: &Bed, rng: &mut SmallRng) {
+fn write(bed: &Fixture, rng: &mut SmallRng) {
     let id = rng.random_range(0..12);
     match rng.random_range(0..8) {
         0 | 1 => {
@@ -122,7 +122,7 @@ struct Watched {
 
 impl Watched {
     /// Reads the first result, as the hub does.
-    fn open(bed: &Arc<Bed>, query: WatchQuery, limits: &Arc<Limits>) -> (Self, Join) {
+    fn open(bed: &Arc<Fixture>, query: WatchQuery, limits: &Arc<Limits>) -> (Self, Join) {
         let compiled = Arc::new(Compiled::new(query.clone()).unwrap());
         let find = query.find(limits.documents_max, limits.spare_documents);
         let late = std::time::Instant::now() + std::time::Duration::from_secs(60);
@@ -188,7 +188,7 @@ impl Watched {
     }
 
     /// What another node makes of the query id and the client's last event.
-    fn resume(self, bed: &Arc<Bed>, limits: &Arc<Limits>) -> (Self, Join) {
+    fn resume(self, bed: &Arc<Fixture>, limits: &Arc<Limits>) -> (Self, Join) {
         self.watch.close();
         let compiled = Arc::new(Compiled::new(self.query.clone()).unwrap());
         let (answer, mut answered) = oneshot::channel();
@@ -228,7 +228,7 @@ fn settle(follower: &mut Follower) {
 fn whoever_applies_the_events_has_the_result() {
     for seed in 0..60 {
         let mut rng = SmallRng::seed_from_u64(seed);
-        let (bed, limits) = (Bed::new(), limits());
+        let (bed, limits) = (Fixture::new(), limits());
         let mut follower = Follower::new(bed.clone(), limits.clone());
         let mut open: Vec<Watched> = Vec::new();
         for _ in 0..10 {
@@ -287,7 +287,7 @@ fn whoever_applies_the_events_has_the_result() {
 
 #[test]
 fn equal_queries_share_an_evaluation_and_keep_numbers_of_their_own() {
-    let (bed, limits) = (Bed::new(), limits());
+    let (bed, limits) = (Fixture::new(), limits());
     let mut follower = Follower::new(bed.clone(), limits.clone());
     let all = queries().remove(0);
     let (mut first, join) = Watched::open(&bed, all.clone(), &limits);
@@ -328,7 +328,7 @@ fn a_renamed_collection_ends_its_watches() {
 }
 
 fn ends_watches(query: usize, op: Op) {
-    let (bed, limits) = (Bed::new(), limits());
+    let (bed, limits) = (Fixture::new(), limits());
     let mut follower = Follower::new(bed.clone(), limits.clone());
     let (watched, join) = Watched::open(&bed, queries().remove(query), &limits);
     follower.work(vec![join]);
@@ -350,7 +350,7 @@ fn what_the_log_no_longer_holds_cannot_be_resumed_and_the_rest_can() {
         age_ms_max: i64::MAX,
         segment_bytes: 500,
     };
-    let (bed, limits) = (Bed::keeping(retention), limits());
+    let (bed, limits) = (Fixture::keeping(retention), limits());
     let all = queries().remove(0);
     let (old, join) = Watched::open(&bed, all.clone(), &limits);
     drop(join);
@@ -384,7 +384,7 @@ fn what_the_log_no_longer_holds_cannot_be_resumed_and_the_rest_can() {
 
 #[test]
 fn a_long_absence_is_made_up_in_pages() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let limits = Arc::new(Limits {
         resumed_events_max: 4,
         ..Limits::default()
@@ -427,20 +427,20 @@ fn watches_of_end_users_end_where_the_log_says_so() {
         login_type: LoginType::Email,
         session: "s1".into(),
     });
-    let rules = |bed: &Bed| {
+    let rules = |bed: &Fixture| {
         bed.run(Op::SetAccess {
             collection: "c".into(),
             access: raw(&doc! { "mode": "PRIVATE" }),
         });
     };
-    let sign_out = |id: &str, bed: &Bed| {
+    let sign_out = |id: &str, bed: &Fixture| {
         bed.run(Op::Remove {
             collection: SESSIONS.into(),
             filter: raw(&doc! { "_id": id }),
             multi: false,
         });
     };
-    type Act<'a> = &'a dyn Fn(&Bed);
+    type Act<'a> = &'a dyn Fn(&Fixture);
     let cases: [(Act<'_>, Option<&str>); 3] = [
         (&rules, Some("QUERYID_INVALID_ERROR")),
         (
@@ -451,7 +451,7 @@ fn watches_of_end_users_end_where_the_log_says_so() {
     ];
     for (act, code) in cases {
         for joined_before in [true, false] {
-            let (bed, limits) = (Bed::new(), limits());
+            let (bed, limits) = (Fixture::new(), limits());
             bed.run(Op::CreateCollection {
                 collection: SESSIONS.into(),
             });

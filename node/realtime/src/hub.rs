@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, oneshot, watch};
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::scan_threads::ScanThreads;
-use yunbase_base::seal::Seal;
+use yunbase_base::signed_token::TokenSigner;
 use yunbase_docdb_core::Position;
 
 use crate::access::{Access, Grant, Standing};
@@ -42,7 +42,7 @@ pub(crate) struct Hub {
     pub(crate) sources: Arc<dyn Sources>,
     pub(crate) access: Arc<dyn Access>,
     pub(crate) keys: Arc<dyn KeyDirectory>,
-    pub(crate) seal: Seal,
+    pub(crate) seal: TokenSigner,
     pub(crate) limits: Arc<Limits>,
     pub(crate) counters: Arc<Counters>,
     pub(crate) queued_bytes: Arc<AtomicUsize>,
@@ -78,7 +78,7 @@ impl Hub {
         sources: Arc<dyn Sources>,
         access: Arc<dyn Access>,
         keys: Arc<dyn KeyDirectory>,
-        seal: Seal,
+        seal: TokenSigner,
         limits: Limits,
         scan_threads: ScanThreads,
         stop: watch::Receiver<bool>,

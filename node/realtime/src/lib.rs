@@ -38,12 +38,12 @@ mod tasks;
 mod ticket;
 mod window;
 
-#[cfg(any(test, feature = "testing"))]
-pub mod bed;
 #[cfg(test)]
 mod follow_test;
 #[cfg(test)]
 mod socket_test;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
 
 use std::sync::Arc;
 
@@ -67,7 +67,7 @@ impl Realtime {
         sources: impl source::Sources,
         access: Arc<dyn access::Access>,
         keys: Arc<dyn KeyDirectory>,
-        seal: yunbase_base::seal::Seal,
+        seal: yunbase_base::signed_token::TokenSigner,
         limits: limits::Limits,
         scan_threads: ScanThreads,
         stop: watch::Receiver<bool>,
@@ -108,13 +108,13 @@ impl Realtime {
 /// Gives out tickets for sockets.
 #[derive(Clone)]
 pub struct Tickets {
-    seal: yunbase_base::seal::Seal,
+    seal: yunbase_base::signed_token::TokenSigner,
     life_ms: i64,
 }
 
 impl Tickets {
     /// Tickets under `seal`, in force for as long as `limits` say.
-    pub fn new(seal: yunbase_base::seal::Seal, limits: &limits::Limits) -> Self {
+    pub fn new(seal: yunbase_base::signed_token::TokenSigner, limits: &limits::Limits) -> Self {
         Self {
             seal,
             life_ms: i64::try_from(limits.ticket_life.as_millis()).unwrap_or(i64::MAX),

@@ -3,7 +3,7 @@
 use bincode::Options as _;
 use bson::RawDocumentBuf;
 use serde::{Deserialize, Serialize};
-use yunbase_base::seal::{Kind, Seal};
+use yunbase_base::signed_token::{Kind, TokenSigner};
 use yunbase_docdb_core::{Position, raw_bson};
 
 use crate::query::WatchQuery;
@@ -52,14 +52,14 @@ impl QueryId {
     }
 
     /// Its text. `None` until the node knows its cluster.
-    pub(crate) fn seal(&self, seal: &Seal, env: &str) -> Option<String> {
+    pub(crate) fn seal(&self, seal: &TokenSigner, env: &str) -> Option<String> {
         let mut payload = vec![VERSION];
         options().serialize_into(&mut payload, self).ok()?;
         seal.seal(Kind::QueryId, env, &payload)
     }
 
     /// Reads a text that some node of the cluster gave out for `env`.
-    pub(crate) fn open(seal: &Seal, env: &str, text: &str) -> Option<Self> {
+    pub(crate) fn open(seal: &TokenSigner, env: &str, text: &str) -> Option<Self> {
         match seal.open(Kind::QueryId, env, text)?.split_first()? {
             (&VERSION, body) => options().deserialize(body).ok(),
             _ => None,
@@ -94,7 +94,7 @@ mod tests {
             },
             count: 2,
         };
-        let seal = Seal::fixed([1; 32]);
+        let seal = TokenSigner::fixed([1; 32]);
         let text = id.seal(&seal, "demo").unwrap();
         assert_eq!(QueryId::open(&seal, "demo", &text), Some(id));
         assert_eq!(QueryId::open(&seal, "other", &text), None);

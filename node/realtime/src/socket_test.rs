@@ -13,10 +13,10 @@ use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use yunbase_base::call::{Caller, EndUser, KeyDirectory, LoginType, SecretKey};
 use yunbase_base::clock::now_ms;
-use yunbase_base::seal::Seal;
+use yunbase_base::signed_token::TokenSigner;
 
-use crate::bed::{Bed, ENV, SEAL, Subscriber};
 use crate::limits::Limits;
+use crate::testing::{ENV, Fixture, SEAL, Subscriber};
 use crate::{PATH, Realtime, Tickets};
 
 /// One key and one environment.
@@ -43,17 +43,17 @@ impl KeyDirectory for Keys {
 }
 
 struct Server {
-    bed: Arc<Bed>,
+    bed: Arc<Fixture>,
     url: String,
     stop: watch::Sender<bool>,
     realtime: Realtime,
 }
 
 async fn serve(limits: Limits) -> Server {
-    serve_bed(limits, Bed::new()).await
+    serve_bed(limits, Fixture::new()).await
 }
 
-async fn serve_bed(limits: Limits, bed: Arc<Bed>) -> Server {
+async fn serve_bed(limits: Limits, bed: Arc<Fixture>) -> Server {
     let (stop, stopping) = watch::channel(false);
     let realtime = Realtime::over(&bed, Arc::new(Keys), limits, stopping);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -72,7 +72,7 @@ fn ticket(key_id: &str) -> String {
     let caller = Caller::Administrator {
         key_id: key_id.into(),
     };
-    Tickets::new(Seal::fixed(SEAL), &Limits::default())
+    Tickets::new(TokenSigner::fixed(SEAL), &Limits::default())
         .issue(ENV, &caller, now_ms())
         .unwrap()
 }
@@ -307,7 +307,7 @@ async fn whoever_may_not_watch_is_told_why() {
         login_type: LoginType::Email,
         session: "s".into(),
     };
-    let tickets = Tickets::new(Seal::fixed(SEAL), &Limits::default());
+    let tickets = Tickets::new(TokenSigner::fixed(SEAL), &Limits::default());
     let caller = Caller::User(user.into());
     let expired = tickets.issue(ENV, &caller, 0).unwrap();
     assert_eq!(client.login(&expired).await["code"], "SIGN_EXPIRED_ERROR");

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
-use yunbase_base::seal::{Kind, Seal};
+use yunbase_base::signed_token::{Kind, TokenSigner};
 
 /// Longest ticket that is looked at.
 const TICKET_BYTES_MAX: usize = 4096;
@@ -21,7 +21,7 @@ enum Holder {
 
 /// A ticket for `caller` in `env`.
 pub(crate) fn issue(
-    seal: &Seal,
+    seal: &TokenSigner,
     env: &str,
     caller: &Caller,
     expires_at_ms: i64,
@@ -47,7 +47,12 @@ pub(crate) fn issue(
 }
 
 /// Who holds a ticket for `env` that is in force at `now_ms`.
-pub(crate) fn check(seal: &Seal, env: &str, text: &str, now_ms: i64) -> Result<Caller, Failure> {
+pub(crate) fn check(
+    seal: &TokenSigner,
+    env: &str,
+    text: &str,
+    now_ms: i64,
+) -> Result<Caller, Failure> {
     if text.is_empty() {
         let message = "LOGIN has no signStr; call auth.wsWebSign to get one";
         return Err(Failure::new("SIGN_PARAM_INVALID", message, Retry::Never));
@@ -80,7 +85,7 @@ mod tests {
 
     #[test]
     fn tickets_say_who_holds_them_until_they_expire() {
-        let seal = Seal::fixed([1; 32]);
+        let seal = TokenSigner::fixed([1; 32]);
         let user = Caller::User(
             EndUser {
                 uid: "ann".into(),

@@ -12,7 +12,9 @@ use yunbase_consensus::GroupId;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::limits::RECOMPILATIONS_MAX;
 use yunbase_rules::refusal::DENIED;
-use yunbase_rules::{Asker, Collections, Denial, Documents, InForce, Rules, enforce, subject_of};
+use yunbase_rules::{
+    Collections, Denial, Documents, InForce, Principal, Rules, enforce, subject_of,
+};
 
 use crate::Router;
 
@@ -155,7 +157,7 @@ impl Router {
     ) -> Result<Op, Failure> {
         let (_, collection) = subject_of(&call.op)?;
         let (version, rules) = self.rules_of(group, call, collection, afresh).await?;
-        let asker = Asker {
+        let asker = Principal {
             user,
             now_ms: now_ms(),
         };

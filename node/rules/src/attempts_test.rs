@@ -8,7 +8,7 @@ use crate::refusal::DENIED;
 use crate::testing::{
     NOW_MS, World, count, find, found, insert, raw, remove, set, update, update_all, upsert, user,
 };
-use crate::{Asker, InForce, Rules, enforce};
+use crate::{InForce, Principal, Rules, enforce};
 
 const OWN: &str = "doc._openid == auth.openid";
 
@@ -457,7 +457,7 @@ fn rules_are_in_force_with_their_commit() {
 fn pipelines_begin_with_what_may_be_seen() {
     let world = World::default();
     let me = user("me");
-    let asker = Asker {
+    let asker = Principal {
         user: &me,
         now_ms: NOW_MS,
     };

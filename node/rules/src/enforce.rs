@@ -57,7 +57,7 @@ pub struct InForce<'a> {
 
 /// Who asks and when.
 #[derive(Clone, Copy)]
-pub struct Asker<'a> {
+pub struct Principal<'a> {
     /// The end user.
     pub user: &'a EndUser,
     /// Milliseconds since 1970: `now` in rules.
@@ -96,7 +96,7 @@ fn check_collection(collection: &str) -> Result<(), Failure> {
 /// Holds an operation of an end user to the rules of its collection.
 pub async fn enforce(
     op: Op,
-    asker: Asker<'_>,
+    asker: Principal<'_>,
     in_force: InForce<'_>,
     documents: &dyn Collections,
 ) -> Result<Op, Failure> {
@@ -224,7 +224,7 @@ fn facts_of(filter: &RawDocument) -> Result<Query, Failure> {
 /// Judges one request.
 struct Judge<'a> {
     collection: String,
-    asker: Asker<'a>,
+    asker: Principal<'a>,
     rules: &'a Rules,
     documents: &'a dyn Collections,
     fetched: Fetched,
@@ -563,7 +563,7 @@ fn owner(user: &EndUser) -> Condition {
 fn inserted_by(
     filter: &RawDocument,
     update: &UpdateOp,
-    asker: Asker<'_>,
+    asker: Principal<'_>,
 ) -> Option<RawDocumentBuf> {
     let now_ms = asker.now_ms;
     let seed = Filter::parse(filter, &FilterContext { now_ms }).ok()?;

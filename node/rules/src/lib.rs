@@ -53,5 +53,5 @@ pub mod testing;
 pub use access::{Action, Rules};
 pub use cache::RuleCache;
 pub use denials::{Denial, Denials};
-pub use enforce::{Asker, Collections, Documents, InForce, enforce, subject_of};
+pub use enforce::{Collections, Documents, InForce, Principal, enforce, subject_of};
 pub use owner::fill_in;

@@ -13,7 +13,7 @@ use yunbase_docdb_core::memory::MemoryStore;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_docdb_core::{Budget, Database, Entry, Options, Step, WritePlan};
 
-use crate::{Asker, Collections, Documents, InForce, Rules, enforce};
+use crate::{Collections, Documents, InForce, Principal, Rules, enforce};
 
 pub const ENV: &str = "demo";
 pub(crate) const NOW_MS: i64 = 1_700_000_000_000;
@@ -105,7 +105,7 @@ impl World {
         let (_, collection) = crate::subject_of(&op)?;
         let access = self.database.access(ENV, collection)?;
         let rules = Rules::parse(&access.document).expect("rules");
-        let asker = Asker {
+        let asker = Principal {
             user,
             now_ms: NOW_MS,
         };

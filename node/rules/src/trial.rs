@@ -9,7 +9,7 @@ use yunbase_base::call::Failure;
 use crate::access::{Action, Permission, Rules};
 use crate::ast::{Expr, Expression};
 use crate::condition::Condition;
-use crate::enforce::{Asker, Documents};
+use crate::enforce::{Documents, Principal};
 use crate::fold::{Data, Fetched, Folder, Scope, Stop, Subject, Value};
 use crate::limits::{EXPLAINED_VALUE_BYTES_MAX, REQUEST_GETS_MAX};
 use crate::owner::OWNER;
@@ -80,7 +80,7 @@ impl<'a> Trial<'a> {
 /// Whether `rules` allow what is tried.
 pub async fn test(
     rules: &Rules,
-    asker: Asker<'_>,
+    asker: Principal<'_>,
     trial: Trial<'_>,
     documents: &dyn Documents,
 ) -> Result<Verdict, Failure> {
@@ -139,7 +139,7 @@ pub async fn test(
 /// The value of each part of `expression` for one document, the whole first.
 pub async fn explain(
     expression: &Expression,
-    asker: Asker<'_>,
+    asker: Principal<'_>,
     trial: Trial<'_>,
     document: &RawDocument,
     documents: &dyn Documents,
@@ -188,7 +188,7 @@ fn shown(value: Bson) -> Result<Bson, String> {
 
 /// Evaluates with the document at hand, fetching what `get()` asks for. The inner error is what does not fit.
 async fn evaluated<T>(
-    asker: Asker<'_>,
+    asker: Principal<'_>,
     trial: Trial<'_>,
     document: &RawDocument,
     documents: &dyn Documents,

@@ -10,7 +10,7 @@ use s3s::{S3Error, S3Result, s3_error};
 
 use crate::error::custom;
 use crate::listing::owner;
-use crate::wishes::Wishes;
+use crate::unsupported_options::Wishes;
 
 /// GetBucketVersioning: never asked for.
 pub(super) fn versioning() -> GetBucketVersioningOutput {

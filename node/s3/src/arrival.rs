@@ -51,7 +51,7 @@ impl Arrival {
 
 /// The longest that a body may take.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Patience {
+pub(super) struct Timeouts {
     /// Between two pieces.
     pub(super) idle: Duration,
     /// From the first to the last.
@@ -75,7 +75,7 @@ impl ArrivingBody {
         inner: Body,
         chunks: Option<Chunks>,
         arrival: Arrival,
-        patience: Patience,
+        patience: Timeouts,
     ) -> Self {
         Self {
             inner,

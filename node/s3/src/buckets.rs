@@ -7,13 +7,13 @@ use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
 use yunbase_base::cluster::map::ClusterMap;
 
 use crate::auth::Asked;
-use crate::door::{REGION, S3Door};
 use crate::moment;
+use crate::state::{REGION, S3Service};
 
 /// Most buckets of one page of their list, as in S3.
 const BUCKETS_MAX: usize = 10_000;
 
-impl S3Door {
+impl S3Service {
     /// ListBuckets: those that the key opens.
     pub(super) fn list_buckets_of(
         &self,

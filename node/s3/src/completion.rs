@@ -16,11 +16,11 @@ use yunbase_files::record::{FileRecord, PartRecord};
 
 use crate::auth::Asked;
 use crate::conditions::{etag, of_write};
-use crate::door::S3Door;
 use crate::error;
 use crate::limits::PART_BYTES_MIN;
+use crate::state::S3Service;
 
-impl S3Door {
+impl S3Service {
     /// CompleteMultipartUpload.
     pub(super) async fn complete(
         &self,

@@ -10,12 +10,12 @@ use yunbase_files::record::FileRecord;
 
 use crate::auth::Asked;
 use crate::conditions::{conditions, etag};
-use crate::door::S3Door;
 use crate::headers::{carried, kept};
-use crate::wishes::{check_customer_key, wishes};
+use crate::state::S3Service;
+use crate::unsupported_options::{check_customer_key, wishes};
 use crate::{error, moment};
 
-impl S3Door {
+impl S3Service {
     /// CopyObject.
     pub(super) async fn copy(
         &self,

@@ -11,11 +11,11 @@ use yunbase_files::path::FilePath;
 
 use crate::auth::Asked;
 use crate::conditions::of_match;
-use crate::door::S3Door;
 use crate::error;
 use crate::limits::{DELETE_KEYS_MAX, DELETES_AT_ONCE};
+use crate::state::S3Service;
 
-impl S3Door {
+impl S3Service {
     /// DeleteObject.
     pub(super) async fn delete(
         &self,

@@ -18,7 +18,7 @@ use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
 use tokio::sync::Semaphore;
 use yunbase_base::identity::random_id;
 
-use crate::arrival::{Arrival, ArrivingBody, Patience};
+use crate::arrival::{Arrival, ArrivingBody, Timeouts};
 use crate::auth::RequestId;
 use crate::chunks::Chunks;
 use crate::limits::{DRAIN_TIME_MAX, DRAINED_BYTES_MAX, REQUESTS_MAX, XML_BODY_TIME_MAX};
@@ -36,11 +36,11 @@ const STS: &[u8] = b"/sts/aws4_request";
 pub(super) struct Front {
     service: S3Service,
     requests: Semaphore,
-    patience: Patience,
+    patience: Timeouts,
 }
 
 impl Front {
-    pub(super) fn new(service: S3Service, patience: Patience) -> Self {
+    pub(super) fn new(service: S3Service, patience: Timeouts) -> Self {
         Self {
             service,
             requests: Semaphore::new(REQUESTS_MAX),
@@ -73,7 +73,7 @@ impl Front {
         parts.extensions.insert(arrival.clone());
         let chunks = text(&parts.headers, "x-amz-content-sha256").and_then(Chunks::of);
         let patience = match is_xml {
-            true => Patience {
+            true => Timeouts {
                 whole: self.patience.whole.min(XML_BODY_TIME_MAX),
                 ..self.patience
             },

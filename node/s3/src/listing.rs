@@ -17,7 +17,7 @@ use yunbase_files::{ListQuery, Listing};
 
 use crate::auth::Asked;
 use crate::conditions::etag;
-use crate::door::S3Door;
+use crate::state::S3Service;
 use crate::{error, moment};
 
 /// What stays as it is when keys are asked for in the form of addresses.
@@ -31,7 +31,7 @@ const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
 /// The last of all characters: whatever begins with a prefix comes before the prefix with this behind it.
 const LAST: char = '\u{10ffff}';
 
-impl S3Door {
+impl S3Service {
     /// ListObjects.
     pub(super) async fn list_v1(
         &self,

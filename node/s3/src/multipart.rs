@@ -14,15 +14,15 @@ use yunbase_files::record::UploadRecord;
 use crate::auth::Asked;
 use crate::checksums::{Checksums, sent_checksums};
 use crate::conditions::conditions;
-use crate::door::S3Door;
 use crate::headers::{carried, kept};
 use crate::limits::{PART_BYTES_MAX, UPLOAD_ID_BYTES_MAX};
+use crate::state::S3Service;
+use crate::unsupported_options::{check_customer_key, wishes};
 use crate::upload_body::UploadBody;
-use crate::uploads::{Surroundings, check_size, md5, refused};
-use crate::wishes::{check_customer_key, wishes};
+use crate::uploads::{RequestContext, check_size, md5, refused};
 use crate::{error, moment};
 
-impl S3Door {
+impl S3Service {
     /// CreateMultipartUpload.
     pub(super) async fn begin(
         &self,
@@ -56,7 +56,7 @@ impl S3Door {
         &self,
         asked: &Asked,
         input: UploadPartInput,
-        around: Surroundings,
+        around: RequestContext,
     ) -> S3Result<UploadPartOutput> {
         check_customer_key(input.sse_customer_algorithm.as_deref())?;
         let number = part_number(input.part_number)?;

@@ -12,10 +12,10 @@ use yunbase_files::record::FileRecord;
 
 use crate::auth::Asked;
 use crate::conditions::{conditions, etag};
-use crate::door::S3Door;
 use crate::download::Download;
 use crate::headers::Shown;
-use crate::wishes::check_customer_key;
+use crate::state::S3Service;
+use crate::unsupported_options::check_customer_key;
 use crate::{error, moment};
 
 /// Ranges are in bytes.
@@ -29,7 +29,7 @@ struct Span {
     content_range: Option<String>,
 }
 
-impl S3Door {
+impl S3Service {
     /// GetObject.
     pub(super) async fn get(
         &self,

@@ -8,11 +8,11 @@ use s3s::{S3Result, s3_error};
 use yunbase_files::record::{PartRecord, UploadRecord};
 
 use crate::auth::Asked;
-use crate::door::S3Door;
 use crate::listing::{Spelling, owner, page_size};
+use crate::state::S3Service;
 use crate::{error, moment};
 
-impl S3Door {
+impl S3Service {
     /// ListParts.
     pub(super) async fn list_parts_of(
         &self,

@@ -10,17 +10,17 @@ use tokio::sync::watch;
 use yunbase_net::client_address::TrustedProxies;
 use yunbase_net::http::{self, HttpLimits};
 
-use crate::arrival::Patience;
+use crate::arrival::Timeouts;
 use crate::auth::EnvironmentNames;
-use crate::door::S3Door;
 use crate::front::{Front, answer};
 use crate::limits::{READ_BYTES_MAX, XML_BODY_BYTES_MAX};
+use crate::state::S3Service;
 use crate::xml::Admission;
 
 /// Serves S3 on `listener` until `stop` says so, then lets requests in progress finish.
 pub async fn serve(
     listener: TcpListener,
-    door: S3Door,
+    door: S3Service,
     limits: HttpLimits,
     stop: watch::Receiver<bool>,
 ) {
@@ -34,9 +34,9 @@ pub async fn serve(
 }
 
 /// Everything that is behind the port.
-pub fn router(door: S3Door) -> Router {
+pub fn router(door: S3Service) -> Router {
     let limits = door.files.limits();
-    let patience = Patience {
+    let patience = Timeouts {
         idle: limits.idle_timeout,
         whole: limits.upload_timeout,
     };
@@ -44,7 +44,7 @@ pub fn router(door: S3Door) -> Router {
     Router::new().fallback(answer).with_state(front)
 }
 
-fn service(door: S3Door) -> S3Service {
+fn service(door: S3Service) -> S3Service {
     let keyring = door.keyring.clone();
     let mut config = S3Config::default();
     config.xml_max_body_size = XML_BODY_BYTES_MAX;

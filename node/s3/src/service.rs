@@ -7,8 +7,8 @@ use s3s::{S3, S3Request, S3Response, S3Result};
 use crate::absent::{self, Setting, grants_in_headers};
 use crate::auth::Asked;
 use crate::buckets;
-use crate::door::S3Door;
-use crate::uploads::Surroundings;
+use crate::state::S3Service;
+use crate::uploads::RequestContext;
 
 /// Carries out an operation that looks at nothing of its request but the input, and signs its error.
 macro_rules! carry_out {
@@ -27,7 +27,7 @@ macro_rules! is_missing {
 }
 
 #[async_trait::async_trait]
-impl S3 for S3Door {
+impl S3 for S3Service {
     async fn list_buckets(
         &self,
         req: S3Request<ListBucketsInput>,
@@ -72,7 +72,7 @@ impl S3 for S3Door {
         req: S3Request<PutObjectInput>,
     ) -> S3Result<S3Response<PutObjectOutput>> {
         let asked = Asked::of(&req.extensions)?;
-        let (input, around) = Surroundings::of(req);
+        let (input, around) = RequestContext::of(req);
         asked.tell(self.put(&asked, input, around).await)
     }
 
@@ -144,7 +144,7 @@ impl S3 for S3Door {
         req: S3Request<UploadPartInput>,
     ) -> S3Result<S3Response<UploadPartOutput>> {
         let asked = Asked::of(&req.extensions)?;
-        let (input, around) = Surroundings::of(req);
+        let (input, around) = RequestContext::of(req);
         asked.tell(self.part(&asked, input, around).await)
     }
 

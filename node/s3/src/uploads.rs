@@ -12,21 +12,21 @@ use crate::arrival::Arrival;
 use crate::auth::Asked;
 use crate::checksums::{Checksums, sent_checksums};
 use crate::conditions::{etag, of_write};
-use crate::door::S3Door;
 use crate::error;
 use crate::headers::{carried, kept};
 use crate::limits::MD5_ETAG_BYTES_MAX;
+use crate::state::S3Service;
+use crate::unsupported_options::wishes;
 use crate::upload_body::{Fault, UploadBody};
-use crate::wishes::wishes;
 
 /// What the body of a request needs to know of the rest of it.
-pub(super) struct Surroundings {
+pub(super) struct RequestContext {
     pub(super) headers: HeaderMap,
     pub(super) trailers: Option<TrailingHeaders>,
     pub(super) arrival: Arrival,
 }
 
-impl Surroundings {
+impl RequestContext {
     /// Those of a request; its input remains.
     pub(super) fn of<T>(request: S3Request<T>) -> (T, Self) {
         let surroundings = Self {
@@ -42,13 +42,13 @@ fn arrival(extensions: &Extensions) -> Arrival {
     extensions.get::<Arrival>().cloned().unwrap_or_default()
 }
 
-impl S3Door {
+impl S3Service {
     /// PutObject.
     pub(super) async fn put(
         &self,
         asked: &Asked,
         mut input: PutObjectInput,
-        around: Surroundings,
+        around: RequestContext,
     ) -> S3Result<PutObjectOutput> {
         wishes!(input).check()?;
         if input.write_offset_bytes.is_some() {

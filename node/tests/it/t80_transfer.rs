@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::transfer_client::{Answer, Asker, send, send_body, split};
+use crate::transfer_client::{Answer, Principal, send, send_body, split};
 
 fn get(url: &str, headers: &[(&str, &str)]) -> Answer {
     let (host, target) = split(url);
@@ -58,7 +58,7 @@ fn t80_files_over_http() {
 }
 
 fn uploads_have_three_forms(cluster: &Cluster) {
-    let root = Asker::administrator(cluster);
+    let root = Principal::administrator(cluster);
     let text = b"some text";
     let check = |path: &str, k: usize| {
         let read = get(&root.link(k, path, 60), &[]);
@@ -130,7 +130,7 @@ fn uploads_have_three_forms(cluster: &Cluster) {
 }
 
 fn names_survive(cluster: &Cluster) {
-    let root = Asker::administrator(cluster);
+    let root = Principal::administrator(cluster);
     for path in [
         "图片/一 二 🙂.png",
         "100%.txt",
@@ -145,7 +145,7 @@ fn names_survive(cluster: &Cluster) {
 }
 
 fn reads_have_ranges_and_conditions(cluster: &Cluster) {
-    let root = Asker::administrator(cluster);
+    let root = Principal::administrator(cluster);
     let bytes = content(3_000_000);
     assert_eq!(root.put(1, "read/large.bin", &bytes).status, 200);
     let url = root.link(2, "read/large.bin", 60);
@@ -229,7 +229,7 @@ fn reads_have_ranges_and_conditions(cluster: &Cluster) {
 }
 
 fn wrong_addresses_open_nothing(cluster: &Cluster) {
-    let root = Asker::administrator(cluster);
+    let root = Principal::administrator(cluster);
     for path in ["wrong/a", "wrong/b"] {
         assert_eq!(root.put(1, path, b"x").status, 200);
     }
@@ -272,7 +272,7 @@ fn wrong_addresses_open_nothing(cluster: &Cluster) {
 }
 
 fn wrong_uploads_leave_nothing(cluster: &Cluster) {
-    let root = Asker::administrator(cluster);
+    let root = Principal::administrator(cluster);
     let path = "broken/file";
     let info = root.upload_info(1, path);
     let (host, target) = split(info["uploadUrl"].as_str().unwrap());
@@ -392,7 +392,7 @@ fn wrong_uploads_leave_nothing(cluster: &Cluster) {
 }
 
 fn tricks_with_paths_are_refused(cluster: &Cluster) {
-    let root = Asker::administrator(cluster);
+    let root = Principal::administrator(cluster);
     let long = "x".repeat(1025);
     for path in [
         "", "/a", "../a", "a/../b", "a//b", "a/.", "a\u{0}b", "a\nb", &long,
@@ -425,9 +425,9 @@ fn tricks_with_paths_are_refused(cluster: &Cluster) {
 
 fn rules_hold(cluster: &Cluster) {
     let (root, ann, bob) = (
-        Asker::administrator(cluster),
-        Asker::user(cluster, "ann_files"),
-        Asker::user(cluster, "bob_files"),
+        Principal::administrator(cluster),
+        Principal::user(cluster, "ann_files"),
+        Principal::user(cluster, "bob_files"),
     );
     let env = cluster.json["env"].as_str().unwrap();
     let set = |mode: &str| {
@@ -446,7 +446,7 @@ fn rules_hold(cluster: &Cluster) {
             String::from_utf8_lossy(&output.stderr)
         );
     };
-    let outcome = |who: &Asker<'_>, call: &str, path: &str| {
+    let outcome = |who: &Principal<'_>, call: &str, path: &str| {
         let element =
             json!([{ "cloudObjectId": format!("cloud://{env}.{env}/{path}"), "objectId": path }]);
         let answer = who.call(2, call, &element);

@@ -109,12 +109,12 @@ pub(crate) fn encode_uri(text: &str) -> String {
 }
 
 /// Whoever asks a cluster for addresses.
-pub(crate) struct Asker<'a> {
+pub(crate) struct Principal<'a> {
     pub(crate) cluster: &'a Cluster,
     pub(crate) token: String,
 }
 
-impl<'a> Asker<'a> {
+impl<'a> Principal<'a> {
     pub(crate) fn administrator(cluster: &'a Cluster) -> Self {
         let half = |name: &str| cluster.json[name].as_str().unwrap().to_owned();
         Self {

@@ -18,7 +18,7 @@ use yunbase_net::peer_proto::membership_server::Membership;
 use yunbase_net::peer_proto::{
     DigestRequest, DigestResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse,
 };
-use yunbase_net::peers::MemberDoor;
+use yunbase_net::peers::PeerAuth;
 use yunbase_net::tls::Authority;
 
 use super::digest::{DigestError, ReplicaState};
@@ -36,7 +36,7 @@ pub struct MembershipService {
     store: ClusterStore,
     map: SharedMap,
     peers: Arc<PeerCalls>,
-    door: MemberDoor,
+    peer_auth: PeerAuth,
     audit: Arc<Audit>,
     now_ms: fn() -> i64,
 }
@@ -50,12 +50,12 @@ impl MembershipService {
         audit: Arc<Audit>,
         now_ms: fn() -> i64,
     ) -> Self {
-        let door = MemberDoor::new(map.clone());
+        let peer_auth = PeerAuth::new(map.clone());
         Self {
             store,
             map,
             peers,
-            door,
+            peer_auth,
             audit,
             now_ms,
         }
@@ -183,7 +183,7 @@ impl Membership for MembershipService {
         request: Request<InspectRequest>,
     ) -> Result<Response<InspectResponse>, Status> {
         // Only `join` is open to strangers: replicas and versions are nobody else's business.
-        self.door.admit(request.extensions())?;
+        self.peer_auth.admit(request.extensions())?;
         Ok(Response::new(self.peers.inspect()))
     }
 
@@ -191,7 +191,7 @@ impl Membership for MembershipService {
         &self,
         request: Request<DigestRequest>,
     ) -> Result<Response<DigestResponse>, Status> {
-        self.door.admit(request.extensions())?;
+        self.peer_auth.admit(request.extensions())?;
         let group = GroupId(request.into_inner().group);
         match self.peers.own_digest(group).await {
             Ok(ReplicaState { applied, digest }) => {

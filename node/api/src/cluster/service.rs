@@ -7,7 +7,7 @@ use std::time::Duration;
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use yunbase_auth::audit::{Audit, OK};
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::operators::access::Access;
 use yunbase_auth::{Auth, keys};
 use yunbase_base::audit::record::{Act, Origin};
@@ -45,7 +45,7 @@ pub struct ClusterService {
     keys: Arc<dyn KeyDirectory>,
     peers: Arc<PeerCalls>,
     auth: Arc<Auth>,
-    door: Door,
+    authenticator: Authenticator,
     now_ms: fn() -> i64,
 }
 
@@ -56,7 +56,7 @@ impl ClusterService {
         map: SharedMap,
         peers: Arc<PeerCalls>,
         auth: Arc<Auth>,
-        door: Door,
+        authenticator: Authenticator,
         now_ms: fn() -> i64,
     ) -> Self {
         let keys: Arc<dyn KeyDirectory> = Arc::new(map.clone());
@@ -66,7 +66,7 @@ impl ClusterService {
             keys,
             peers,
             auth,
-            door,
+            authenticator,
             now_ms,
         }
     }
@@ -128,12 +128,15 @@ impl ClusterService {
         place: Place<'_>,
     ) -> Result<(Access, Origin), Status> {
         let method = format!("/yunbase.v1.Cluster/{method}");
-        let (admitted, origin) = self.door.authorize(request, &method, action, place).await?;
+        let (admitted, origin) = self
+            .authenticator
+            .authorize(request, &method, action, place)
+            .await?;
         Ok((admitted.access, origin))
     }
 
     fn audit(&self) -> &Audit {
-        self.door.operators().audit()
+        self.authenticator.operators().audit()
     }
 }
 
@@ -304,7 +307,7 @@ impl Cluster for ClusterService {
             .admit_to_see(&request, "ListKeys", Action::KeyView)
             .await?;
         // Whoever has just made or revoked a key looks here whether it is there, maybe on another node.
-        self.door.catch_up().await;
+        self.authenticator.catch_up().await;
         let place = |env: &Option<String>| match env {
             Some(env) => access.allows(Action::KeyView, Place::Environment(env)),
             None => access.allows(Action::KeyView, Place::Cluster),

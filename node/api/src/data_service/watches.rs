@@ -14,7 +14,7 @@ use futures::{Stream, StreamExt as _, stream};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
-use yunbase_auth::grpc::{Admitted, Door};
+use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_base::call::Failure;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto::watched_change::Kind;
@@ -44,7 +44,7 @@ pub(super) type Events = Pin<Box<dyn Stream<Item = Result<WatchEvent, Status>> +
 /// Opens watches.
 #[derive(Clone)]
 pub(super) struct Watches {
-    pub(super) door: Door,
+    pub(super) authenticator: Authenticator,
     pub(super) realtime: Realtime,
     pub(super) stopping: watch::Receiver<bool>,
 }
@@ -56,13 +56,13 @@ impl Watches {
         request: Request<WatchRequest>,
     ) -> Result<Response<Events>, Status> {
         let env = request.get_ref().env.clone();
-        let keys = self.door.keys();
+        let keys = self.authenticator.keys();
         if !keys.has_env(&env) {
             keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
         }
         let place = Place::Environment(&env);
         let (admitted, origin) = self
-            .door
+            .authenticator
             .authorize(&request, WATCH, Action::DataRead, place)
             .await?;
         let request_id = origin.request_id;
@@ -75,7 +75,7 @@ impl Watches {
             .await
             .map_err(|failure| status_of(failure, &request_id))?;
         let watch = Watch {
-            door: self.door.clone(),
+            authenticator: self.authenticator.clone(),
             stopping: self.stopping.clone(),
             admitted,
             env,
@@ -107,7 +107,7 @@ fn query_of(asked: WatchRequest) -> Result<StreamQuery, Failure> {
 
 /// One watch and whoever holds it.
 struct Watch {
-    door: Door,
+    authenticator: Authenticator,
     stopping: watch::Receiver<bool>,
     admitted: Admitted,
     env: String,
@@ -162,7 +162,7 @@ impl Watch {
     /// Whether the caller may still read documents, by what is in force now.
     async fn check(&mut self) -> Result<(), Failure> {
         let still = self
-            .door
+            .authenticator
             .still(&mut self.admitted, Action::DataRead, &self.env);
         still.await
     }

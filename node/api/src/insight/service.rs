@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use prost::Message as _;
 use tonic::{Request, Response, Status};
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::operators::access::Access;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto;
 use yunbase_client::proto::insight_server::{Insight, InsightServer};
 use yunbase_insight::limits::{EVENTS, EVENTS_MAX, QUERIES, QUERIES_MAX};
-use yunbase_insight::peers::Others;
+use yunbase_insight::peers::InsightPeers;
 use yunbase_insight::recorder::Recorder;
 use yunbase_insight::series::{Grid, series};
 use yunbase_insight::{called, events, queries};
@@ -26,26 +26,26 @@ const MESSAGE_BYTES_MAX: usize = 16 << 10;
 /// The service.
 pub struct InsightService {
     recorder: Arc<Recorder>,
-    others: Others,
+    others: InsightPeers,
     map: SharedMap,
-    door: Door,
+    authenticator: Authenticator,
     now_ms: fn() -> i64,
 }
 
 impl InsightService {
-    /// A service that lets in who `door` does, tells what `recorder` remembers and the others do, and takes the time from `now_ms`.
+    /// A service that lets in who `authenticator` does, tells what `recorder` remembers and the others do, and takes the time from `now_ms`.
     pub fn new(
         recorder: Arc<Recorder>,
-        others: Others,
+        others: InsightPeers,
         map: SharedMap,
-        door: Door,
+        authenticator: Authenticator,
         now_ms: fn() -> i64,
     ) -> Self {
         Self {
             recorder,
             others,
             map,
-            door,
+            authenticator,
             now_ms,
         }
     }
@@ -68,7 +68,7 @@ impl InsightService {
             env => (of_env, Place::Environment(env)),
         };
         self.authorize(request, method, action, place).await?;
-        if !env.is_empty() && !self.door.keys().has_env(env) {
+        if !env.is_empty() && !self.authenticator.keys().has_env(env) {
             return Err(Status::not_found(format!(
                 "environment `{env}` does not exist"
             )));
@@ -84,7 +84,10 @@ impl InsightService {
         place: Place<'_>,
     ) -> Result<Access, Status> {
         let method = format!("/yunbase.v1.Insight/{method}");
-        let (admitted, _) = self.door.authorize(request, &method, action, place).await?;
+        let (admitted, _) = self
+            .authenticator
+            .authorize(request, &method, action, place)
+            .await?;
         Ok(admitted.access)
     }
 }

@@ -1,23 +1,23 @@
 //! Trials of rules as the service carries them out, over real documents.
 
-use yunbase_auth::operators::test_bed::node;
-use yunbase_base::testing::{Bed, ENV};
+use yunbase_auth::operators::testing::node;
+use yunbase_base::testing::{ENV, Fixture};
 
 use super::*;
 
 struct Stage {
     service: RulesService,
-    bed: Arc<Bed>,
+    bed: Arc<Fixture>,
 }
 
 impl Stage {
     /// An environment with somebody who edits, and a document of somebody else's.
     async fn new() -> Self {
-        let bed = Bed::new();
-        let door = Door::new(Arc::new(bed.map()), node(&bed));
+        let bed = Fixture::new();
+        let authenticator = Authenticator::new(Arc::new(bed.map()), node(&bed));
         let timeout = Duration::from_secs(5);
         let stage = Self {
-            service: RulesService::new(bed.clone(), door, ScanThreads::new(), timeout),
+            service: RulesService::new(bed.clone(), authenticator, ScanThreads::new(), timeout),
             bed,
         };
         for (collection, document) in [

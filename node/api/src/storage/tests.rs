@@ -7,17 +7,17 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use tonic::transport::{Channel, Endpoint};
-use yunbase_auth::operators::test_bed;
+use yunbase_auth::operators::testing;
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::cluster::records::KeyRecord;
-use yunbase_base::testing::{Bed as Documents, ENV, OTHER_ENV};
+use yunbase_base::testing::{ENV, Fixture as Documents, OTHER_ENV};
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 use yunbase_client::auth::{Credentials, nonce};
 use yunbase_client::proto::storage_client::StorageClient;
 use yunbase_client::storage::proof::proof_of;
 use yunbase_client::storage::{Condition, FileQuery, NewFile, Storage as Client};
 use yunbase_client::{Error, ErrorKind};
-use yunbase_files::bed::{Bed, new_file, noise, scope};
+use yunbase_files::cluster_fixture::{Fixture, new_file, noise, scope};
 use yunbase_files::record::Piece;
 
 use super::*;
@@ -25,7 +25,7 @@ use super::*;
 const SECRET: &str = "hush";
 
 /// Serves the first node of a cluster; tells where.
-async fn serve(bed: &Bed) -> String {
+async fn serve(bed: &Fixture) -> String {
     let documents = Documents::new();
     let key = |id: &str, env: Option<&str>| {
         let record = KeyRecord {
@@ -48,9 +48,9 @@ async fn serve(bed: &Bed) -> String {
         ]),
         ..ClusterMap::default()
     });
-    let door = Door::new(Arc::new(map), test_bed::node(&documents));
+    let authenticator = Authenticator::new(Arc::new(map), testing::node(&documents));
     let files = bed.nodes[0].files.clone();
-    let service = StorageService::new(files, links(), door, || 1_700_000_000_000);
+    let service = StorageService::new(files, links(), authenticator, || 1_700_000_000_000);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let incoming = tokio_stream::wrappers::TcpListenerStream::new(listener);
@@ -76,7 +76,7 @@ async fn content(client: &Client, path: &str) -> Result<Vec<u8>, Error> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn files_of_every_size_come_back_as_they_were() {
-    let bed = Bed::new(3).await;
+    let bed = Fixture::new(3).await;
     let client = client(&serve(&bed).await, "own", ENV);
     let small = SMALL_FILE_BYTES_MAX;
     for bytes in [0, 1, small, small + 1, 3_000_000] {
@@ -110,7 +110,7 @@ async fn files_of_every_size_come_back_as_they_were() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_there_is_not_sent_again() {
-    let bed = Bed::new(3).await;
+    let bed = Fixture::new(3).await;
     let client = client(&serve(&bed).await, "all", ENV);
     let mut large = noise(2_000_000, 1);
     let stored = client.put_bytes("a", large.clone()).await.unwrap();
@@ -136,7 +136,7 @@ async fn what_is_there_is_not_sent_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn conditions_hold_and_refusals_have_their_codes() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let client = client(&serve(&bed).await, "own", ENV);
     let first = client.put_bytes("a", "one").await.unwrap().file;
     let code = |error: Error| error.code().to_owned();
@@ -171,7 +171,7 @@ async fn conditions_hold_and_refusals_have_their_codes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_opens_its_own_environment_only() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let url = serve(&bed).await;
     client(&url, "own", ENV)
         .put_bytes("a", "one")
@@ -194,7 +194,7 @@ async fn a_key_opens_its_own_environment_only() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn files_are_listed_and_linked() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let client = client(&serve(&bed).await, "own", ENV);
     for path in ["a b/1", "a b/2", "c"] {
         client.put_bytes(path, path.to_owned()).await.unwrap();
@@ -311,7 +311,7 @@ impl Caller {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_name_of_a_chunk_does_not_open_it() {
-    let bed = Bed::new(3).await;
+    let bed = Fixture::new(3).await;
     let url = serve(&bed).await;
     // Small enough to be one chunk.
     let secret = noise(5000, 1);
@@ -351,7 +351,7 @@ async fn the_name_of_a_chunk_does_not_open_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn chunks_of_other_nodes_are_proven_and_tickets_are_good_on_every_node() {
     // Each chunk is on three of them, so many are not on the one that is asked.
-    let bed = Bed::new(6).await;
+    let bed = Fixture::new(6).await;
     let client = client(&serve(&bed).await, "own", ENV);
     let large = noise(3_000_000, 5);
     client.put_bytes("a", large.clone()).await.unwrap();
@@ -375,7 +375,7 @@ async fn chunks_of_other_nodes_are_proven_and_tickets_are_good_on_every_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_that_are_lost_before_the_commit_are_made_again() {
-    let mut bed = Bed::new(3).await;
+    let mut bed = Fixture::new(3).await;
     let (chunk, id) = (
         Chunk::new(Bytes::from_static(b"chunk")).unwrap(),
         UploadId(9),
@@ -411,7 +411,7 @@ async fn copies_that_are_lost_before_the_commit_are_made_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_that_were_made_again_need_not_be_found_again() {
-    let mut bed = Bed::new(3).await;
+    let mut bed = Fixture::new(3).await;
     let (chunk, id) = (
         Chunk::new(Bytes::from_static(b"chunk")).unwrap(),
         UploadId(9),

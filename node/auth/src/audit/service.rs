@@ -11,20 +11,20 @@ use yunbase_client::proto::note_movement_request::Movement;
 
 use super::OK;
 use super::read::AuditQuery;
-use crate::grpc::Door;
+use crate::grpc::Authenticator;
 
 /// Largest request: none holds more than a few names.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
 
 /// The service.
 pub struct AuditService {
-    door: Door,
+    authenticator: Authenticator,
 }
 
 impl AuditService {
-    /// A service that lets in who `door` does.
-    pub fn new(door: Door) -> Self {
-        Self { door }
+    /// A service that lets in who `authenticator` does.
+    pub fn new(authenticator: Authenticator) -> Self {
+        Self { authenticator }
     }
 
     /// The service as tonic mounts it.
@@ -33,7 +33,7 @@ impl AuditService {
     }
 
     fn require_env(&self, env: &str) -> Result<(), Status> {
-        if env == CLUSTER_ENV || !self.door.keys().has_env(env) {
+        if env == CLUSTER_ENV || !self.authenticator.keys().has_env(env) {
             let message = format!("environment `{env}` does not exist");
             return Err(Status::not_found(message));
         }
@@ -80,7 +80,9 @@ impl AuditRpc for AuditService {
             (Action::AuditView, Place::Environment(&env))
         };
         let method = "/yunbase.v1.Audit/ReadAudit";
-        self.door.authorize(&request, method, action, place).await?;
+        self.authenticator
+            .authorize(&request, method, action, place)
+            .await?;
         let asked = request.into_inner();
         let env = if env.is_empty() {
             CLUSTER_ENV
@@ -95,7 +97,7 @@ impl AuditRpc for AuditService {
             action: asked.action,
             limit: asked.limit,
         };
-        let audit = self.door.operators().audit();
+        let audit = self.authenticator.operators().audit();
         let entries = audit.read(env, &query).await.map_err(status_of)?;
         Ok(Response::new(proto::ReadAuditResponse {
             entries: entries.into_iter().map(shown).collect(),
@@ -117,7 +119,10 @@ impl AuditRpc for AuditService {
         };
         let method = "/yunbase.v1.Audit/NoteMovement";
         let place = Place::Environment(&asked.env);
-        let (_, origin) = self.door.authorize(&request, method, needs, place).await?;
+        let (_, origin) = self
+            .authenticator
+            .authorize(&request, method, needs, place)
+            .await?;
         let asked = request.into_inner();
         self.require_env(&asked.env)?;
         let detail = if asked.begins {
@@ -126,7 +131,7 @@ impl AuditRpc for AuditService {
             format!("{} documents (reported by the client)", asked.documents)
         };
         let act = Act::new(action, asked.collection).with(detail);
-        let audit = self.door.operators().audit();
+        let audit = self.authenticator.operators().audit();
         audit.record(&asked.env, &origin, act, OK).await;
         Ok(Response::new(proto::NoteMovementResponse {}))
     }

@@ -29,7 +29,7 @@ const BODY_BYTES_MAX: usize = 4096;
 /// Requests that a node works on at one time; more are refused.
 const REQUESTS_MAX: usize = 256;
 
-struct Door {
+struct Endpoint {
     operators: Arc<Operators>,
     requests: Semaphore,
 }
@@ -44,7 +44,7 @@ pub fn router(operators: Arc<Operators>) -> Router {
         .route("/operators/v1/sign-out", post(sign_out))
         .route("/operators/v1/whoami", get(whoami))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
-        .with_state(Arc::new(Door {
+        .with_state(Arc::new(Endpoint {
             operators,
             requests: Semaphore::new(REQUESTS_MAX),
         }))
@@ -66,7 +66,7 @@ fn address_of(address: Address) -> Option<IpAddr> {
 }
 
 async fn sign_in(
-    State(door): State<Arc<Door>>,
+    State(door): State<Arc<Endpoint>>,
     address: Address,
     body: Result<Json<SignIn>, JsonRejection>,
 ) -> Response {
@@ -81,7 +81,7 @@ async fn sign_in(
 }
 
 async fn refresh(
-    State(door): State<Arc<Door>>,
+    State(door): State<Arc<Endpoint>>,
     address: Address,
     body: Result<Json<Refresh>, JsonRejection>,
 ) -> Response {
@@ -94,7 +94,11 @@ async fn refresh(
     .await
 }
 
-async fn sign_out(State(door): State<Arc<Door>>, address: Address, headers: HeaderMap) -> Response {
+async fn sign_out(
+    State(door): State<Arc<Endpoint>>,
+    address: Address,
+    headers: HeaderMap,
+) -> Response {
     let address = address_of(address);
     door.answer(Access::User.origin(address, ""), async |origin| {
         let operator = door.caller(&headers).await?;
@@ -106,7 +110,7 @@ async fn sign_out(State(door): State<Arc<Door>>, address: Address, headers: Head
     .await
 }
 
-async fn whoami(State(door): State<Arc<Door>>, headers: HeaderMap) -> Response {
+async fn whoami(State(door): State<Arc<Endpoint>>, headers: HeaderMap) -> Response {
     door.answer(Origin::default(), async |_| {
         let operator = door.caller(&headers).await?;
         Ok(json!({
@@ -118,7 +122,7 @@ async fn whoami(State(door): State<Arc<Door>>, headers: HeaderMap) -> Response {
     .await
 }
 
-impl Door {
+impl Endpoint {
     async fn caller(&self, headers: &HeaderMap) -> AuthResult<Arc<Operator>> {
         let token = headers
             .get(header::AUTHORIZATION)
@@ -195,10 +199,10 @@ mod tests {
     use http_body_util::BodyExt as _;
     use tower::ServiceExt as _;
     use yunbase_base::roles::Role;
-    use yunbase_base::testing::Bed;
+    use yunbase_base::testing::Fixture;
 
     use super::*;
-    use crate::operators::test_bed::{PASSWORD, grant, node};
+    use crate::operators::testing::{PASSWORD, grant, node};
 
     async fn call(
         operators: &Arc<Operators>,
@@ -226,7 +230,7 @@ mod tests {
 
     #[tokio::test]
     async fn operators_sign_in_stay_and_sign_out() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let operators = node(&bed);
         operators
             .newcomer(&bed, "root", vec![grant(Role::Owner, None)])
@@ -255,7 +259,7 @@ mod tests {
 
     #[tokio::test]
     async fn everything_else_is_refused_by_name() {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let operators = node(&bed);
         let long = json!({ "name": "x".repeat(BODY_BYTES_MAX), "password": "p" }).to_string();
         for (method, path, body, expected) in [

@@ -2,14 +2,14 @@
 
 use yunbase_base::audit::limits::days_ms;
 use yunbase_base::audit::record::Act;
-use yunbase_base::testing::{Bed, ENV, OTHER_ENV};
+use yunbase_base::testing::{ENV, Fixture, OTHER_ENV};
 
-use super::test_bed::{node, origin};
+use super::testing::{node, origin};
 use crate::audit::read::AuditQuery;
 
 #[tokio::test]
 async fn only_age_takes_entries_out() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let operators = node(&bed);
     let audit = operators.audit();
     let act = || Act::new("key.create", "k");

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use yunbase_base::roles::Role;
-use yunbase_base::testing::{Bed, ENV};
+use yunbase_base::testing::{ENV, Fixture};
 
 use super::Operators;
 use super::records::{OPERATORS, OperatorRecord};
-use super::test_bed::{PASSWORD, grant, node, origin};
+use super::testing::{PASSWORD, grant, node, origin};
 use crate::Reason;
 
-async fn bed() -> (Arc<Bed>, Arc<Operators>) {
-    let bed = Bed::new();
+async fn bed() -> (Arc<Fixture>, Arc<Operators>) {
+    let bed = Fixture::new();
     let operators = node(&bed);
     operators
         .newcomer(&bed, "root", vec![grant(Role::Owner, None)])
@@ -132,7 +132,7 @@ async fn the_last_owner_stays_whoever_else_tries_at_the_same_time() {
 
 #[tokio::test]
 async fn many_removals_at_once_leave_an_owner() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let operators = node(&bed);
     let names: Vec<String> = (0..6).map(|n| format!("owner{n}")).collect();
     for name in &names {
@@ -158,7 +158,7 @@ async fn many_removals_at_once_leave_an_owner() {
 
 #[tokio::test]
 async fn the_configuration_makes_one_owner_where_there_is_nobody() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let operators = node(&bed);
     for name in ["root", "other"] {
         operators

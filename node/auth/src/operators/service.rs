@@ -9,10 +9,10 @@ use yunbase_client::proto;
 use yunbase_client::proto::operators_server::{Operators as OperatorsRpc, OperatorsServer};
 
 use super::access::{Access, Operator};
+use super::qr_login::Taken;
 use super::records::{OperatorRecord, OperatorSession};
-use super::scans::Taken;
 use super::{Operators, SignedIn};
-use crate::grpc::{Door, address_of};
+use crate::grpc::{Authenticator, address_of};
 use crate::{AuthError, AuthResult, Reason};
 
 /// Largest request: none holds more than a name, a password and some roles.
@@ -20,13 +20,13 @@ const MESSAGE_BYTES_MAX: usize = 64 << 10;
 
 /// The service.
 pub struct OperatorsService {
-    door: Door,
+    authenticator: Authenticator,
 }
 
 impl OperatorsService {
-    /// A service that lets in who `door` does.
-    pub fn new(door: Door) -> Self {
-        Self { door }
+    /// A service that lets in who `authenticator` does.
+    pub fn new(authenticator: Authenticator) -> Self {
+        Self { authenticator }
     }
 
     /// The service as tonic mounts it.
@@ -35,7 +35,7 @@ impl OperatorsService {
     }
 
     fn operators(&self) -> &Operators {
-        self.door.operators()
+        self.authenticator.operators()
     }
 
     /// Lets in who may do `action` to operators.
@@ -47,7 +47,7 @@ impl OperatorsService {
     ) -> Result<Origin, Status> {
         let method = full(method);
         let admitted = self
-            .door
+            .authenticator
             .authorize(request, &method, action, Place::Cluster)
             .await?;
         Ok(admitted.1)
@@ -59,7 +59,7 @@ impl OperatorsService {
         request: &Request<T>,
         method: &str,
     ) -> Result<(Arc<Operator>, Origin), Status> {
-        let admitted = self.door.admit(request, &full(method)).await?;
+        let admitted = self.authenticator.admit(request, &full(method)).await?;
         let operator = admitted.access.operator().cloned().ok_or_else(|| {
             Status::failed_precondition(
                 "this method requires a signed-in operator and cannot be called with a key",
@@ -77,7 +77,7 @@ impl OperatorsService {
         name: &str,
         action: Action,
     ) -> Result<(String, Origin, Option<Operator>), Status> {
-        let admitted = self.door.admit(request, &full(method)).await?;
+        let admitted = self.authenticator.admit(request, &full(method)).await?;
         if let Access::Operator(own) = &admitted.access
             && (name.is_empty() || own.name == name.to_lowercase())
         {
@@ -304,7 +304,7 @@ impl OperatorsRpc for OperatorsService {
         &self,
         request: Request<proto::WhoAmIRequest>,
     ) -> Result<Response<proto::WhoAmIResponse>, Status> {
-        let admitted = self.door.admit(&request, &full("WhoAmI")).await?;
+        let admitted = self.authenticator.admit(&request, &full("WhoAmI")).await?;
         Ok(Response::new(match admitted.access {
             Access::Operator(operator) => proto::WhoAmIResponse {
                 operator: operator.name.clone(),
@@ -342,7 +342,7 @@ impl OperatorsRpc for OperatorsService {
             .await?;
         let asked = request.into_inner();
         let grants = grants(asked.roles)?;
-        let keys = &**self.door.keys();
+        let keys = &**self.authenticator.keys();
         let operator = self
             .operators()
             .add(&origin, keys, &asked.name, &asked.password, grants)
@@ -362,7 +362,7 @@ impl OperatorsRpc for OperatorsService {
             .await?;
         let asked = request.into_inner();
         let grants = grants(asked.roles)?;
-        let keys = &**self.door.keys();
+        let keys = &**self.authenticator.keys();
         let operator = self
             .operators()
             .set_grants(&origin, keys, &asked.name, grants)

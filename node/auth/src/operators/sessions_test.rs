@@ -4,15 +4,15 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use yunbase_base::roles::Role;
-use yunbase_base::testing::Bed;
+use yunbase_base::testing::Fixture;
 
 use super::limits::OperatorLimits;
-use super::test_bed::{PASSWORD, grant, node, origin};
+use super::testing::{PASSWORD, grant, node, origin};
 use super::{Operators, SignedIn};
 use crate::Reason;
 
-async fn bed() -> (Arc<Bed>, Arc<Operators>, Arc<Operators>) {
-    let bed = Bed::new();
+async fn bed() -> (Arc<Fixture>, Arc<Operators>, Arc<Operators>) {
+    let bed = Fixture::new();
     let (here, there) = (node(&bed), node(&bed));
     here.newcomer(&bed, "root", vec![grant(Role::Owner, None)])
         .await;

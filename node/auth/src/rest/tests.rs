@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::testing::{Bed, ENV};
+use yunbase_base::testing::{ENV, Fixture};
 
 use super::router;
 use crate::Auth;
@@ -18,7 +18,7 @@ use crate::records::GRANTS;
 use crate::testing::{PASSWORD, auth_node};
 
 struct Client {
-    bed: Arc<Bed>,
+    bed: Arc<Fixture>,
     auth: Arc<Auth>,
 }
 
@@ -26,7 +26,7 @@ type Answer = (StatusCode, Value);
 
 impl Client {
     fn new() -> Self {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let auth = Arc::new(auth_node(&bed));
         Self { bed, auth }
     }

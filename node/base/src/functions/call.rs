@@ -99,7 +99,7 @@ pub trait CallFunctions: Send + Sync + 'static {
 
 /// What the doors need to have functions called.
 #[derive(Clone)]
-pub struct FunctionDoor {
+pub struct FunctionBackend {
     /// Runs them.
     pub calls: std::sync::Arc<dyn CallFunctions>,
     /// Knows who a function runs for that calls another.
@@ -108,7 +108,7 @@ pub struct FunctionDoor {
     pub paths: Paths,
 }
 
-impl FunctionDoor {
+impl FunctionBackend {
     /// What a function calls runs for the user that the function runs for, and counts as one step deeper.
     pub fn on_behalf(&self, call: FunctionCall) -> FunctionCall {
         let right = match &call.caller {

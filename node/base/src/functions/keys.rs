@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::call::{EndUser, SecretKey};
 use crate::cluster::map::SharedMap;
-use crate::seal::{Kind, Seal};
+use crate::signed_token::{Kind, TokenSigner};
 
 /// Tells these keys from all others.
 const PREFIX: &str = "fn-";
@@ -43,14 +43,14 @@ pub struct IssuedKey {
 /// Gives out keys and knows them again.
 #[derive(Clone)]
 pub struct FunctionKeys {
-    seal: Seal,
+    seal: TokenSigner,
 }
 
 impl FunctionKeys {
     /// Keys of the cluster whose map this is.
     pub fn of_cluster(map: SharedMap) -> Self {
         Self {
-            seal: Seal::of_cluster(map),
+            seal: TokenSigner::of_cluster(map),
         }
     }
 
@@ -58,7 +58,7 @@ impl FunctionKeys {
     #[cfg(any(test, feature = "testing"))]
     pub fn fixed(key: [u8; 32]) -> Self {
         Self {
-            seal: Seal::fixed(key),
+            seal: TokenSigner::fixed(key),
         }
     }
 

@@ -208,13 +208,13 @@ mod tests {
 
     use super::*;
     use crate::call::{Call, CallFuture, Execute, Retry};
-    use crate::testing::{Bed, ENV};
+    use crate::testing::{ENV, Fixture};
 
     const RECORDS: &str = "_sys.records";
 
     /// A database that others use at the same time, over a connection that may lose what makes indexes.
     struct Line {
-        bed: Arc<Bed>,
+        bed: Arc<Fixture>,
         calls: AtomicU64,
         loses_indexes: AtomicBool,
     }
@@ -239,7 +239,7 @@ mod tests {
     impl Line {
         fn new() -> Arc<Self> {
             Arc::new(Self {
-                bed: Bed::new(),
+                bed: Fixture::new(),
                 calls: AtomicU64::new(0),
                 loses_indexes: AtomicBool::new(false),
             })

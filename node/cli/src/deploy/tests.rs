@@ -15,12 +15,12 @@ struct Cli {
 }
 
 /// A stand-in, a `dev.json` that leads to it, and a project.
-struct Bed {
+struct Fixture {
     fake: Fake,
     folder: tempfile::TempDir,
 }
 
-impl Bed {
+impl Fixture {
     async fn start() -> Self {
         let fake = Fake::start(1).await;
         let folder = tempfile::tempdir().unwrap();
@@ -81,7 +81,7 @@ fn told(changes: &[(&str, &str)]) -> Vec<(String, String)> {
 
 #[tokio::test]
 async fn only_what_has_changed_is_deployed_and_all_of_it_at_once() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     bed.fake.functions().deploy_as("ann", "report", "d");
     let all_new = told(&[("login", "new"), ("pay", "new"), ("report", "left alone")]);
     assert_eq!(bed.changes(&[]).await, all_new);
@@ -109,7 +109,7 @@ async fn only_what_has_changed_is_deployed_and_all_of_it_at_once() {
 
 #[tokio::test]
 async fn a_dry_run_checks_everything_and_leaves_nothing_behind() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     assert_eq!(
         bed.changes(&["--dry-run"]).await,
         told(&[("login", "new"), ("pay", "new")])
@@ -124,7 +124,7 @@ async fn a_dry_run_checks_everything_and_leaves_nothing_behind() {
 
 #[tokio::test]
 async fn work_of_others_is_not_overwritten_unseen() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     bed.run(&[]).await.unwrap();
     bed.fake.functions().deploy_as("ann", "pay", "hers");
     let error = bed.run(&[]).await.unwrap_err();

@@ -14,12 +14,12 @@ struct Cli {
 }
 
 /// A stand-in with two versions of `pay`, and a `dev.json` that leads to it.
-struct Bed {
+struct Fixture {
     fake: Fake,
     folder: tempfile::TempDir,
 }
 
-impl Bed {
+impl Fixture {
     async fn start() -> Self {
         let fake = Fake::start(1).await;
         for digest in ["d1", "d2"] {
@@ -57,7 +57,7 @@ impl Bed {
 
 #[tokio::test]
 async fn versions_are_listed_and_an_earlier_one_becomes_live_again() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     assert_eq!(bed.value(&["list"]).await[0]["version"], 2);
     let plan = bed.value(&["rollback", "pay", "--dry-run"]).await;
     assert!(
@@ -80,7 +80,7 @@ async fn versions_are_listed_and_an_earlier_one_becomes_live_again() {
 
 #[tokio::test]
 async fn deleting_needs_a_yes() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     let refused = bed.run(&["delete", "pay"]).await.unwrap_err();
     assert_eq!(refused.exit, Exit::Unsafe);
     assert!(refused.message.contains("2 versions"), "{refused}");
@@ -91,7 +91,7 @@ async fn deleting_needs_a_yes() {
 
 #[tokio::test]
 async fn secrets_come_from_files_and_are_never_shown() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     std::fs::write(bed.at("key.pem"), "BEGIN\nhush\n").unwrap();
     let secret = format!("KEY=@{}", bed.at("key.pem"));
     let words = ["config", "pay", "--set", "A=1=2", "--secret", &secret];
@@ -119,7 +119,7 @@ async fn secrets_come_from_files_and_are_never_shown() {
 
 #[tokio::test]
 async fn a_call_that_fails_fails_the_command() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     std::fs::write(bed.at("event.json"), "{\"a\": 1}").unwrap();
     let file = format!("@{}", bed.at("event.json"));
     let named = ["invoke", "pay", "--data", &file, "--request-id", "r1"];
@@ -145,7 +145,7 @@ async fn a_call_that_fails_fails_the_command() {
 
 #[tokio::test]
 async fn zip_files_are_deployed_under_their_names() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     let code = "exports.main = async () => 1";
     let (plain, nested) = (bed.at("login.zip"), bed.at("shop-main (1).ZIP"));
     std::fs::write(&plain, zip(&[("index.js", code, 0)])).unwrap();
@@ -176,7 +176,7 @@ async fn zip_files_are_deployed_under_their_names() {
 
 #[tokio::test]
 async fn hostile_zip_files_are_refused_before_anything_is_sent() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     let path = bed.at("evil.zip");
     let mut bomb = zip(&[("index.js", "1", 0)]);
     let listed = bomb
@@ -209,7 +209,7 @@ async fn hostile_zip_files_are_refused_before_anything_is_sent() {
 
 #[tokio::test]
 async fn every_template_is_a_function_that_can_be_deployed() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     let dir = bed.at("cloudfunctions");
     for template in ["hello", "database", "http", "timer", "login"] {
         let name = format!("my-{template}");

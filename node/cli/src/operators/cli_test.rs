@@ -6,14 +6,14 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio_stream::wrappers::TcpListenerStream;
 use yunbase_auth::audit::service::AuditService;
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::keys;
 use yunbase_auth::operators::Operators;
 use yunbase_auth::operators::service::OperatorsService;
-use yunbase_auth::operators::test_bed::{PASSWORD, grant, node, origin};
+use yunbase_auth::operators::testing::{PASSWORD, grant, node, origin};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::roles::Role;
-use yunbase_base::testing::{Bed, ENV};
+use yunbase_base::testing::{ENV, Fixture};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::ReadAuditRequest;
 
@@ -28,7 +28,7 @@ use crate::target::Target;
 
 /// A cluster with an owner `root`, a viewer `eve` of one environment, and a key for all.
 struct Stage {
-    bed: Arc<Bed>,
+    bed: Arc<Fixture>,
     operators: Arc<Operators>,
     target: Target,
     file: CredentialsFile,
@@ -37,7 +37,7 @@ struct Stage {
 
 impl Stage {
     async fn new() -> Self {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let operators = node(&bed);
         operators
             .newcomer(&bed, "root", vec![grant(Role::Owner, None)])
@@ -51,7 +51,7 @@ impl Stage {
             .unwrap();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let door = Door::new(Arc::new(bed.map()), operators.clone());
+        let door = Authenticator::new(Arc::new(bed.map()), operators.clone());
         let server = tonic::transport::Server::builder()
             .add_service(OperatorsService::new(door.clone()).into_server())
             .add_service(AuditService::new(door).into_server())

@@ -15,12 +15,12 @@ struct Cli {
 }
 
 /// A stand-in, a `dev.json` that leads to it, and a folder to work in.
-struct Bed {
+struct Fixture {
     fake: Fake,
     folder: tempfile::TempDir,
 }
 
-impl Bed {
+impl Fixture {
     async fn start() -> Self {
         let fake = Fake::start(1).await;
         let folder = tempfile::tempdir().unwrap();
@@ -107,7 +107,7 @@ fn interrupt(fake: &Fake) {
 
 #[tokio::test]
 async fn files_go_up_come_down_and_are_copied() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     bed.write("a.bin", noise(100_000, 1));
     let done = bed.value(&["cp", &bed.at("a.bin"), ":"]).await;
     assert_eq!(
@@ -142,7 +142,7 @@ async fn files_go_up_come_down_and_are_copied() {
 
 #[tokio::test]
 async fn places_that_make_no_sense_are_refused() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     bed.write("d/a", "1");
     bed.fake.files().add("f/a", b"1");
     let (folder, file) = (bed.at("d"), bed.at("d/a"));
@@ -178,7 +178,7 @@ async fn places_that_make_no_sense_are_refused() {
 
 #[tokio::test]
 async fn names_of_the_server_stay_below_the_folder() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     for name in [
         "f/../../evil",
         "f//evil",
@@ -212,7 +212,7 @@ async fn names_of_the_server_stay_below_the_folder() {
 
 #[tokio::test]
 async fn a_download_goes_on_where_it_was() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     let content = noise(200_000, 2);
     bed.fake.files().add("a", &content);
     interrupt(&bed.fake);
@@ -227,7 +227,7 @@ async fn a_download_goes_on_where_it_was() {
 
 #[tokio::test]
 async fn what_arrived_of_other_content_is_not_used() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     bed.fake.files().add("a", &noise(200_000, 2));
     interrupt(&bed.fake);
     let target = bed.at("a");
@@ -240,7 +240,7 @@ async fn what_arrived_of_other_content_is_not_used() {
 
 #[tokio::test]
 async fn sync_moves_what_differs_and_deletes_only_what_is_confirmed() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     bed.write("site/a", noise(50_000, 1));
     bed.write("site/b/c", "same");
     let site = bed.at("site");
@@ -304,7 +304,7 @@ async fn sync_moves_what_differs_and_deletes_only_what_is_confirmed() {
 
 #[tokio::test]
 async fn nothing_is_deleted_when_something_else_failed() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     bed.write("site/a", "new");
     bed.fake.files().add("web/old", b"old");
     // A question for the parameters is spared; the put of the one file is lost.
@@ -318,7 +318,7 @@ async fn nothing_is_deleted_when_something_else_failed() {
 
 #[tokio::test]
 async fn files_are_listed_shown_linked_and_deleted() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     for path in ["a", "d/1", "d/2", "d/e/3", "z"] {
         bed.fake.files().add(path, b"xyz");
     }
@@ -369,7 +369,7 @@ async fn files_are_listed_shown_linked_and_deleted() {
 
 #[tokio::test]
 async fn a_check_ends_as_what_it_found() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     let clean = bed.value(&["verify"]).await;
     assert_eq!(clean["clean"], true);
     bed.fake.files().verdict.missing_copies = 1;
@@ -383,7 +383,7 @@ async fn a_check_ends_as_what_it_found() {
 
 #[tokio::test]
 async fn one_key_that_is_not_valid_ends_every_command() {
-    let bed = Bed::start().await;
+    let bed = Fixture::start().await;
     let dev = json!({"env": "demo", "http": bed.fake.urls(), "secretId": SECRET_ID, "secretKey": "wrong"});
     std::fs::write(bed.folder.path().join("dev.json"), dev.to_string()).unwrap();
     assert_eq!(bed.exit(&["ls"]).await, Exit::Auth);

@@ -24,7 +24,7 @@ pub(crate) enum Magic {
     Outcome = 0xc7,
     Change = 0xc8,
     Segment = 0xc9,
-    HeadStart = 0xca,
+    PartialApply = 0xca,
 }
 
 /// The version of structures that have only one so far.

@@ -16,7 +16,6 @@ use crate::command::{Command, WriteOp};
 use crate::draft::Draft;
 use crate::error::Result;
 use crate::expiry;
-use crate::head_start::HeadStart;
 use crate::keys::{self, IndexId, Position};
 use crate::kv::{Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View};
 use crate::limits::{
@@ -25,6 +24,7 @@ use crate::limits::{
 };
 use crate::mutant;
 use crate::op::{Op, OpReply};
+use crate::partial_apply::PartialApply;
 use crate::point_read;
 use crate::query::Budget;
 use crate::read::Snapshot;
@@ -165,8 +165,8 @@ impl Database {
         let mut replies = Vec::with_capacity(entries.len());
         let mut reply_bytes = 0;
         for entry in entries {
-            let reached = HeadStart::up_to(entry);
-            if state.head_start >= Some(reached) {
+            let reached = PartialApply::up_to(entry);
+            if state.partial_apply >= Some(reached) {
                 replies.push(apply::reply_lost());
                 continue;
             }
@@ -183,15 +183,15 @@ impl Database {
             }
             if draft.bytes() >= APPLY_BATCH_BYTES_MAX {
                 reached.save(&mut draft)?;
-                state.head_start = Some(reached);
+                state.partial_apply = Some(reached);
                 self.write(state, draft)?;
                 draft = Draft::new(&*self.store);
             }
         }
-        let reached = entries.last().map(HeadStart::up_to);
-        if state.head_start.is_some() && state.head_start <= reached {
-            state.head_start = None;
-            draft.delete(Family::Meta, keys::head_start());
+        let reached = entries.last().map(PartialApply::up_to);
+        if state.partial_apply.is_some() && state.partial_apply <= reached {
+            state.partial_apply = None;
+            draft.delete(Family::Meta, keys::partial_apply());
         }
         draft.put(Family::Meta, keys::progress(), progress.to_vec());
         self.write(state, draft)?;
@@ -482,7 +482,7 @@ fn digest_of(
     view: &dyn View,
     goes_on: &mut dyn FnMut() -> bool,
 ) -> StorageResult<Option<ContentAt>> {
-    if HeadStart::load(view)?.is_some() {
+    if PartialApply::load(view)?.is_some() {
         return Ok(None);
     }
     let mut hasher = blake3::Hasher::new();

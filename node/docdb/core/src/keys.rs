@@ -60,7 +60,7 @@ enum MetaKind {
     /// A collection with its indexes.
     Collection = b'c',
     /// How far the store is ahead of its progress.
-    HeadStart = b'h',
+    PartialApply = b'h',
     /// Counters of the whole store.
     Counters = b'n',
     /// Outcome slot of a session.
@@ -143,8 +143,8 @@ pub(crate) fn progress() -> Vec<u8> {
 }
 
 /// The one record of a head start, if there is any.
-pub(crate) fn head_start() -> Vec<u8> {
-    vec![MetaKind::HeadStart as u8]
+pub(crate) fn partial_apply() -> Vec<u8> {
+    vec![MetaKind::PartialApply as u8]
 }
 
 /// The one counters record.

@@ -18,7 +18,7 @@
 //! |---|---|
 //! | the seam to callers | `op`, `error`, `limits`, `raw_bson` |
 //! | opening, applying, reading | `database`, `point_read`, `read`, `statistics`, `total` |
-//! | writes: on the leader, in the log, on every replica | `write_plan`, `rehearsal`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `head_start` |
+//! | writes: on the leader, in the log, on every replica | `write_plan`, `dry_run`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `partial_apply` |
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
 //! | indexes | `index_options`, `index_entries`, `index_build`, `expiry` |
@@ -54,6 +54,7 @@ mod codec;
 pub mod command;
 pub mod database;
 mod draft;
+mod dry_run;
 pub mod error;
 mod executor;
 mod expiry;
@@ -62,7 +63,6 @@ pub mod expr;
 pub mod filter;
 mod geo;
 mod guard;
-mod head_start;
 mod index_build;
 mod index_entries;
 mod index_options;
@@ -73,6 +73,7 @@ pub mod memory;
 mod mutant;
 mod near_scan;
 pub mod op;
+mod partial_apply;
 mod planner;
 mod point_read;
 pub mod projection;
@@ -80,7 +81,6 @@ mod query;
 mod query_check;
 pub mod raw_bson;
 mod read;
-mod rehearsal;
 mod session;
 pub mod sort;
 pub mod spill;

@@ -28,7 +28,9 @@ struct CarriedRef<'a>(#[serde(with = "self")] &'a RawDocumentBuf);
 
 /// The same for `Vec<RawDocumentBuf>`.
 pub mod vec {
-    use super::{Carried, CarriedRef, Deserialize, Deserializer, RawDocumentBuf, Serializer};
+    use super::{Carried, CarriedRef};
+    use bson::RawDocumentBuf;
+    use serde::{Deserialize, Deserializer, Serializer};
 
     /// Writes a sequence of byte strings.
     pub fn serialize<S: Serializer>(
@@ -51,9 +53,9 @@ pub mod vec {
 
 /// The same for `Option<RawDocumentBuf>`.
 pub mod option {
-    use super::{
-        Carried, CarriedRef, Deserialize, Deserializer, RawDocumentBuf, Serialize, Serializer,
-    };
+    use super::{Carried, CarriedRef};
+    use bson::RawDocumentBuf;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     /// Writes an optional byte string.
     pub fn serialize<S: Serializer>(

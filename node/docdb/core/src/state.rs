@@ -14,9 +14,9 @@ use crate::change_log::{ChangeLog, ChangeRef, Retention};
 use crate::codec::{self, Magic};
 use crate::database::AppliedEffects;
 use crate::draft::Draft;
-use crate::head_start::HeadStart;
 use crate::keys::{self, CollectionId, Position};
 use crate::kv::{Direction, Family, StorageError, StorageResult, View};
+use crate::partial_apply::PartialApply;
 use crate::session::Sessions;
 
 /// How many documents a collection has, how large they are together, and what its total has come to.
@@ -103,7 +103,7 @@ pub(crate) struct State {
     pub(crate) sessions: Sessions,
     pub(crate) log: ChangeLog,
     pub(crate) retention: Retention,
-    pub(crate) head_start: Option<HeadStart>,
+    pub(crate) partial_apply: Option<PartialApply>,
     /// For operators; not in the store.
     pub(crate) effects: AppliedEffects,
     counters: Counters,
@@ -129,7 +129,7 @@ impl State {
             sessions: Sessions::load(view)?,
             log: ChangeLog::load(view)?,
             retention,
-            head_start: HeadStart::load(view)?,
+            partial_apply: PartialApply::load(view)?,
             effects: AppliedEffects::default(),
             saved_counters: counters.clone(),
             counters,

@@ -19,6 +19,7 @@ use crate::command::{
     WriteStep, decode_reply,
 };
 use crate::database::Database;
+use crate::dry_run::{has_patterns, rehearse};
 use crate::error::{Error, ErrorCode, Result};
 use crate::executor::{self, Scan};
 use crate::filter::{Filter, FilterContext};
@@ -32,7 +33,6 @@ use crate::op::{Op, OpReply};
 use crate::planner::{self, Access};
 use crate::query::{Budget, Examined, Query, parse_filter};
 use crate::read::Snapshot;
-use crate::rehearsal::{has_patterns, rehearse};
 use crate::session::{self, Seen};
 use crate::sort::Sort;
 use crate::total::Total;

@@ -15,7 +15,7 @@ use yunbase_docdb_core::op::UpdateOp;
 
 use super::*;
 use crate::record::{CHANGES, DEAD_LETTERS};
-use crate::test_bed::{Bed, Behaviour, Functions, Node, Run, move_leadership};
+use crate::trigger_fixture::{Behaviour, Fixture, Functions, Node, Run, move_leadership};
 
 fn trigger(kinds: &[&str], filter: &str, retries: i64) -> ChangeTrigger {
     ChangeTrigger {
@@ -27,19 +27,19 @@ fn trigger(kinds: &[&str], filter: &str, retries: i64) -> ChangeTrigger {
     }
 }
 
-async fn deploy(bed: &Arc<Bed>, trigger: &ChangeTrigger) {
+async fn deploy(bed: &Arc<Fixture>, trigger: &ChangeTrigger) {
     let position = place::text(bed.last_change());
     let record = record("f", trigger, None, &position);
     bed.put(ENV, CHANGES, &record.id, &record).await;
 }
 
-fn node(bed: &Arc<Bed>, functions: &Arc<Functions>) -> Node {
+fn node(bed: &Arc<Fixture>, functions: &Arc<Functions>) -> Node {
     Node::new(bed, functions, |background, stopping| {
         Box::pin(run(background, stopping))
     })
 }
 
-async fn write(bed: &Arc<Bed>, op: Op) {
+async fn write(bed: &Arc<Fixture>, op: Op) {
     let call = Call {
         caller: Caller::System,
         env: ENV.to_owned(),
@@ -57,7 +57,7 @@ fn raw(document: &Document) -> RawDocumentBuf {
 }
 
 /// Makes or replaces a document.
-async fn put(bed: &Arc<Bed>, id: &str, n: i32) {
+async fn put(bed: &Arc<Fixture>, id: &str, n: i32) {
     let update = UpdateOp {
         filter: raw(&doc! { "_id": id }),
         update: raw(&doc! { "_id": id, "n": n }),
@@ -70,7 +70,7 @@ async fn put(bed: &Arc<Bed>, id: &str, n: i32) {
     write(bed, Op::Update { collection, update }).await;
 }
 
-async fn remove(bed: &Arc<Bed>, id: &str) {
+async fn remove(bed: &Arc<Fixture>, id: &str) {
     let op = Op::Remove {
         collection: "c".to_owned(),
         filter: raw(&doc! { "_id": id }),
@@ -79,8 +79,8 @@ async fn remove(bed: &Arc<Bed>, id: &str) {
     write(bed, op).await;
 }
 
-async fn bed() -> Arc<Bed> {
-    let bed = Bed::new();
+async fn bed() -> Arc<Fixture> {
+    let bed = Fixture::new();
     let collection = "c".to_owned();
     write(&bed, Op::CreateCollection { collection }).await;
     bed
@@ -252,7 +252,7 @@ async fn a_deploy_changes_a_trigger_without_losing_changes() {
     assert_eq!(all_told(&functions), ["insert a 1", "update a 12"]);
     // One that is removed has no further calls.
     let gone = doc! { "_id": &after.id };
-    let scope = crate::test_bed::scope(ENV);
+    let scope = crate::trigger_fixture::scope(ENV);
     bed.store().remove_all(&scope, CHANGES, gone).await.unwrap();
     sleep(Duration::from_secs(5)).await;
     put(&bed, "a", 13).await;

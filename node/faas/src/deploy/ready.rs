@@ -8,7 +8,7 @@ use yunbase_functions::Reason;
 use yunbase_net::peer_proto::PrepareFunctionsResponse;
 
 use super::{Deployer, Live, refused};
-use crate::others::Prepared;
+use crate::peer_client::Prepared;
 use crate::record::{FUNCTIONS, FunctionRecord};
 use crate::registry::worker_prefix;
 

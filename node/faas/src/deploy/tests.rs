@@ -6,8 +6,8 @@ use yunbase_files::{Condition, FilePath, NewFile};
 use yunbase_functions::package::{PackageLimits, pack};
 
 use super::*;
-use crate::kit::{Kit, scope};
 use crate::registry::Runnable;
+use crate::testing::{Kit, scope};
 
 const NAME: &str = "pay";
 

@@ -1,13 +1,13 @@
 //! What the door refuses before anything is done.
 
-use yunbase_auth::operators::test_bed::{grant, node};
+use yunbase_auth::operators::testing::{grant, node};
 use yunbase_base::roles::Role;
 use yunbase_base::testing::ENV;
 use yunbase_client::proto::SourceFile;
 
 use super::wire::{request_id, source_deployment};
 use super::*;
-use crate::kit::Kit;
+use crate::testing::Kit;
 
 #[test]
 fn source_is_sent_in_one_way_and_whole() {

@@ -13,7 +13,7 @@ use yunbase_base::testing::{ENV, OTHER_ENV};
 use super::*;
 use crate::background::time_text;
 use crate::record::{Missed, TIMERS};
-use crate::test_bed::{Bed, Behaviour, Functions, Node, START_MS, move_leadership};
+use crate::trigger_fixture::{Behaviour, Fixture, Functions, Node, START_MS, move_leadership};
 
 fn timer(name: &str, cron: &str, missed: Missed) -> Timer {
     Timer {
@@ -25,12 +25,12 @@ fn timer(name: &str, cron: &str, missed: Missed) -> Timer {
     }
 }
 
-async fn deploy(bed: &Arc<Bed>, env: &str, timer: &Timer) {
+async fn deploy(bed: &Arc<Fixture>, env: &str, timer: &Timer) {
     let record = record("f", timer, None, START_MS).unwrap();
     bed.put(env, TIMERS, &record.id, &record).await;
 }
 
-fn node(bed: &Arc<Bed>, functions: &Arc<Functions>) -> Node {
+fn node(bed: &Arc<Fixture>, functions: &Arc<Functions>) -> Node {
     Node::new(bed, functions, |background, stopping| {
         Box::pin(run(background, stopping))
     })
@@ -51,7 +51,7 @@ fn minutes(range: std::ops::RangeInclusive<i64>) -> Vec<String> {
 #[tokio::test(start_paused = true)]
 async fn no_due_time_runs_twice_or_is_lost_whoever_leads() {
     for seed in 0..8 {
-        let bed = Bed::new();
+        let bed = Fixture::new();
         let functions = Functions::new(seed, |_, random| {
             use rand::Rng as _;
             let behaviour = match random.random_range(0..20) {
@@ -101,7 +101,7 @@ async fn no_due_time_runs_twice_or_is_lost_whoever_leads() {
 
 #[tokio::test(start_paused = true)]
 async fn times_that_nobody_could_run_are_passed_over_or_have_one_run() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::from_secs(1)));
     deploy(&bed, ENV, &timer("skip", "0 * * * * * *", Missed::Skip)).await;
     deploy(&bed, ENV, &timer("once", "0 * * * * * *", Missed::Once)).await;
@@ -126,7 +126,7 @@ async fn times_that_nobody_could_run_are_passed_over_or_have_one_run() {
 
 #[tokio::test(start_paused = true)]
 async fn a_long_run_is_not_overlapped_and_what_it_missed_runs_once() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let functions = Functions::new(0, |call, _| {
         let is_first = call.request_id.ends_with(&(START_MS + 60_000).to_string());
         (
@@ -147,7 +147,7 @@ async fn a_long_run_is_not_overlapped_and_what_it_missed_runs_once() {
 
 #[tokio::test(start_paused = true)]
 async fn a_clock_that_is_put_back_runs_nothing_again() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
     deploy(&bed, ENV, &timer("t", "0 * * * * * *", Missed::Once)).await;
     let node = node(&bed, &functions);
@@ -162,7 +162,7 @@ async fn a_clock_that_is_put_back_runs_nothing_again() {
 
 #[tokio::test(start_paused = true)]
 async fn an_environment_whose_functions_hang_delays_no_other() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let functions = Functions::new(0, |call, _| {
         let hangs = call.env == ENV;
         (
@@ -188,7 +188,7 @@ async fn an_environment_whose_functions_hang_delays_no_other() {
 
 #[tokio::test(start_paused = true)]
 async fn thousands_of_timers_cost_nothing_while_none_is_due() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
     for number in 0..2000 {
         deploy(
@@ -213,7 +213,7 @@ async fn thousands_of_timers_cost_nothing_while_none_is_due() {
 
 #[tokio::test(start_paused = true)]
 async fn a_timer_that_has_run_for_the_last_time_is_removed() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let functions = Functions::new(0, |_, _| (Behaviour::Fails, Duration::ZERO));
     let last = timer("t", "0 1 8 1 1 * 2026", Missed::Once);
     deploy(&bed, ENV, &last).await;

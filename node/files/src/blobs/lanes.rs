@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use yunbase_chunkstore::{Chunk, UploadId};
 
 use super::peers::HolderError;
-use super::{Blobs, here};
+use super::{Blobs, local};
 
 /// Calls to a holder at once: one is on its way while the holder syncs another.
 const CALLS_MAX: usize = 2;
@@ -126,7 +126,7 @@ impl Blobs {
             let taken = together.iter_mut().map(|put| std::mem::take(&mut put.puts));
             let puts: Vec<(UploadId, Chunk)> = taken.flatten().collect();
             let outcome = match holder == self.inner.node {
-                true => here::put(&self.inner.store, &puts).await,
+                true => local::put(&self.inner.store, &puts).await,
                 false => self.inner.peers.put(holder, &puts).await,
             };
             let mut answered = VecDeque::from(together);

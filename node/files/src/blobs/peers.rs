@@ -16,7 +16,7 @@ use yunbase_net::peer_proto::{
 };
 use yunbase_net::peers::EndpointFactory;
 
-use super::here::Got;
+use super::local::Got;
 
 /// Longest a connection attempt may take, which is three ways there and back between distant nodes: another holder could serve
 /// meanwhile.

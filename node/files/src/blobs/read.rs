@@ -13,7 +13,7 @@ use futures::stream::{self, FuturesUnordered, Stream, StreamExt as _};
 use yunbase_chunkstore::ChunkHash;
 
 use super::Blobs;
-use super::here::{self, Got};
+use super::local::{self, Got};
 use super::peers::HolderError;
 use crate::error::{StorageError, StorageResult};
 use crate::record::{Content, Piece};
@@ -150,7 +150,7 @@ impl Blobs {
         let mut failures = Vec::new();
         for (hash, got) in hashes
             .iter()
-            .zip(here::get(&self.inner.store, hashes).await)
+            .zip(local::get(&self.inner.store, hashes).await)
         {
             match got {
                 Got::Bytes(bytes) => {

@@ -14,7 +14,7 @@ use yunbase_chunkstore::{Chunk, ChunkHash, Store};
 use yunbase_net::peer_proto::ChunkState;
 
 use super::Blobs;
-use super::here::{self, Got};
+use super::local::{self, Got};
 use super::peers::HolderError;
 
 /// Copies that a holder makes at once.
@@ -215,12 +215,12 @@ impl Blobs {
             return self.inner.peers.fetch(holder, hashes, &sources).await;
         }
         self.fetch_here(hashes, &sources).await;
-        Ok(here::have(&self.inner.store, hashes.to_vec(), false).await)
+        Ok(local::have(&self.inner.store, hashes.to_vec(), false).await)
     }
 
     /// Gets chunks that this node lacks from `sources`, at the pace of repairs.
     pub(super) async fn fetch_here(&self, hashes: &[ChunkHash], sources: &[u64]) {
-        let states = here::have(&self.inner.store, hashes.to_vec(), false).await;
+        let states = local::have(&self.inner.store, hashes.to_vec(), false).await;
         let lacking: Vec<ChunkHash> = hashes
             .iter()
             .zip(states)
@@ -258,7 +258,7 @@ impl Blobs {
     async fn keep(&self, store: &Store, wanted: &mut Vec<ChunkHash>, arrived: Vec<Chunk>) {
         let bytes: usize = arrived.iter().map(|chunk| chunk.bytes().len()).sum();
         self.inner.repair_pace.pass(bytes as u64).await;
-        if let Err(error) = here::put_unpinned(store, arrived.iter()).await {
+        if let Err(error) = local::put_unpinned(store, arrived.iter()).await {
             tracing::warn!(%error, "failed to store chunk replicas");
             return;
         }
@@ -267,7 +267,7 @@ impl Blobs {
 
     /// What this node has of chunks; whoever asks in earnest has the damaged ones repaired.
     pub(super) async fn states_here(&self, hashes: Vec<ChunkHash>, deep: bool) -> Vec<ChunkState> {
-        let states = here::have(&self.inner.store, hashes.clone(), deep).await;
+        let states = local::have(&self.inner.store, hashes.clone(), deep).await;
         for (hash, state) in hashes.into_iter().zip(&states) {
             if *state == ChunkState::Damaged {
                 self.heal(hash);

@@ -17,7 +17,7 @@ use yunbase_net::peer_proto::{
     ReleaseRequest, ReleaseResponse, UnnamedRequest, UnnamedResponse,
 };
 
-use super::here::{self, Got};
+use super::local::{self, Got};
 use super::peers::{HolderError, decode_hashes, decode_puts, decode_upload, encode_states};
 use super::releases::MESSAGE_UPLOADS_MAX;
 use super::{Blobs, collect};
@@ -77,7 +77,7 @@ impl Chunks for ChunkService {
     async fn pin(&self, request: Request<PinRequest>) -> Result<Response<PinResponse>, Status> {
         let request = request.into_inner();
         let hashes = self.hashes(&request.hashes)?;
-        let pinned = here::pin(&self.blobs.inner.store, upload(&request.upload)?, &hashes).await;
+        let pinned = local::pin(&self.blobs.inner.store, upload(&request.upload)?, &hashes).await;
         let size = |size: Option<u32>| size.map_or(0, |size| size.saturating_add(1));
         let sizes = pinned.map_err(refused)?.into_iter().map(size);
         Ok(Response::new(PinResponse {
@@ -95,7 +95,7 @@ impl Chunks for ChunkService {
             .await
             .map_err(|error| Status::internal(error.to_string()))?
             .map_err(Status::data_loss)?;
-        here::put(&self.blobs.inner.store, &puts)
+        local::put(&self.blobs.inner.store, &puts)
             .await
             .map_err(refused)?;
         Ok(Response::new(PutResponse {}))
@@ -108,7 +108,7 @@ impl Chunks for ChunkService {
             .map(move |hash| {
                 let blobs = blobs.clone();
                 async move {
-                    let got = here::get_one(&blobs.inner.store, hash).await;
+                    let got = local::get_one(&blobs.inner.store, hash).await;
                     if got == Got::Damaged {
                         blobs.heal(hash);
                     }
@@ -148,7 +148,7 @@ impl Chunks for ChunkService {
         let request = request.into_inner();
         let hashes = self.hashes(&request.hashes)?;
         self.blobs.fetch_here(&hashes, &request.sources).await;
-        let states = here::have(&self.blobs.inner.store, hashes, false).await;
+        let states = local::have(&self.blobs.inner.store, hashes, false).await;
         Ok(Response::new(HaveResponse {
             states: encode_states(&states),
         }))

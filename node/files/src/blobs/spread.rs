@@ -14,7 +14,7 @@ use yunbase_base::mutant;
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 
 use super::peers::HolderError;
-use super::{Blobs, SPLIT, here};
+use super::{Blobs, SPLIT, local};
 use crate::error::{StorageError, StorageResult};
 
 /// Nodes on which a chunk must be durable before its file is acknowledged, where there are as many.
@@ -165,7 +165,7 @@ impl Blobs {
             return self.put_together(holder, puts).await;
         }
         if holder == inner.node {
-            return here::put(&inner.store, &puts).await;
+            return local::put(&inner.store, &puts).await;
         }
         if parcel.are_missing {
             return inner.peers.put(holder, &puts).await;
@@ -270,7 +270,7 @@ impl Blobs {
         for part in numbers.chunks(self.inner.limits.hashes_per_call_max) {
             let names: Vec<ChunkHash> = part.iter().map(|number| hashes[*number]).collect();
             let pinned = if holder == self.inner.node {
-                here::pin(&self.inner.store, upload, &names).await
+                local::pin(&self.inner.store, upload, &names).await
             } else {
                 self.inner.peers.pin(holder, upload, &names).await
             };

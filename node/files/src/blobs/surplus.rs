@@ -16,7 +16,7 @@ use yunbase_chunkstore::placement::Layout;
 use yunbase_chunkstore::{ChunkHash, UploadId};
 
 use super::Blobs;
-use super::here::Throttle;
+use super::local::Throttle;
 use crate::error::{StorageError, StorageResult};
 
 /// Copies that are removed at once.

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use yunbase_base::call::{Call, CallFuture, Execute, Failure, Retry};
-use yunbase_base::testing::Bed as Documents;
+use yunbase_base::testing::Fixture as Documents;
 use yunbase_docdb_core::op::Op;
 
 use super::*;
 use crate::StorageLimits;
-use crate::bed::{Bed, GRACE, new_file, read, scope};
+use crate::cluster_fixture::{Fixture, GRACE, new_file, read, scope};
 
 /// An upload to `path` with these parts; its id, and the parts as they are named to complete it.
 async fn begun(files: &Files, path: &str, parts: &[(u32, &str)]) -> (String, Vec<(u32, String)>) {
@@ -51,7 +51,7 @@ fn the_etag_of_parts_is_that_of_s3() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn parts_are_joined_whatever_their_number() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let files = &bed.nodes[0].files;
     let texts: Vec<String> = (0..3 * PAGE).map(|part| format!("part {part}, ")).collect();
     let numbers = (1..).step_by(3);
@@ -84,7 +84,7 @@ impl Execute for Dying {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_ends_in_the_instant_in_which_its_file_comes_to_be() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let documents = Documents::new();
     let files = Files::new(
         Arc::new(Dying(documents.clone())),
@@ -117,7 +117,7 @@ async fn an_upload_ends_in_the_instant_in_which_its_file_comes_to_be() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_is_completed_or_given_up_but_not_both() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let files = &bed.nodes[0].files;
     let here = scope();
     for round in 0..8 {

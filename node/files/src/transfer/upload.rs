@@ -26,8 +26,8 @@ use super::form::Form;
 use super::part_head::boundary_of;
 use super::{Place, TransferState, permit, text};
 use crate::address;
-use crate::door::FileDoor;
 use crate::error::{StorageError, StorageResult};
+use crate::file_service::FileService;
 use crate::files::NewFile;
 use crate::links::UploadTicket;
 use crate::path::FilePath;
@@ -226,7 +226,7 @@ where
         content_type: known_type(said.content_type).or(known_type(ticket.content_type.as_deref())),
         metadata: said.metadata,
         owner: ticket.owner,
-        condition: FileDoor::condition_of(ticket.condition),
+        condition: FileService::condition_of(ticket.condition),
         md5_etag: false,
         md5: said.md5,
         bytes_max: ticket.bytes_max.min(files.limits().file_bytes_max),

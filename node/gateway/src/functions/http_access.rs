@@ -17,7 +17,7 @@ use yunbase_net::{codes, head};
 
 use super::{address_of, door, wait_longer};
 use crate::GatewayState;
-use crate::door::Trace;
+use crate::handler::Trace;
 
 /// Where such paths begin.
 const ROOT: &str = "/http/";

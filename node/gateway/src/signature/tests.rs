@@ -6,7 +6,7 @@ use yunbase_net::body::Members;
 use yunbase_net::limits::Limits;
 
 use super::{Proven, SignedRequest, authenticate};
-use crate::stand_in::Keys;
+use crate::fake_backend::Keys;
 
 /// A request that tests change one part of.
 #[derive(Clone)]

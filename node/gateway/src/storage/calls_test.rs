@@ -14,7 +14,7 @@ use yunbase_files::testing::Stage;
 use yunbase_files::transfer::{self, TransferState};
 use yunbase_net::limits::Limits;
 
-use crate::stand_in::{Keys, StandIn, access_token};
+use crate::fake_backend::{Keys, StandIn, access_token};
 use crate::{GatewayState, router};
 
 pub(super) const ENV: &str = "env-1";

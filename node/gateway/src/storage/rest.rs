@@ -18,8 +18,8 @@ use yunbase_net::{codes, head};
 
 use super::actions::{CopyMember, content_type_of, life_of};
 use super::{Copying, FILES_MAX, FileCalls, bucket, outage};
-use crate::door::Trace;
 use crate::envelope::Answer;
+use crate::handler::Trace;
 use crate::params::wrong;
 use crate::rest::{Proving, credentials, method};
 use crate::{GatewayState, operator};

@@ -10,8 +10,8 @@ use tower::ServiceExt;
 use yunbase_net::limits::Limits;
 
 use super::actions::{content_type_of, life_of};
+use crate::fake_backend::{StandIn, access_token};
 use crate::router;
-use crate::stand_in::{StandIn, access_token};
 
 async fn send(request: Request<Body>) -> (u16, Value) {
     let node = Arc::new(StandIn::default());

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use bson::rawdoc;
 use yunbase_base::call::{Call, Caller, Execute as _, ReadLevel};
-use yunbase_base::testing::{Bed, ENV, OTHER_ENV, START_MS};
+use yunbase_base::testing::{ENV, Fixture, OTHER_ENV, START_MS};
 use yunbase_docdb_core::Budget;
 use yunbase_docdb_core::op::{FindOp, IndexField, IndexSpec, UpdateOp};
 
@@ -22,7 +22,7 @@ fn find(collection: &str, filter: RawDocumentBuf) -> Op {
 }
 
 /// Notes a find that took so long and found nothing.
-fn note(queries: &CostlyQueries, bed: &Bed, env: &str, op: &Op, took_ms: u64) {
+fn note(queries: &CostlyQueries, bed: &Fixture, env: &str, op: &Op, took_ms: u64) {
     let ran = Ran {
         database: bed.database(),
         env,
@@ -34,7 +34,7 @@ fn note(queries: &CostlyQueries, bed: &Bed, env: &str, op: &Op, took_ms: u64) {
     queries.read(&ran, op, &Ok(OpReply::Counted { count: 0 }));
 }
 
-async fn run(bed: &Arc<Bed>, op: Op) {
+async fn run(bed: &Arc<Fixture>, op: Op) {
     let call = Call {
         caller: Caller::System,
         env: ENV.to_owned(),
@@ -48,7 +48,7 @@ async fn run(bed: &Arc<Bed>, op: Op) {
 }
 
 /// Carries a find out and notes what it took, as if it had been quick.
-fn look(queries: &CostlyQueries, bed: &Bed, filter: RawDocumentBuf) -> Examined {
+fn look(queries: &CostlyQueries, bed: &Fixture, filter: RawDocumentBuf) -> Examined {
     let never = || false;
     let budget = Budget::new(&never);
     let op = find("c", filter);
@@ -68,7 +68,7 @@ fn look(queries: &CostlyQueries, bed: &Bed, filter: RawDocumentBuf) -> Examined 
 
 #[tokio::test]
 async fn a_query_that_looks_at_far_more_than_it_finds_is_told_of() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let collection = || "c".to_owned();
     let documents = (0..1_000).map(|n| rawdoc! { "_id": n, "n": n, "k": n % 2 });
     let create = Op::CreateCollection {
@@ -129,7 +129,7 @@ async fn a_query_that_looks_at_far_more_than_it_finds_is_told_of() {
 
 #[test]
 fn slow_queries_of_one_form_are_together_and_those_of_the_system_are_its_own() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let queries = CostlyQueries::default();
     for (collection, value, took_ms) in [("c", 1, 60), ("c", 2, 70), ("d", 1, 80), ("c", 3, 49)] {
         let op = find(collection, rawdoc! { "a": value });
@@ -175,7 +175,7 @@ fn slow_queries_of_one_form_are_together_and_those_of_the_system_are_its_own() {
 
 #[test]
 fn the_least_costly_make_way() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let queries = CostlyQueries::default();
     let named = |number: usize| find(&format!("c{number}"), rawdoc! {});
     for number in 0..QUERIES_MAX {

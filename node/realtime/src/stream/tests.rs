@@ -11,7 +11,7 @@ use yunbase_docdb_core::op::Op;
 
 use super::*;
 use crate::Realtime;
-use crate::bed::{Bed, ENV, raw};
+use crate::testing::{ENV, Fixture, raw};
 
 struct NoKeys;
 
@@ -25,7 +25,7 @@ impl KeyDirectory for NoKeys {
     }
 }
 
-fn realtime(bed: &Arc<Bed>, limits: Limits) -> Realtime {
+fn realtime(bed: &Arc<Fixture>, limits: Limits) -> Realtime {
     let (_, stopping) = watch::channel(false);
     Realtime::over(bed, Arc::new(NoKeys), limits, stopping)
 }
@@ -86,7 +86,7 @@ impl Watcher {
 }
 
 /// The result of a query at this moment.
-fn result(bed: &Bed, asked: &StreamQuery) -> Documents {
+fn result(bed: &Fixture, asked: &StreamQuery) -> Documents {
     let query = WatchQuery {
         env: asked.env.clone(),
         collection: asked.collection.clone(),
@@ -105,7 +105,7 @@ fn result(bed: &Bed, asked: &StreamQuery) -> Documents {
     documents.into_iter().map(by_id).collect()
 }
 
-fn write(bed: &Bed, rng: &mut SmallRng) {
+fn write(bed: &Fixture, rng: &mut SmallRng) {
     let (id, n) = (rng.random_range(0..12), rng.random_range(0..7));
     match rng.random_range(0..5) {
         0 | 1 => {
@@ -128,7 +128,7 @@ async fn whoever_applies_the_steps_has_the_result() {
         query(&some, Some(1)),
     ];
     for (seed, query) in (0..).zip(queries) {
-        let (bed, mut rng) = (Bed::new(), SmallRng::seed_from_u64(seed));
+        let (bed, mut rng) = (Fixture::new(), SmallRng::seed_from_u64(seed));
         for _ in 0..10 {
             write(&bed, &mut rng);
         }
@@ -157,7 +157,7 @@ async fn whoever_applies_the_steps_has_the_result() {
 
 #[tokio::test]
 async fn what_a_commit_has_changed_is_told_together() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let realtime = realtime(
         &bed,
         Limits {
@@ -181,7 +181,7 @@ async fn what_a_commit_has_changed_is_told_together() {
 
 #[tokio::test]
 async fn whoever_falls_behind_the_log_is_told_to_open_anew() {
-    let bed = Bed::keeping(Retention {
+    let bed = Fixture::keeping(Retention {
         bytes_max: 2000,
         age_ms_max: i64::MAX,
         segment_bytes: 500,
@@ -204,7 +204,7 @@ async fn whoever_falls_behind_the_log_is_told_to_open_anew() {
 
 #[tokio::test]
 async fn a_dropped_collection_ends_the_watch_behind_what_came_before() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let realtime = realtime(&bed, Limits::default());
     let mut watcher = opened(&realtime, query(&doc! {}, None)).await.unwrap();
     bed.insert(&[doc! { "_id": 1 }]);
@@ -222,7 +222,7 @@ fn refused(opened: Result<Watcher, Failure>) -> String {
 
 #[tokio::test]
 async fn there_are_few_of_them() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let limits = Limits {
         streams_max: 1,
         ..Limits::default()
@@ -241,7 +241,7 @@ async fn there_are_few_of_them() {
 
 #[tokio::test]
 async fn what_cannot_be_watched_is_refused() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let limits = Limits {
         queued_bytes_max: 100,
         ..Limits::default()

@@ -9,7 +9,7 @@ use yunbase_base::call::{Failure, malformed};
 use yunbase_docdb_core::op::Op;
 use yunbase_docdb_core::{Checks, Guard};
 use yunbase_rules::refusal::DENIED;
-use yunbase_rules::{Asker, Collections, Documents, InForce, Rules, enforce, subject_of};
+use yunbase_rules::{Collections, Documents, InForce, Principal, Rules, enforce, subject_of};
 
 use super::inside::InTransaction;
 use super::own;
@@ -97,7 +97,7 @@ impl InTransaction<'_> {
         };
         let (_, collection) = subject_of(op)?;
         let (version, rules) = self.rules(collection).await?;
-        let asker = Asker {
+        let asker = Principal {
             user,
             now_ms: self.now_ms,
         };

@@ -13,7 +13,7 @@ fn rules(rule: &bson::Document) -> Rules {
 
 fn tried(rules: &Rules, trial: Trial<'_>, world: &World) -> Verdict {
     let me = user("me");
-    let asker = Asker {
+    let asker = Principal {
         user: &me,
         now_ms: NOW_MS,
     };
@@ -53,7 +53,7 @@ fn verdicts_say_what_decided() {
     let refused = tried(&custom, update(&mine, &yours), &world);
     assert!(refused.reason.contains("_openid"), "{refused:?}");
     let me = user("me");
-    let asker = Asker {
+    let asker = Principal {
         user: &me,
         now_ms: NOW_MS,
     };
@@ -75,7 +75,7 @@ fn large_values_are_not_shown_again_and_again() {
         panic!("an expression");
     };
     let me = user("me");
-    let asker = Asker {
+    let asker = Principal {
         user: &me,
         now_ms: NOW_MS,
     };
@@ -105,7 +105,7 @@ fn each_part_is_explained_with_its_value() {
         panic!("an expression");
     };
     let me = user("me");
-    let asker = Asker {
+    let asker = Principal {
         user: &me,
         now_ms: NOW_MS,
     };

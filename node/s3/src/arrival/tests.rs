@@ -8,13 +8,13 @@ use hyper::body::Body as _;
 
 use super::*;
 
-const PATIENCE: Patience = Patience {
+const PATIENCE: Timeouts = Timeouts {
     idle: Duration::from_secs(60),
     whole: Duration::from_secs(600),
 };
 
 /// A body that has a piece after each of these pauses.
-fn trickling(pauses: Vec<Duration>, arrival: &Arrival, patience: Patience) -> ArrivingBody {
+fn trickling(pauses: Vec<Duration>, arrival: &Arrival, patience: Timeouts) -> ArrivingBody {
     let pieces = stream::iter(pauses).then(|pause| async move {
         tokio::time::sleep(pause).await;
         Ok::<_, Infallible>(Bytes::from_static(b"x"))
@@ -24,7 +24,7 @@ fn trickling(pauses: Vec<Duration>, arrival: &Arrival, patience: Patience) -> Ar
 
 #[tokio::test]
 async fn a_body_may_be_slow_but_not_stand_still() {
-    let patience = Patience {
+    let patience = Timeouts {
         idle: Duration::from_secs(1),
         ..PATIENCE
     };
@@ -33,7 +33,7 @@ async fn a_body_may_be_slow_but_not_stand_still() {
     let whole = slow.collect().await.expect("in time").to_bytes();
     assert_eq!((&whole[..], arrival.stopped()), (&b"xxx"[..], None));
 
-    let patience = Patience {
+    let patience = Timeouts {
         idle: Duration::from_millis(50),
         ..PATIENCE
     };
@@ -44,7 +44,7 @@ async fn a_body_may_be_slow_but_not_stand_still() {
 
 #[tokio::test]
 async fn a_body_may_not_trickle_for_ever() {
-    let patience = Patience {
+    let patience = Timeouts {
         whole: Duration::from_millis(100),
         ..PATIENCE
     };

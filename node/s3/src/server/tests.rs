@@ -12,7 +12,7 @@ use tower::ServiceExt as _;
 use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::testing::ENV;
-use yunbase_files::bed::Bed;
+use yunbase_files::cluster_fixture::Fixture;
 
 use super::*;
 use crate::limits::XML_REQUESTS_MAX;
@@ -43,9 +43,9 @@ impl KeyDirectory for OneKey {
     }
 }
 
-fn door(bed: &Bed) -> S3Door {
+fn door(bed: &Fixture) -> S3Service {
     let (files, clock) = (bed.nodes[0].files.clone(), bed.clock.clone());
-    S3Door::new(files, Arc::new(OneKey), SharedMap::default(), clock)
+    S3Service::new(files, Arc::new(OneKey), SharedMap::default(), clock)
 }
 
 /// The time as signatures write it: `20261231T235959Z`.
@@ -153,7 +153,7 @@ fn stalled(request: request::Builder, bytes: usize) -> Request<Body> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_address_for_one_upload_copies_nothing_else() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let port = router(door(&bed));
     let stored = send(&port, presigned("PUT", "/demo/secret", "", &[]), "secret").await;
     assert_eq!(stored.0, 200, "{}", stored.1);
@@ -189,7 +189,7 @@ const PARTS: &str = "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><E
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_has_no_key_takes_no_place_of_xml() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let port = router(door(&bed));
     let soon = Duration::from_secs(5);
     let mut strangers = Vec::new();
@@ -210,8 +210,8 @@ async fn who_has_no_key_takes_no_place_of_xml() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn xml_that_does_not_arrive_is_the_clients_fault() {
-    let bed = Bed::new(1).await;
-    let patience = Patience {
+    let bed = Fixture::new(1).await;
+    let patience = Timeouts {
         idle: Duration::from_millis(50),
         whole: Duration::from_secs(60),
     };

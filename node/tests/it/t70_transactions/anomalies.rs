@@ -389,5 +389,4 @@ fn components(graph: &[Vec<usize>]) -> Vec<Vec<usize>> {
 }
 
 #[cfg(test)]
-#[path = "anomalies_test.rs"]
 mod tests;

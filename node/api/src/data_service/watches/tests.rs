@@ -6,13 +6,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bson::doc;
 use tonic::Code;
 use yunbase_auth::operators::Operators;
-use yunbase_auth::operators::test_bed::{grant, node, origin};
+use yunbase_auth::operators::testing::{grant, node, origin};
 use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::roles::Role;
-use yunbase_base::testing::Bed as Cluster;
+use yunbase_base::testing::Fixture as Cluster;
 use yunbase_client::status::CODE;
-use yunbase_realtime::bed::{Bed, ENV, raw};
 use yunbase_realtime::limits::Limits;
+use yunbase_realtime::testing::{ENV, Fixture, raw};
 
 use super::*;
 
@@ -39,7 +39,7 @@ impl KeyDirectory for Keys {
 
 /// A node with some data, the operators `root` and `ann`, and a key.
 struct Stage {
-    data: Arc<Bed>,
+    data: Arc<Fixture>,
     cluster: Arc<Cluster>,
     operators: Arc<Operators>,
     keys: Arc<Keys>,
@@ -49,7 +49,7 @@ struct Stage {
 
 impl Stage {
     async fn new() -> Self {
-        let (data, cluster, keys) = (Bed::new(), Cluster::new(), Arc::<Keys>::default());
+        let (data, cluster, keys) = (Fixture::new(), Cluster::new(), Arc::<Keys>::default());
         let operators = node(&cluster);
         for (name, role) in [("root", Role::Owner), ("ann", Role::Developer)] {
             let grants = vec![grant(role, None)];
@@ -58,7 +58,7 @@ impl Stage {
         let (stop, stopping) = watch::channel(false);
         let limits = Limits::default();
         let watches = Watches {
-            door: Door::new(keys.clone(), operators.clone()),
+            authenticator: Authenticator::new(keys.clone(), operators.clone()),
             realtime: Realtime::over(&data, keys.clone(), limits, stopping.clone()),
             stopping,
         };

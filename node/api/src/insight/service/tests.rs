@@ -4,11 +4,11 @@ use std::time::{Duration, Instant};
 
 use tokio::net::TcpListener;
 use tonic::transport::{Endpoint, Server};
-use yunbase_auth::operators::test_bed;
+use yunbase_auth::operators::testing;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::cluster::records::{KeyRecord, NodeRecord};
-use yunbase_base::testing::{Bed, ENV, OTHER_ENV};
+use yunbase_base::testing::{ENV, Fixture, OTHER_ENV};
 use yunbase_docdb_core::Examined;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_insight::EndedCall;
@@ -22,7 +22,7 @@ use super::*;
 /// Opens everything.
 const KEY: &str = "all.hush";
 
-fn map(bed: &Bed) -> SharedMap {
+fn map(bed: &Fixture) -> SharedMap {
     let key = KeyRecord {
         id: "all".to_owned(),
         secret: "hush".to_owned(),
@@ -60,7 +60,7 @@ fn asked<T>(message: T) -> Request<T> {
 }
 
 /// A node to which something has happened at `at_ms`.
-fn busy(bed: &Bed, map: &SharedMap, node: u64, at_ms: i64) -> Arc<Recorder> {
+fn busy(bed: &Fixture, map: &SharedMap, node: u64, at_ms: i64) -> Arc<Recorder> {
     let recorder = Arc::new(Recorder::new(node));
     recorder.follow(&map.get());
     for _ in 0..10 {
@@ -112,17 +112,17 @@ async fn serve(recorder: Arc<Recorder>) -> String {
 
 #[tokio::test]
 async fn what_the_nodes_remember_that_answer_is_told_as_one() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let (map, at_ms) = (map(&bed), now_ms() - 60_000);
     let second = serve(busy(&bed, &map, 2, at_ms)).await;
     let endpoints = move |node: u64| match node {
         2 => Endpoint::from_shared(second.clone()).map_err(|error| error.to_string()),
         _ => Err("it has no address".to_owned()),
     };
-    let others = Others::new(1, map.clone(), Arc::new(endpoints));
-    let door = Door::new(Arc::new(map.clone()), test_bed::node(&bed));
+    let others = InsightPeers::new(1, map.clone(), Arc::new(endpoints));
+    let authenticator = Authenticator::new(Arc::new(map.clone()), testing::node(&bed));
     let first = busy(&bed, &map, 1, at_ms);
-    let service = InsightService::new(first, others, map, door, now_ms);
+    let service = InsightService::new(first, others, map, authenticator, now_ms);
 
     for env in ["", ENV] {
         let question = proto::SeriesRequest {
@@ -170,7 +170,7 @@ async fn a_node_that_says_nothing_is_not_waited_for_long() {
         let endpoint = Endpoint::from_shared(address.clone());
         endpoint.map_err(|error| error.to_string())
     };
-    let others = Others::new(1, map(&Bed::new()), Arc::new(endpoints));
+    let others = InsightPeers::new(1, map(&Fixture::new()), Arc::new(endpoints));
     let began = Instant::now();
     let answers = others.ask(|mut other| async move { other.noticed(NoticedRequest {}).await });
     assert!(answers.await.is_empty());
@@ -179,11 +179,17 @@ async fn a_node_that_says_nothing_is_not_waited_for_long() {
 
 #[tokio::test]
 async fn a_stranger_learns_nothing_and_of_no_environment_there_is_nothing_to_learn() {
-    let bed = Bed::new();
+    let bed = Fixture::new();
     let map = map(&bed);
-    let others = Others::new(1, SharedMap::default(), Arc::new(|_| Err(String::new())));
-    let door = Door::new(Arc::new(map.clone()), test_bed::node(&bed));
-    let service = InsightService::new(Arc::new(Recorder::new(1)), others, map, door, now_ms);
+    let others = InsightPeers::new(1, SharedMap::default(), Arc::new(|_| Err(String::new())));
+    let authenticator = Authenticator::new(Arc::new(map.clone()), testing::node(&bed));
+    let service = InsightService::new(
+        Arc::new(Recorder::new(1)),
+        others,
+        map,
+        authenticator,
+        now_ms,
+    );
     let stranger = Request::new(proto::EventsRequest::default());
     let refused = service.events(stranger).await.unwrap_err();
     assert_eq!(refused.code(), tonic::Code::Unauthenticated);

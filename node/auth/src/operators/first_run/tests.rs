@@ -3,10 +3,10 @@
 use std::os::unix::fs::PermissionsExt as _;
 
 use yunbase_base::roles::Role;
-use yunbase_base::testing::Bed;
+use yunbase_base::testing::Fixture;
 
 use super::*;
-use crate::operators::test_bed::{PASSWORD, grant, node, origin};
+use crate::operators::testing::{PASSWORD, grant, node, origin};
 
 async fn add(operators: &Operators, code: &str, name: &str) -> Result<SignedIn, Reason> {
     let (origin, address) = (origin(), "192.0.2.7".parse().ok());
@@ -16,7 +16,7 @@ async fn add(operators: &Operators, code: &str, name: &str) -> Result<SignedIn, 
 
 #[tokio::test]
 async fn one_node_holds_the_code_until_it_has_made_the_first_operator() {
-    let (bed, folder) = (Bed::new(), tempfile::tempdir().unwrap());
+    let (bed, folder) = (Fixture::new(), tempfile::tempdir().unwrap());
     let (here, there) = (node(&bed), node(&bed));
     let (file, other) = (
         folder.path().join("setup-code"),
@@ -63,7 +63,7 @@ async fn one_node_holds_the_code_until_it_has_made_the_first_operator() {
 
 #[tokio::test]
 async fn an_operator_who_is_added_by_a_key_makes_the_code_worthless() {
-    let (bed, folder) = (Bed::new(), tempfile::tempdir().unwrap());
+    let (bed, folder) = (Fixture::new(), tempfile::tempdir().unwrap());
     let (here, there) = (node(&bed), node(&bed));
     let file = folder.path().join("setup-code");
     let code = here.setup_code(&file).await.unwrap().unwrap();
@@ -89,7 +89,7 @@ async fn an_operator_who_is_added_by_a_key_makes_the_code_worthless() {
 
 #[tokio::test]
 async fn a_code_that_was_written_but_not_made_known_is_made_known() {
-    let (bed, folder) = (Bed::new(), tempfile::tempdir().unwrap());
+    let (bed, folder) = (Fixture::new(), tempfile::tempdir().unwrap());
     let file = folder.path().join("setup-code");
     std::fs::write(&file, "drawn before the crash\n").unwrap();
     let code = node(&bed).setup_code(&file).await.unwrap();
@@ -103,7 +103,7 @@ async fn a_code_that_was_written_but_not_made_known_is_made_known() {
 
 #[tokio::test]
 async fn guessing_the_code_is_slowed_down() {
-    let (bed, folder) = (Bed::new(), tempfile::tempdir().unwrap());
+    let (bed, folder) = (Fixture::new(), tempfile::tempdir().unwrap());
     let operators = node(&bed);
     let file = folder.path().join("setup-code");
     let code = operators.setup_code(&file).await.unwrap().unwrap();

@@ -6,7 +6,7 @@ use yunbase_functions::package::Edits;
 
 use super::*;
 use crate::deploy::CONFLICT;
-use crate::kit::{Kit, scope};
+use crate::testing::{Kit, scope};
 
 const NAME: &str = "pay";
 const CODE: &str = "exports.main = async () => 1";

@@ -4,13 +4,13 @@ use yunbase_base::collections::FILES;
 
 use super::*;
 use crate::FileRecord;
-use crate::bed::{Bed, GRACE, LEASE, new_file, noise, read, scope};
 use crate::blobs::BlobLimits;
+use crate::cluster_fixture::{Fixture, GRACE, LEASE, new_file, noise, read, scope};
 use crate::limits::INLINE_CHUNKS_MAX;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-async fn put(bed: &Bed, path: &str, content: &[u8]) -> FileRecord {
+async fn put(bed: &Fixture, path: &str, content: &[u8]) -> FileRecord {
     let files = &bed.nodes[0].files;
     let stored = files.put(&scope(), new_file(path), content).await;
     stored.expect("stored")
@@ -22,7 +22,7 @@ fn chunks_of(record: &FileRecord) -> Vec<ChunkHash> {
 }
 
 /// How many of these chunks each node has.
-async fn counts(bed: &Bed, hashes: &[ChunkHash]) -> Vec<usize> {
+async fn counts(bed: &Fixture, hashes: &[ChunkHash]) -> Vec<usize> {
     let mut counts = Vec::new();
     for node in &bed.nodes {
         let infos = node.files.blobs().store().infos(hashes.to_vec()).await;
@@ -33,7 +33,7 @@ async fn counts(bed: &Bed, hashes: &[ChunkHash]) -> Vec<usize> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_that_belong_elsewhere_are_removed_once_all_holders_have_theirs() {
-    let bed = Bed::new(4).await;
+    let bed = Fixture::new(4).await;
     bed.set_members(1..=3);
     let content = noise(2_000_000, 1);
     let record = put(&bed, "f", &content).await;
@@ -78,7 +78,7 @@ async fn copies_that_belong_elsewhere_are_removed_once_all_holders_have_theirs()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_list_of_chunks_keeps_nothing_else_from_being_collected() {
-    let mut bed = Bed::new(3).await;
+    let mut bed = Fixture::new(3).await;
     let small = put(&bed, "small", b"small").await;
     let files = bed.nodes[0].files.clone();
     // So many chunks that a list names them, although they are all the same.
@@ -131,7 +131,7 @@ async fn a_lost_list_of_chunks_keeps_nothing_else_from_being_collected() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_download_goes_on_when_its_old_file_is_replaced() {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let files = &bed.nodes[0].files;
     // With the grace period of a real node.
     let short = files.collector();

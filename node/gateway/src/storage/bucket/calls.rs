@@ -19,8 +19,8 @@ use super::listing::{self, Asked};
 use super::route::{Place, Route, wrong_method};
 use super::{check_bucket, failure_of, may_replace, rows};
 use crate::bearer::Identity;
-use crate::door::Trace;
 use crate::envelope::Answer;
+use crate::handler::Trace;
 use crate::params::wrong;
 use crate::{GatewayState, operator};
 

@@ -22,8 +22,8 @@ use yunbase_net::{codes, head};
 use super::super::FileCalls;
 use super::route::{Content, Place, Route, wrong_method};
 use super::{check_bucket, failure_of, may_replace};
-use crate::door::Trace;
 use crate::envelope::Answer;
+use crate::handler::Trace;
 use crate::rest::{Proving, credentials, respond};
 use crate::{GatewayState, operator};
 

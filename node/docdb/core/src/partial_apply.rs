@@ -14,12 +14,12 @@ use crate::kv::{Family, StorageResult, View};
 
 /// The last command whose effects are in the store. There is none while `progress` covers them all.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct HeadStart {
+pub(crate) struct PartialApply {
     log_index: u64,
     position: u32,
 }
 
-impl HeadStart {
+impl PartialApply {
     pub(crate) fn up_to(entry: &Entry<'_>) -> Self {
         Self {
             log_index: entry.log_index,
@@ -28,14 +28,14 @@ impl HeadStart {
     }
 
     pub(crate) fn load(view: &dyn View) -> StorageResult<Option<Self>> {
-        view.get(Family::Meta, &keys::head_start())?
-            .map(|record| codec::decode_record(Magic::HeadStart, &record))
+        view.get(Family::Meta, &keys::partial_apply())?
+            .map(|record| codec::decode_record(Magic::PartialApply, &record))
             .transpose()
     }
 
     pub(crate) fn save(self, draft: &mut Draft<'_>) -> StorageResult<()> {
-        let record = codec::encode_record(Magic::HeadStart, &self)?;
-        draft.put(Family::Meta, keys::head_start(), record);
+        let record = codec::encode_record(Magic::PartialApply, &self)?;
+        draft.put(Family::Meta, keys::partial_apply(), record);
         Ok(())
     }
 }

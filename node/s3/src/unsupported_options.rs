@@ -17,7 +17,7 @@ pub(super) struct Wishes<'a> {
 /// The wishes of an input. The fields are called the same in all of them.
 macro_rules! wishes {
     ($input:expr) => {
-        $crate::wishes::Wishes {
+        $crate::unsupported_options::Wishes {
             acl: $input.acl.as_ref().map(|acl| acl.as_str()),
             grants: $input.grant_full_control.is_some()
                 || $input.grant_read.is_some()

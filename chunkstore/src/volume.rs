@@ -267,5 +267,4 @@ fn check(hash: &ChunkHash, at: &Location, stored: Bytes) -> Result<Bytes, ReadEr
 }
 
 #[cfg(test)]
-#[path = "volume_test.rs"]
 mod tests;

@@ -13,7 +13,7 @@ use yunbase_base::call::{
     TokenVerifier,
 };
 use yunbase_base::clock::Clock;
-use yunbase_base::seal::Seal;
+use yunbase_base::signed_token::TokenSigner;
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::Recorder;
@@ -44,7 +44,7 @@ impl StandIn {
             files: None,
             transfers: None,
             functions: None,
-            tickets: Tickets::new(Seal::fixed([9; 32]), &Default::default()),
+            tickets: Tickets::new(TokenSigner::fixed([9; 32]), &Default::default()),
             large_requests: Arc::new(LargeRequests::start().expect("threads")),
             recorder: Arc::new(Recorder::new(1)),
             clock: Arc::new(Frozen(NOW_UNIX_MS)),

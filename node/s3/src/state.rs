@@ -18,7 +18,7 @@ pub(super) const REGION: &str = "us-east-1";
 
 /// Files as buckets of S3: environments are buckets, paths are keys.
 #[derive(Clone)]
-pub struct S3Door {
+pub struct S3Service {
     pub(super) files: Files,
     pub(super) keyring: Keyring,
     pub(super) map: SharedMap,
@@ -26,7 +26,7 @@ pub struct S3Door {
     downloads: Arc<Semaphore>,
 }
 
-impl S3Door {
+impl S3Service {
     /// A door to `files` for the keys of `keys`; `map` lists the environments.
     pub fn new(
         files: Files,

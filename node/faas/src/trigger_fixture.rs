@@ -20,7 +20,7 @@ use yunbase_base::clock::Clock;
 use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
 use yunbase_base::leadership::{GroupLog, Lead, Led};
 use yunbase_base::system_store::{Scope, SystemStore};
-use yunbase_base::testing::{Bed as Documents, ENV, OTHER_ENV};
+use yunbase_base::testing::{ENV, Fixture as Documents, OTHER_ENV};
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
 
@@ -30,7 +30,7 @@ use crate::background::Background;
 pub(super) const START_MS: i64 = 1_767_225_600_000;
 
 /// One database, and the time.
-pub(super) struct Bed {
+pub(super) struct Fixture {
     documents: Arc<Documents>,
     news: watch::Sender<u64>,
     began: Instant,
@@ -42,7 +42,7 @@ pub(super) struct Bed {
     pub(super) trimmed_to: Mutex<Position>,
 }
 
-impl Bed {
+impl Fixture {
     pub(super) fn new() -> Arc<Self> {
         Arc::new(Self {
             documents: Documents::new(),
@@ -92,7 +92,7 @@ pub(super) fn scope(env: &str) -> Scope {
     }
 }
 
-impl Execute for Bed {
+impl Execute for Fixture {
     fn execute(&self, call: Call) -> CallFuture {
         self.calls.fetch_add(1, Ordering::Relaxed);
         let is_read = call.op.is_read();
@@ -104,13 +104,13 @@ impl Execute for Bed {
     }
 }
 
-impl Clock for Bed {
+impl Clock for Fixture {
     fn now_unix_ms(&self) -> i64 {
         START_MS + self.began.elapsed().as_millis() as i64 + self.skew_ms.load(Ordering::Relaxed)
     }
 }
 
-impl GroupLog for Bed {
+impl GroupLog for Fixture {
     fn news(&self) -> watch::Receiver<u64> {
         self.news.subscribe()
     }
@@ -132,7 +132,7 @@ impl GroupLog for Bed {
 
 /// What one node believes.
 struct Belief {
-    bed: Arc<Bed>,
+    bed: Arc<Fixture>,
     leads: AtomicBool,
 }
 
@@ -171,7 +171,7 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn new(
-        bed: &Arc<Bed>,
+        bed: &Arc<Fixture>,
         functions: &Arc<Functions>,
         start: fn(Arc<Background>, watch::Receiver<bool>) -> BoxFuture<'static, ()>,
     ) -> Self {

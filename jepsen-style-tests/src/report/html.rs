@@ -42,7 +42,7 @@ pub(super) fn document(title: &str, body: &Markup, script: &str) -> String {
                 meta name="color-scheme" content="light dark";
                 link rel="icon" href="data:,";
                 title { (title) }
-                style { (PreEscaped(include_str!("page.css"))) }
+                style { (PreEscaped(include_str!("html/page.css"))) }
             }
             body {
                 main { (body) }
@@ -111,7 +111,7 @@ pub(super) fn page(run: &Run) -> String {
         script type="application/json" id="seconds" { (PreEscaped(seconds(run, &timeline))) }
     };
     let title = format!("{}: {}", verdict_word(run.verdict.validity).1, run.workload);
-    document(&title, &body, include_str!("page.js"))
+    document(&title, &body, include_str!("html/page.js"))
 }
 
 fn head(run: &Run) -> Markup {

@@ -12,12 +12,12 @@ use yunbase_net::peer_proto::{AttacksReport, SucceededAttack};
 
 /// The attacks of a node, and what came of them. Dropping it ends them.
 #[derive(Default)]
-pub(crate) struct Attacks {
+pub(crate) struct SandboxSelfTest {
     report: Arc<OnceLock<AttacksReport>>,
     task: Mutex<JoinSet<()>>,
 }
 
-impl Attacks {
+impl SandboxSelfTest {
     /// Has workers of this launcher attack, soon, in the background.
     pub(crate) fn begin(&self, launcher: Launcher) {
         let report = self.report.clone();

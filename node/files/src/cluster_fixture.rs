@@ -26,7 +26,7 @@ use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::cluster::records::{NodeRecord, SettingsRecord};
 use yunbase_base::system_store::Scope;
-use yunbase_base::testing::{Bed as Documents, ENV};
+use yunbase_base::testing::{ENV, Fixture as Documents};
 use yunbase_chunkstore::{Edges, Store, StoreOptions, initialize_disk};
 use yunbase_net::peer_proto::chunks_server::ChunksServer;
 
@@ -85,7 +85,7 @@ impl Edges for TurnedClock {
 }
 
 /// A node.
-pub struct BedNode {
+pub struct FixtureNode {
     pub(super) id: u64,
     pub files: Files,
     pub(super) dir: PathBuf,
@@ -95,9 +95,9 @@ pub struct BedNode {
 }
 
 /// A cluster.
-pub struct Bed {
+pub struct Fixture {
     pub clock: Arc<TurnedClock>,
-    pub nodes: Vec<BedNode>,
+    pub nodes: Vec<FixtureNode>,
     documents: Arc<Documents>,
     addresses: Arc<Mutex<HashMap<u64, SocketAddr>>>,
     folder: tempfile::TempDir,
@@ -105,7 +105,7 @@ pub struct Bed {
     disks: AtomicU64,
 }
 
-impl Bed {
+impl Fixture {
     /// A cluster of `count` nodes, with ids from 1.
     pub async fn new(count: u64) -> Self {
         let mut bed = Self {
@@ -165,7 +165,7 @@ impl Bed {
 
     /// Starts a node on a disk with what is in `from`, or on an empty one. Whoever is still at work on the disk of an earlier
     /// process, as no dead process is, has nothing to do with this one's.
-    async fn start(&self, id: u64, from: Option<&Path>) -> BedNode {
+    async fn start(&self, id: u64, from: Option<&Path>) -> FixtureNode {
         let number = self.disks.fetch_add(1, Ordering::Relaxed);
         let dir = self.folder.path().join(format!("disk-{number}"));
         if let Some(from) = from {
@@ -238,7 +238,7 @@ impl Bed {
         let server = tokio::spawn(async move {
             let _ = serving.await;
         });
-        BedNode {
+        FixtureNode {
             id,
             files,
             dir,
@@ -268,7 +268,7 @@ impl Bed {
     }
 
     /// Makes missing copies of everything, and tells what was found.
-    pub async fn audit(&self) -> crate::blobs::audit::VerifyReport {
+    pub async fn audit(&self) -> crate::blobs::replica_check::VerifyReport {
         let auditor = self.nodes[0].files.auditor();
         auditor
             .verify(ENV, false, |_| {})

@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use tempfile::TempDir;
 use tokio::net::TcpStream;
-use yunbase_auth::grpc::Door;
+use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::operators::Operators;
 use yunbase_base::call::Failure;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::system_store::{Scope, SystemStore};
-use yunbase_base::testing::{Bed as Documents, ENV};
+use yunbase_base::testing::{ENV, Fixture as Documents};
 use yunbase_files::testing::Stage;
 use yunbase_functions::Gateway;
 use yunbase_functions::limits::RunnerLimits;
@@ -28,8 +28,8 @@ use crate::engine::{Engine, EngineOptions};
 use crate::identity::Identities;
 use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
-use crate::others::Others;
 use crate::packages::Packages;
+use crate::peer_client::PeerClient;
 use crate::registry::Registry;
 use crate::runs::Runs;
 use crate::secrets::Secrets;
@@ -78,7 +78,7 @@ impl Kit {
         let secrets = Secrets::fixed([1; 32]);
         let registry = Registry::new(store.clone(), secrets.clone(), Arc::new(|_: &str| true));
         let nobody = |_: u64| Err("there is one node".to_owned());
-        let others = Arc::new(Others::new(1, SharedMap::default(), Arc::new(nobody)));
+        let others = Arc::new(PeerClient::new(1, SharedMap::default(), Arc::new(nobody)));
         let start = |_: String| -> BoxFuture<'static, Result<String, Failure>> {
             Box::pin(std::future::ready(Ok(String::new())))
         };
@@ -119,7 +119,7 @@ impl Kit {
 
     /// Its door, which knows these operators.
     pub fn service(&self, operators: Arc<Operators>) -> FunctionService {
-        let door = Door::new(Arc::new(self.documents.map()), operators);
-        FunctionService::new(self.calls.clone(), self.deployer.clone(), door)
+        let authenticator = Authenticator::new(Arc::new(self.documents.map()), operators);
+        FunctionService::new(self.calls.clone(), self.deployer.clone(), authenticator)
     }
 }

@@ -17,25 +17,25 @@ use s3s::dto::{
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::testing::ENV;
 use yunbase_consensus_types::GroupId;
-use yunbase_files::bed::{Bed, noise};
+use yunbase_files::cluster_fixture::{Fixture, noise};
 
 use super::*;
 use crate::limits::MD5_ETAG_BYTES_MAX;
-use crate::uploads::Surroundings;
+use crate::uploads::RequestContext;
 
 struct Stage {
-    pub door: S3Door,
-    _bed: Bed,
+    pub door: S3Service,
+    _bed: Fixture,
 }
 
 async fn stage() -> Stage {
-    let bed = Bed::new(1).await;
+    let bed = Fixture::new(1).await;
     let map = SharedMap::default();
     let mut known = ClusterMap::default();
     known.environments.insert(ENV.to_owned(), GroupId(1));
     map.set(known);
     let keys = Arc::new(map.clone());
-    let door = S3Door::new(bed.nodes[0].files.clone(), keys, map, bed.clock.clone());
+    let door = S3Service::new(bed.nodes[0].files.clone(), keys, map, bed.clock.clone());
     Stage { door, _bed: bed }
 }
 
@@ -46,8 +46,8 @@ fn asked() -> Asked {
     }
 }
 
-fn around() -> Surroundings {
-    Surroundings {
+fn around() -> RequestContext {
+    RequestContext {
         headers: HeaderMap::new(),
         trailers: None,
         arrival: Default::default(),

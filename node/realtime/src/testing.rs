@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use yunbase_base::call::{Failure, KeyDirectory, Retry};
 use yunbase_base::ejson::{Dialect, write_document};
 use yunbase_base::scan_threads::ScanThreads;
-use yunbase_base::seal::Seal;
+use yunbase_base::signed_token::TokenSigner;
 use yunbase_docdb_core::change_log::{Changes, ChangesError, Retention};
 use yunbase_docdb_core::memory::MemoryStore;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
@@ -33,7 +33,7 @@ pub(crate) const SEAL: [u8; 32] = [3; 32];
 pub(crate) const NOW_MS: i64 = 1_700_000_000_000;
 
 /// One group with one replica.
-pub struct Bed {
+pub struct Fixture {
     pub(crate) database: Database,
     log_index: AtomicU64,
     news: watch::Sender<u64>,
@@ -43,7 +43,7 @@ pub fn raw(document: &Document) -> RawDocumentBuf {
     RawDocumentBuf::try_from(document).unwrap()
 }
 
-impl Bed {
+impl Fixture {
     pub fn new() -> Arc<Self> {
         Self::keeping(Options::default().retention)
     }
@@ -152,7 +152,7 @@ impl Bed {
     }
 }
 
-impl ChangeSource for Bed {
+impl ChangeSource for Fixture {
     fn serves(&self) -> bool {
         true
     }
@@ -191,7 +191,7 @@ impl ChangeSource for Bed {
 }
 
 /// All environments in one group.
-pub(crate) struct OneGroup(pub(crate) Arc<Bed>);
+pub(crate) struct OneGroup(pub(crate) Arc<Fixture>);
 
 impl Sources for OneGroup {
     fn of_env(&self, env: &str) -> Result<(u32, Arc<dyn ChangeSource>), Failure> {
@@ -210,7 +210,7 @@ impl Sources for OneGroup {
 impl Realtime {
     /// Watches of the data in `bed` for whoever holds one of `keys`.
     pub fn over(
-        bed: &Arc<Bed>,
+        bed: &Arc<Fixture>,
         keys: Arc<dyn KeyDirectory>,
         limits: Limits,
         stop: watch::Receiver<bool>,
@@ -219,7 +219,7 @@ impl Realtime {
             Arc::new(OneGroup(bed.clone())),
             Arc::new(KeysOnly(keys.clone())),
             keys,
-            Seal::fixed(SEAL),
+            TokenSigner::fixed(SEAL),
             limits,
             ScanThreads::new(),
             stop,

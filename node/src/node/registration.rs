@@ -24,7 +24,7 @@ const FOUNDING_PAUSE: Duration = Duration::from_millis(100);
 
 /// Writes down what the cluster must know of this node and what its configuration asks for; repeats until done.
 #[allow(clippy::too_many_arguments)] // Called once; a struct would only rename the arguments.
-pub(super) async fn write_down(
+pub(super) async fn register(
     store: ClusterStore,
     auth: Arc<Auth>,
     operators: Arc<Operators>,
@@ -35,7 +35,7 @@ pub(super) async fn write_down(
     disks: ChunkDisks,
 ) {
     loop {
-        match try_write_down(
+        match try_register(
             &store, &auth, &operators, &map, &identity, &data, &config, &disks,
         )
         .await
@@ -51,7 +51,7 @@ pub(super) async fn write_down(
 }
 
 #[allow(clippy::too_many_arguments)] // Called once; a struct would only rename the arguments.
-async fn try_write_down(
+async fn try_register(
     store: &ClusterStore,
     auth: &Auth,
     operators: &Operators,

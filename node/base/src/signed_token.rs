@@ -26,17 +26,17 @@ pub enum Kind {
     Download = 3,
     /// Right to write one file.
     Upload = 4,
-    /// Key for what one upload of chunks may name. Used for [`Seal::key`] alone: a code would tell half of it.
+    /// Key for what one upload of chunks may name. Used for [`TokenSigner::key`] alone: a code would tell half of it.
     Chunks = 5,
     /// Key for what a function asks of its cluster.
     FunctionKey = 6,
-    /// Key that the secrets of functions are encrypted with. Used for [`Seal::key`] alone.
+    /// Key that the secrets of functions are encrypted with. Used for [`TokenSigner::key`] alone.
     FunctionSecret = 7,
 }
 
 /// Seals texts and opens them.
 #[derive(Clone)]
-pub struct Seal(Source);
+pub struct TokenSigner(Source);
 
 #[derive(Clone)]
 enum Source {
@@ -45,7 +45,7 @@ enum Source {
     Fixed([u8; 32]),
 }
 
-impl Seal {
+impl TokenSigner {
     /// With the key of the cluster whose map this is.
     pub fn of_cluster(map: SharedMap) -> Self {
         Self(Source::Cluster(map))
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn only_what_was_sealed_opens_and_only_for_its_purpose() {
-        let seal = Seal::fixed([7; 32]);
+        let seal = TokenSigner::fixed([7; 32]);
         let text = seal.seal(Kind::Ticket, "demo", b"payload").unwrap();
         assert_eq!(
             seal.open(Kind::Ticket, "demo", &text).as_deref(),
@@ -125,7 +125,10 @@ mod tests {
         );
         assert_eq!(seal.open(Kind::QueryId, "demo", &text), None);
         assert_eq!(seal.open(Kind::Ticket, "other", &text), None);
-        assert_eq!(Seal::fixed([8; 32]).open(Kind::Ticket, "demo", &text), None);
+        assert_eq!(
+            TokenSigner::fixed([8; 32]).open(Kind::Ticket, "demo", &text),
+            None
+        );
         for at in 0..text.len() {
             let mut changed = text.clone().into_bytes();
             changed[at] = if changed[at] == b'A' { b'B' } else { b'A' };

@@ -16,7 +16,7 @@ use crate::record::FileRecord;
 
 /// Files, the addresses that open them, and who may do what.
 #[derive(Clone)]
-pub struct FileDoor {
+pub struct FileService {
     /// The files.
     pub files: Files,
     /// Addresses and tickets.
@@ -25,7 +25,7 @@ pub struct FileDoor {
     pub access: StorageAccess,
 }
 
-impl FileDoor {
+impl FileService {
     /// A door.
     pub fn new(files: Files, links: Links, access: StorageAccess) -> Arc<Self> {
         Arc::new(Self {
@@ -83,10 +83,10 @@ mod tests {
             env: "demo".to_owned(),
             request_id: "r".to_owned(),
         };
-        let path = FileDoor::path_of(&scope, "cloud://demo.any-bucket/a/b").unwrap();
+        let path = FileService::path_of(&scope, "cloud://demo.any-bucket/a/b").unwrap();
         assert_eq!(path.as_str(), "a/b");
         for bad in ["cloud://other.other/a", "cloud://demo.demo/../a", "a/b", ""] {
-            let refused = FileDoor::path_of(&scope, bad).unwrap_err();
+            let refused = FileService::path_of(&scope, bad).unwrap_err();
             assert_eq!(refused.code(), "INVALID_PARAM", "{bad}");
         }
     }

@@ -41,9 +41,9 @@ enum Protocol {
 
 /// How long the door waits for a request that takes longer than others: as long as what it has called may take.
 #[derive(Clone, Default)]
-pub(super) struct Patience(Arc<Mutex<Option<Instant>>>);
+pub(super) struct DeadlineExtension(Arc<Mutex<Option<Instant>>>);
 
-impl Patience {
+impl DeadlineExtension {
     /// Has the door wait until `until`.
     pub(super) fn extend(&self, until: Instant) {
         *self.0.lock() = Some(until);
@@ -83,14 +83,14 @@ struct Head {
 }
 
 /// The gateway's state with its permits.
-pub(super) struct Door {
+pub(super) struct Gateway {
     state: GatewayState,
     requests: Semaphore,
     body_memory: Arc<Semaphore>,
     outgoing: Outgoing,
 }
 
-impl Door {
+impl Gateway {
     pub(super) fn new(state: GatewayState) -> Self {
         Self {
             requests: Semaphore::new(state.limits.requests_in_flight_max),
@@ -103,7 +103,7 @@ impl Door {
     async fn serve(self: Arc<Self>, protocol: Protocol, request: Request) -> Response<Body> {
         let began = Instant::now();
         let (mut parts, body) = request.into_parts();
-        parts.extensions.insert(Patience::default());
+        parts.extensions.insert(DeadlineExtension::default());
         let request_id = head::request_id(&parts, self.state.limits.request_id_bytes_max);
         let head = Arc::new(Head {
             protocol,
@@ -137,7 +137,7 @@ impl Door {
     async fn access(self: Arc<Self>, request: Request) -> Response<Body> {
         let began = Instant::now();
         let (mut parts, body) = request.into_parts();
-        let patience = Patience::default();
+        let patience = DeadlineExtension::default();
         parts.extensions.insert(patience.clone());
         let (state, limits) = (&self.state, &self.state.limits);
         let request_id = head::request_id(&parts, limits.request_id_bytes_max);
@@ -183,7 +183,7 @@ impl Door {
                 outcome => outcome,
             }
         };
-        let patience = Patience::default();
+        let patience = DeadlineExtension::default();
         let admitted = Box::pin(self.bounded(request_id, deadline, &patience, work)).await;
         let outcome = match (admitted, &state.transfers) {
             (Ok(passage), Some(transfers)) => {
@@ -263,7 +263,7 @@ impl Door {
             }
         };
         let work = Box::pin(work);
-        let patience = head.parts.extensions.get::<Patience>();
+        let patience = head.parts.extensions.get::<DeadlineExtension>();
         let patience = patience.cloned().unwrap_or_default();
         self.bounded(&head.request_id, head.deadline, &patience, work)
             .await
@@ -274,7 +274,7 @@ impl Door {
         &self,
         request_id: &str,
         deadline: Instant,
-        patience: &Patience,
+        patience: &DeadlineExtension,
         work: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
         let Ok(_permit) = self.requests.try_acquire() else {
@@ -315,22 +315,22 @@ impl Door {
 }
 
 /// `POST /admin`.
-pub(super) async fn admin(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+pub(super) async fn admin(State(door): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     door.serve(Protocol::Admin, request).await
 }
 
 /// `POST /web`.
-pub(super) async fn web(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+pub(super) async fn web(State(door): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     door.serve(Protocol::Web, request).await
 }
 
 /// Everything below `/v1/database`.
-pub(super) async fn rest(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+pub(super) async fn rest(State(door): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     door.serve(Protocol::Rest, request).await
 }
 
 /// Everything below `/v1/storages`.
-pub(super) async fn storages(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+pub(super) async fn storages(State(door): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     if storage::is_content(&request) {
         return door.pass(request).await;
     }
@@ -338,12 +338,18 @@ pub(super) async fn storages(State(door): State<Arc<Door>>, request: Request) ->
 }
 
 /// `/v1/functions/{name}`.
-pub(super) async fn functions(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+pub(super) async fn functions(
+    State(door): State<Arc<Gateway>>,
+    request: Request,
+) -> Response<Body> {
     door.serve(Protocol::Functions, request).await
 }
 
 /// Everything below `/http`.
-pub(super) async fn http_access(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
+pub(super) async fn http_access(
+    State(door): State<Arc<Gateway>>,
+    request: Request,
+) -> Response<Body> {
     door.access(request).await
 }
 

@@ -59,14 +59,14 @@ pub(crate) struct Prepared {
 }
 
 /// The other nodes.
-pub(crate) struct Others {
+pub(crate) struct PeerClient {
     node: u64,
     map: SharedMap,
     endpoints: EndpointFactory,
     channels: Mutex<HashMap<u64, Channel>>,
 }
 
-impl Others {
+impl PeerClient {
     pub(crate) fn new(node: u64, map: SharedMap, endpoints: EndpointFactory) -> Self {
         Self {
             node,
@@ -207,7 +207,7 @@ impl Others {
     }
 }
 
-impl Witnesses for Others {
+impl Witnesses for PeerClient {
     fn witnesses(&self) -> Option<Vec<u64>> {
         let is_known = self.map.get().nodes.contains_key(&self.node);
         is_known.then(|| self.nodes())
@@ -458,7 +458,7 @@ mod tests {
             let endpoint = Endpoint::from_shared(format!("http://{address}"));
             endpoint.map_err(|error| error.to_string())
         };
-        let others = Others::new(1, map, Arc::new(endpoint));
+        let others = PeerClient::new(1, map, Arc::new(endpoint));
         let call = call();
         let ran = timeout(Duration::from_secs(20), others.run(&call, "no Node.js"));
         ran.await.expect("no call hangs").unwrap_err()

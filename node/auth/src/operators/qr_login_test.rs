@@ -4,17 +4,17 @@ use std::sync::Arc;
 
 use yunbase_base::audit::record::Origin;
 use yunbase_base::roles::Role;
-use yunbase_base::testing::Bed;
+use yunbase_base::testing::Fixture;
 
 use super::limits::OperatorLimits;
-use super::scans::{Begun, Taken};
-use super::test_bed::{grant, node, origin};
+use super::qr_login::{Begun, Taken};
+use super::testing::{grant, node, origin};
 use super::{Operators, SignedIn};
 use crate::{AuthResult, Reason};
 
 /// Two nodes, and `root` who holds a phone that is signed in.
-async fn bed() -> (Arc<Bed>, Arc<Operators>, Arc<Operators>, SignedIn) {
-    let bed = Bed::new();
+async fn bed() -> (Arc<Fixture>, Arc<Operators>, Arc<Operators>, SignedIn) {
+    let bed = Fixture::new();
     let (here, there) = (node(&bed), node(&bed));
     here.newcomer(&bed, "root", vec![grant(Role::Owner, None)])
         .await;

@@ -10,7 +10,7 @@ use yunbase_base::call::Execute;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::roles::{Grant, Role};
-use yunbase_base::testing::Bed;
+use yunbase_base::testing::Fixture;
 
 use super::{OperatorLimits, Operators, SignedIn};
 use crate::audit::Audit;
@@ -20,7 +20,7 @@ use crate::testing::auth_node;
 pub const PASSWORD: &str = "correct horse battery";
 
 /// Operators as one node of `bed` sees them.
-pub fn node(bed: &Arc<Bed>) -> Arc<Operators> {
+pub fn node(bed: &Arc<Fixture>) -> Arc<Operators> {
     let execute: Arc<dyn Execute> = bed.clone();
     let timeout = Duration::from_secs(5);
     Arc::new(Operators::new(
@@ -50,7 +50,7 @@ pub fn grant(role: Role, env: Option<&str>) -> Grant {
 
 impl Operators {
     /// Adds an operator with [`PASSWORD`].
-    pub async fn newcomer(&self, bed: &Bed, name: &str, grants: Vec<Grant>) {
+    pub async fn newcomer(&self, bed: &Fixture, name: &str, grants: Vec<Grant>) {
         self.add(&origin(), &bed.map(), name, PASSWORD, grants)
             .await
             .unwrap();
