@@ -22,7 +22,7 @@ use yunbase_net::peer_proto::{
     PrepareFunctionsRequest, PrepareFunctionsResponse, ReadClockRequest, ReadClockResponse,
     RunFunctionRequest, RunFunctionResponse, SettleFunctionsRequest, SettleFunctionsResponse,
 };
-use yunbase_net::peers::EndpointFactory;
+use yunbase_net::peers::{EndpointFactory, PeerChannels};
 
 use crate::calls::Calls;
 use crate::cluster_clock::Witnesses;
@@ -58,12 +58,21 @@ pub(crate) struct Prepared {
     pub(crate) version: VersionRecord,
 }
 
+fn connect(endpoint: tonic::transport::Endpoint) -> Channel {
+    let endpoint = endpoint
+        .connect_timeout(CONNECT_TIMEOUT)
+        .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
+        .keep_alive_timeout(KEEPALIVE_TIMEOUT)
+        // So that the next call finds no connection to a machine that has vanished meanwhile.
+        .keep_alive_while_idle(true);
+    lanes::bulk_channel(&endpoint)
+}
+
 /// The other nodes.
 pub(crate) struct PeerClient {
     node: u64,
     map: SharedMap,
-    endpoints: EndpointFactory,
-    channels: Mutex<HashMap<u64, Channel>>,
+    channels: PeerChannels,
 }
 
 impl PeerClient {
@@ -71,8 +80,7 @@ impl PeerClient {
         Self {
             node,
             map,
-            endpoints,
-            channels: Mutex::default(),
+            channels: PeerChannels::new(endpoints, connect),
         }
     }
 
@@ -89,21 +97,7 @@ impl PeerClient {
     }
 
     fn client(&self, node: u64) -> Result<FunctionsClient<Channel>, String> {
-        let mut channels = self.channels.lock();
-        let channel = match channels.get(&node) {
-            Some(channel) => channel.clone(),
-            None => {
-                let endpoint = (self.endpoints)(node)?
-                    .connect_timeout(CONNECT_TIMEOUT)
-                    .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
-                    .keep_alive_timeout(KEEPALIVE_TIMEOUT)
-                    // So that the next call finds no connection to a machine that has vanished meanwhile.
-                    .keep_alive_while_idle(true);
-                let channel = lanes::bulk_channel(&endpoint);
-                channels.insert(node, channel.clone());
-                channel
-            }
-        };
+        let channel = self.channels.get(node)?;
         Ok(FunctionsClient::new(channel)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX))
@@ -132,7 +126,7 @@ impl PeerClient {
                 // Nothing has been sent where no connection could be made.
                 Err(status) if is_unsent(&status) => {
                     // It may be somewhere else by now.
-                    self.channels.lock().remove(&node);
+                    self.channels.forget(node);
                     reasons.push(format!("node {node} is unreachable"));
                 }
                 Err(status) => {
@@ -219,7 +213,7 @@ impl Witnesses for PeerClient {
             let answer = client.read_clock(ReadClockRequest {}).await;
             if answer.as_ref().is_err_and(is_unsent) {
                 // It may be somewhere else by now.
-                self.channels.lock().remove(&node);
+                self.channels.forget(node);
             }
             Some(answer.ok()?.into_inner().unix_ms)
         })

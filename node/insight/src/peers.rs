@@ -18,7 +18,7 @@ use yunbase_net::peer_proto::{
     CalledFunctionsRequest, CalledFunctionsResponse, CostlyQueriesRequest, CostlyQueriesResponse,
     NoticedRequest, NoticedResponse, StepsRequest, StepsResponse,
 };
-use yunbase_net::peers::EndpointFactory;
+use yunbase_net::peers::{EndpointFactory, PeerChannels};
 
 use crate::limits::{ASK_TIMEOUT, MESSAGE_BYTES_MAX};
 use crate::recorder::Recorder;
@@ -31,8 +31,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 pub struct InsightPeers {
     node: u64,
     map: SharedMap,
-    endpoints: EndpointFactory,
-    channels: Mutex<HashMap<u64, Channel>>,
+    channels: PeerChannels,
 }
 
 impl InsightPeers {
@@ -41,22 +40,14 @@ impl InsightPeers {
         Self {
             node,
             map,
-            endpoints,
-            channels: Mutex::default(),
+            channels: PeerChannels::new(endpoints, |endpoint| {
+                lanes::bulk_channel(&endpoint.connect_timeout(CONNECT_TIMEOUT))
+            }),
         }
     }
 
     fn client(&self, node: u64) -> Result<InsightClient<Channel>, String> {
-        let mut channels = self.channels.lock();
-        let channel = match channels.get(&node) {
-            Some(channel) => channel.clone(),
-            None => {
-                let endpoint = (self.endpoints)(node)?.connect_timeout(CONNECT_TIMEOUT);
-                let channel = lanes::bulk_channel(&endpoint);
-                channels.insert(node, channel.clone());
-                channel
-            }
-        };
+        let channel = self.channels.get(node)?;
         Ok(InsightClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX))
     }
 
@@ -75,7 +66,7 @@ impl InsightPeers {
                     Ok(Ok(answer)) => Some((node, answer.into_inner())),
                     Ok(Err(_)) | Err(_) => {
                         // It may be somewhere else by now, or the connection is to a machine that has vanished.
-                        self.channels.lock().remove(&node);
+                        self.channels.forget(node);
                         None
                     }
                 }

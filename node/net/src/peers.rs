@@ -1,11 +1,13 @@
-//! Addresses of the other nodes, and the check of their certificates on the peer port.
+//! Addresses of the other nodes, connections to them, and the check of their certificates on the peer port.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tonic::Status;
 use tonic::service::Interceptor;
-use tonic::transport::Endpoint;
 use tonic::transport::server::{TcpConnectInfo, TlsConnectInfo};
+use tonic::transport::{Channel, Endpoint};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus_types::NodeId;
 
@@ -96,6 +98,43 @@ impl PeerAddresses {
     }
 }
 
+/// One lazily connected channel for each peer.
+pub struct PeerChannels {
+    endpoints: EndpointFactory,
+    connect: Box<dyn Fn(Endpoint) -> Channel + Send + Sync>,
+    channels: Mutex<HashMap<NodeId, Channel>>,
+}
+
+impl PeerChannels {
+    /// Channels to `endpoints`. `connect` applies the caller's timeouts and must not block.
+    pub fn new(
+        endpoints: EndpointFactory,
+        connect: impl Fn(Endpoint) -> Channel + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            endpoints,
+            connect: Box::new(connect),
+            channels: Mutex::default(),
+        }
+    }
+
+    /// The channel to `node`. Fails if the node's address is unknown.
+    pub fn get(&self, node: NodeId) -> Result<Channel, String> {
+        let mut channels = self.channels.lock();
+        if let Some(channel) = channels.get(&node) {
+            return Ok(channel.clone());
+        }
+        let channel = (self.connect)((self.endpoints)(node)?);
+        channels.insert(node, channel.clone());
+        Ok(channel)
+    }
+
+    /// Drops the channel to `node` after a failure, so that the next call looks its address up again.
+    pub fn forget(&self, node: NodeId) {
+        self.channels.lock().remove(&node);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use yunbase_base::cluster::map::ClusterMap;
@@ -117,5 +156,28 @@ mod tests {
         let stranger = door.admit(&tonic::Extensions::new());
         let refused = stranger.expect_err("no certificate");
         assert_eq!(refused.code(), tonic::Code::Unauthenticated);
+    }
+
+    #[tokio::test]
+    async fn an_address_is_looked_up_again_only_after_a_failure() {
+        let lookups = Arc::new(Mutex::new(Vec::new()));
+        let seen = lookups.clone();
+        let endpoints = Arc::new(move |node| {
+            seen.lock().push(node);
+            match node {
+                9 => Err("unknown".to_owned()),
+                _ => Ok(Endpoint::from_static("http://127.0.0.1:1")),
+            }
+        });
+        let channels = PeerChannels::new(endpoints, |endpoint| endpoint.connect_lazy());
+        for node in [1, 2, 1] {
+            channels.get(node).unwrap();
+        }
+        channels.forget(1);
+        for node in [1, 2] {
+            channels.get(node).unwrap();
+        }
+        assert_eq!(channels.get(9).unwrap_err(), "unknown");
+        assert_eq!(*lookups.lock(), [1, 2, 1, 9]);
     }
 }

@@ -14,7 +14,7 @@ use yunbase_net::peer_proto::{
     ChunkBytes, ChunkState, FetchRequest, GetRequest, HaveRequest, OlderUploadsRequest, PinRequest,
     PutRequest, ReleaseRequest, UnnamedRequest, UnnamedResponse, UploadChunks,
 };
-use yunbase_net::peers::EndpointFactory;
+use yunbase_net::peers::{EndpointFactory, PeerChannels};
 
 use super::local::Got;
 
@@ -62,11 +62,9 @@ impl HolderError {
 
 /// Connections to all peers, each made when first needed.
 pub struct ChunkPeers {
-    endpoints: EndpointFactory,
-    connect: fn(&Endpoint) -> Channel,
     timeout: Duration,
     suspicion: Duration,
-    channels: Mutex<HashMap<u64, Channel>>,
+    channels: PeerChannels,
     /// Until when a node that failed is asked after all others.
     suspects: Mutex<HashMap<u64, Instant>>,
 }
@@ -81,11 +79,9 @@ impl ChunkPeers {
         suspicion: Duration,
     ) -> Self {
         Self {
-            endpoints,
-            connect,
             timeout,
             suspicion,
-            channels: Mutex::default(),
+            channels: PeerChannels::new(endpoints, move |endpoint| connect(&tuned(endpoint))),
             suspects: Mutex::default(),
         }
     }
@@ -109,16 +105,7 @@ impl ChunkPeers {
     }
 
     fn client(&self, node: u64) -> Result<ChunksClient<Channel>, HolderError> {
-        let mut channels = self.channels.lock();
-        let channel = match channels.get(&node) {
-            Some(channel) => channel.clone(),
-            None => {
-                let endpoint = (self.endpoints)(node).map_err(HolderError::Unreachable)?;
-                let channel = (self.connect)(&tuned(endpoint));
-                channels.insert(node, channel.clone());
-                channel
-            }
-        };
+        let channel = self.channels.get(node).map_err(HolderError::Unreachable)?;
         Ok(ChunksClient::new(channel)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX))
@@ -139,7 +126,7 @@ impl ChunkPeers {
         let attempts = async {
             match make(self.client(node)?).await {
                 Err(status) if status.code() == Code::Unavailable => {
-                    self.channels.lock().remove(&node);
+                    self.channels.forget(node);
                     make(self.client(node)?).await
                 }
                 outcome => outcome,
@@ -160,7 +147,7 @@ impl ChunkPeers {
             Err(HolderError::Unreachable(_)) => {
                 self.suspect(node);
                 // Perhaps the node has another address now.
-                self.channels.lock().remove(&node);
+                self.channels.forget(node);
             }
             Err(HolderError::Full | HolderError::Refused(_)) => {}
         }
