@@ -32,7 +32,11 @@ pub mod cli {
 pub mod cluster {
     pub use crate::directory;
     pub use yunbase_api::cluster::*;
-    pub use yunbase_base::cluster::{changes, map, placement, records, refresh, store};
+    pub use yunbase_base::cluster::{map, placement, records, refresh, store};
+
+    pub mod changes {
+        pub use yunbase_base::system_store::{Changes, Kept};
+    }
 
     pub mod founding {
         pub use crate::node::membership::{found, node_record};

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Failure, Retry};
-use yunbase_base::cluster::changes::{Changes, Kept};
 use yunbase_base::cluster::records::{KEYS, KeyRecord, TEMPORARY_KEY_LIFE_MAX};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::identity::random_id;
+use yunbase_base::system_store::{Changes, Kept};
 
 use crate::audit::Audit;
 

@@ -65,12 +65,12 @@ use yunbase_base::cluster::records::CLUSTER_ENV;
 
 use records::{AuthSettings, SETTINGS, SETTINGS_ID};
 use signing_keys::SigningKeys;
-use store::SystemStore;
+use store::AuthStore;
 use wechat::WechatClient;
 
 /// Login of all environments, as one node carries it out.
 pub struct Auth {
-    store: SystemStore,
+    store: AuthStore,
     map: SharedMap,
     clock: Arc<dyn Clock>,
     random: Arc<dyn Random>,
@@ -91,7 +91,7 @@ impl Auth {
         limits: AuthLimits,
     ) -> Result<Self, rustls::Error> {
         Ok(Self {
-            store: SystemStore::new(execute),
+            store: AuthStore::new(execute),
             map,
             clock,
             passwords: Passwords::new(&limits, random.clone()),

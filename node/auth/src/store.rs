@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use yunbase_base::call::{Execute, Failure, ReadLevel};
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::system_store::{self, Index, Layout, is_missing, record};
+use yunbase_base::system_store::{self, Index, Layout, or_empty, record};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 
 use crate::error::{AuthError, AuthResult};
@@ -43,9 +43,9 @@ impl Scope {
     }
 }
 
-/// Typed access to system collections.
+/// The common system store, with the deadline of each request and the errors of this crate.
 #[derive(Clone)]
-pub(super) struct SystemStore(system_store::SystemStore);
+pub(super) struct AuthStore(system_store::SystemStore);
 
 /// Which documents to read, and how many.
 #[derive(Debug, Default)]
@@ -60,7 +60,7 @@ pub(super) struct Search {
     pub limit: u64,
 }
 
-impl SystemStore {
+impl AuthStore {
     /// A store over `execute`.
     pub(super) fn new(execute: Arc<dyn Execute>) -> Self {
         // Each request brings its own time.
@@ -125,24 +125,10 @@ impl SystemStore {
         filter: Document,
         update: Document,
     ) -> AuthResult<Option<T>> {
-        let update = UpdateOp {
-            filter: raw(&filter)?,
-            update: raw(&update)?,
-            return_document: true,
-            ..UpdateOp::default()
-        };
-        let op = Op::Update {
-            collection: collection.to_owned(),
-            update,
-        };
-        match self.run(scope, &scope.env, op).await {
-            Ok(OpReply::Updated { document, .. }) => {
-                Ok(document.as_ref().map(record).transpose()?)
-            }
-            Ok(other) => Err(unexpected(&other)),
-            Err(failure) if is_missing(&failure) => Ok(None),
-            Err(failure) => Err(failure.into()),
-        }
+        let (store, within) = (self.0.until(scope.deadline), scope.within(&scope.env));
+        Ok(or_empty(
+            store.update(&within, collection, &filter, &update).await,
+        )?)
     }
 
     /// Puts a record in the place of the one with its `_id`, or adds it.
@@ -168,17 +154,10 @@ impl SystemStore {
         filter: Document,
         multi: bool,
     ) -> AuthResult<u64> {
-        let op = Op::Remove {
-            collection: collection.to_owned(),
-            filter: raw(&filter)?,
-            multi,
-        };
-        match self.run(scope, &scope.env, op).await {
-            Ok(OpReply::Removed { removed }) => Ok(removed),
-            Ok(other) => Err(unexpected(&other)),
-            Err(failure) if is_missing(&failure) => Ok(0),
-            Err(failure) => Err(failure.into()),
-        }
+        let (store, within) = (self.0.until(scope.deadline), scope.within(&scope.env));
+        Ok(or_empty(
+            store.remove(&within, collection, &filter, multi).await,
+        )?)
     }
 }
 

@@ -1,6 +1,5 @@
 //! The cluster map and the documents that it is built from.
 
-pub mod changes;
 pub mod map;
 pub mod placement;
 pub mod records;

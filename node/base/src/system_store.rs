@@ -3,6 +3,7 @@
 //! Every read is linearizable, so what one node has committed every node sees. Collections come to be when the first document is
 //! written, with the indexes that whoever owns them wants (`layout`); reading one that is not there finds nothing.
 
+mod changes;
 mod layout;
 
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use serde::de::DeserializeOwned;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_docdb_core::transaction::{ReadDocument, Transaction, WrittenDocument, fingerprint};
 
+pub use self::changes::{Changes, Kept};
 use crate::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
 pub use layout::{Index, Layout};
 use layout::{LaidOut, Layouts};
@@ -44,63 +46,6 @@ pub struct Page<T> {
     pub records: Vec<T>,
     /// Empty = this is the last.
     pub next: Vec<u8>,
-}
-
-/// A record, and its bytes for a commit to check that it is still so.
-#[derive(Debug, Clone)]
-pub struct Kept<T> {
-    /// The decoded record.
-    pub record: T,
-    bytes: RawDocumentBuf,
-}
-
-/// Changes that take place together, or not at all.
-#[derive(Default)]
-pub struct Changes(Transaction);
-
-impl Changes {
-    /// The record must still be as it was read.
-    pub fn expect<T>(&mut self, collection: &str, id: &str, kept: &Kept<T>) {
-        self.0.reads.push(ReadDocument {
-            collection: collection.to_owned(),
-            id: rawdoc! { "": id },
-            fingerprint: Some(fingerprint(&kept.bytes)),
-        });
-    }
-
-    /// There must be no such record.
-    pub fn expect_none(&mut self, collection: &str, id: &str) {
-        self.0.reads.push(ReadDocument {
-            collection: collection.to_owned(),
-            id: rawdoc! { "": id },
-            fingerprint: None,
-        });
-    }
-
-    /// Puts a record in the place of the one with this `_id`, or adds it.
-    pub fn put<T: Serialize>(
-        &mut self,
-        collection: &str,
-        id: &str,
-        record: &T,
-    ) -> Result<(), Failure> {
-        self.write(collection, id, Some(raw(record)?));
-        Ok(())
-    }
-
-    /// Removes the record with this `_id`.
-    pub fn remove(&mut self, collection: &str, id: &str) {
-        self.write(collection, id, None);
-    }
-
-    fn write(&mut self, collection: &str, id: &str, document: Option<RawDocumentBuf>) {
-        self.0.writes.push(WrittenDocument {
-            collection: collection.to_owned(),
-            id: rawdoc! { "": id },
-            document,
-            is_replacement: true,
-        });
-    }
 }
 
 impl SystemStore {
@@ -218,15 +163,66 @@ impl SystemStore {
         find: FindOp,
         level: ReadLevel,
     ) -> Result<(Vec<RawDocumentBuf>, Vec<u8>), Failure> {
+        or_empty(self.find_existing(scope, collection, find, level).await)
+    }
+
+    /// The same as [`Self::find`], but a missing collection is an error.
+    pub(crate) async fn find_existing(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        find: FindOp,
+        level: ReadLevel,
+    ) -> Result<(Vec<RawDocumentBuf>, Vec<u8>), Failure> {
         let op = Op::Find {
             collection: collection.to_owned(),
             find,
         };
-        match self.run_at(scope, op, level).await {
-            Ok(OpReply::Found { documents, next }) => Ok((documents, next)),
-            Ok(_) => Err(unexpected()),
-            Err(failure) if is_missing(&failure) => Ok((Vec::new(), Vec::new())),
-            Err(failure) => Err(failure),
+        match self.run_at(scope, op, level).await? {
+            OpReply::Found { documents, next } => Ok((documents, next)),
+            _ => Err(unexpected()),
+        }
+    }
+
+    /// Updates the first record that matches and returns the result. A missing collection is an error.
+    pub async fn update<T: DeserializeOwned>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        filter: &Document,
+        update: &Document,
+    ) -> Result<Option<T>, Failure> {
+        let op = Op::Update {
+            collection: collection.to_owned(),
+            update: UpdateOp {
+                filter: raw(filter)?,
+                update: raw(update)?,
+                return_document: true,
+                ..UpdateOp::default()
+            },
+        };
+        match self.run(scope, op).await? {
+            OpReply::Updated { document, .. } => document.as_ref().map(record).transpose(),
+            _ => Err(unexpected()),
+        }
+    }
+
+    /// Removes the first record that matches, or all with `multi`, and returns how many. A missing collection is an error.
+    pub async fn remove(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        filter: &Document,
+        multi: bool,
+    ) -> Result<u64, Failure> {
+        let op = Op::Remove {
+            collection: collection.to_owned(),
+            filter: raw(filter)?,
+            multi,
+        };
+        match self.run(scope, op).await? {
+            OpReply::Removed { removed } => Ok(removed),
+            _ => Err(unexpected()),
         }
     }
 
@@ -241,11 +237,7 @@ impl SystemStore {
             collection: collection.to_owned(),
             documents: vec![raw(record)?],
         };
-        match self.run_creating(scope, &[collection], op).await {
-            Ok(_) => Ok(true),
-            Err(failure) if failure.code == "DATABASE_DUPLICATE_WRITE" => Ok(false),
-            Err(failure) => Err(failure),
-        }
+        inserted(self.run_creating(scope, &[collection], op).await)
     }
 
     /// Puts a record in the place of the one that matches; `false` when none does, unless it may be added.
@@ -282,29 +274,15 @@ impl SystemStore {
         collection: &str,
         filter: Document,
     ) -> Result<(), Failure> {
-        let op = Op::Remove {
-            collection: collection.to_owned(),
-            filter: raw(&filter)?,
-            multi: true,
-        };
-        match self.run(scope, op).await {
-            Err(failure) if !is_missing(&failure) => Err(failure),
-            _ => Ok(()),
-        }
+        or_empty(self.remove(scope, collection, &filter, true).await).map(drop)
     }
 
     /// Carries out all of `changes`; `false`, and nothing has happened, when something is not as they expect it to be.
     pub async fn commit(&self, scope: &Scope, changes: Changes) -> Result<bool, Failure> {
-        let mut collections: Vec<String> = changes.0.collections().map(str::to_owned).collect();
-        collections.sort();
-        collections.dedup();
+        let collections = changes.collections();
         let names: Vec<&str> = collections.iter().map(String::as_str).collect();
-        let op = Op::Commit(Box::new(changes.0));
-        match self.run_creating(scope, &names, op).await {
-            Ok(_) => Ok(true),
-            Err(failure) if failure.code == "DATABASE_TRANSACTION_CONFLICT" => Ok(false),
-            Err(failure) => Err(failure),
-        }
+        let op = changes.into_commit();
+        committed(self.run_creating(scope, &names, op).await)
     }
 
     /// Puts `record` in the place of `kept`; `None`, and nothing has happened, when that is no longer as it was read.
@@ -318,8 +296,8 @@ impl SystemStore {
     ) -> Result<Option<Kept<T>>, Failure> {
         let bytes = raw(&record)?;
         let mut changes = Changes::default();
-        changes.expect(collection, id, kept);
-        changes.write(collection, id, Some(bytes.clone()));
+        changes.expect_id(collection, id, kept);
+        changes.put(collection, id, &record)?;
         let is_put = self.commit(scope, changes).await?;
         Ok(is_put.then_some(Kept { record, bytes }))
     }
@@ -371,4 +349,28 @@ pub fn unexpected() -> Failure {
         "unexpected reply type from the database",
         Retry::SameSequence,
     )
+}
+
+/// Treats a missing collection as an empty one.
+pub fn or_empty<T: Default>(outcome: Result<T, Failure>) -> Result<T, Failure> {
+    match outcome {
+        Err(failure) if is_missing(&failure) => Ok(T::default()),
+        outcome => outcome,
+    }
+}
+
+/// Whether an insert took effect; `false` if the `_id` exists.
+pub(crate) fn inserted(outcome: Result<OpReply, Failure>) -> Result<bool, Failure> {
+    match outcome {
+        Err(failure) if failure.code == "DATABASE_DUPLICATE_WRITE" => Ok(false),
+        outcome => outcome.map(|_| true),
+    }
+}
+
+/// Whether a commit took effect; `false` if something that it had read has changed.
+pub(crate) fn committed(outcome: Result<OpReply, Failure>) -> Result<bool, Failure> {
+    match outcome {
+        Err(failure) if failure.code == "DATABASE_TRANSACTION_CONFLICT" => Ok(false),
+        outcome => outcome.map(|_| true),
+    }
 }

@@ -171,7 +171,7 @@ impl Deployer {
         };
         let mut commit = Changes::default();
         // It must not be forgotten in this moment.
-        commit.expect(VERSIONS, &id, &version);
+        commit.expect_id(VERSIONS, &id, &version);
         let position = (self.0.position)(scope.env.clone()).await?;
         self.put_live(scope, &live, &before, &position, &mut commit)
             .await?;
@@ -207,7 +207,7 @@ impl Deployer {
         }
         check_all_variables(&function)?;
         let mut commit = Changes::default();
-        commit.expect(FUNCTIONS, name, &kept);
+        commit.expect_id(FUNCTIONS, name, &kept);
         commit.put(FUNCTIONS, name, &function)?;
         let live = Live { function, version };
         self.put_in_place(scope, std::slice::from_ref(&live), Some(commit))
@@ -222,7 +222,7 @@ impl Deployer {
             return Ok(false);
         };
         let mut commit = Changes::default();
-        commit.expect(FUNCTIONS, name, kept);
+        commit.expect_id(FUNCTIONS, name, kept);
         commit.remove(FUNCTIONS, name);
         for version in self.versions(scope, name).await? {
             commit.remove(VERSIONS, &version.id);
@@ -451,7 +451,7 @@ impl Deployer {
                         "function `{name}` does not exist yet; its first deploy requires a package"
                     ))
                 })?;
-                commit.expect(VERSIONS, &live_id, &live);
+                commit.expect_id(VERSIONS, &live_id, &live);
                 live.record
             }
         };
@@ -483,7 +483,7 @@ impl Deployer {
     ) -> Result<(), Failure> {
         let name = &live.function.name;
         match &before.function {
-            Some(kept) => commit.expect(FUNCTIONS, name, kept),
+            Some(kept) => commit.expect_id(FUNCTIONS, name, kept),
             None => commit.expect_none(FUNCTIONS, name),
         }
         commit.put(FUNCTIONS, name, &live.function)?;

@@ -71,7 +71,7 @@ impl Files {
         let pinned = blobs.begin();
         self.pin_content(pinned.upload(), &file.content).await?;
         let mut changes = Changes::default();
-        changes.expect(DELETED_FILES, version, &kept);
+        changes.expect_id(DELETED_FILES, version, &kept);
         changes.expect_none(FILES, &file.path);
         changes.remove(DELETED_FILES, version);
         changes.put(FILES, &file.path, &file)?;

@@ -221,7 +221,7 @@ impl Files {
                 file: kept.record.clone(),
             };
             let mut changes = Changes::default();
-            changes.expect(FILES, path.as_str(), &kept);
+            changes.expect_id(FILES, path.as_str(), &kept);
             changes.remove(FILES, path.as_str());
             if !self.inner.limits.retention.is_zero() {
                 changes.put(DELETED_FILES, &deleted.id, &deleted)?;
@@ -362,7 +362,7 @@ impl Files {
                 (None, Condition::Absent) => changes.expect_none(FILES, path),
                 (Some(_), Condition::Absent) => return Err(StorageError::Exists(path.to_owned())),
                 (Some(kept), _) if holds(condition, &kept.record) => {
-                    changes.expect(FILES, path, &kept);
+                    changes.expect_id(FILES, path, &kept);
                 }
                 _ => return Err(StorageError::ConditionFailed(path.to_owned())),
             }

@@ -227,7 +227,7 @@ impl Files {
         let found = store.get::<UploadRecord>(scope, UPLOADS, upload).await?;
         let gone = || StorageError::NoSuchUpload(upload.to_owned());
         let mut changes = Changes::default();
-        changes.expect(UPLOADS, upload, &found.ok_or_else(gone)?);
+        changes.expect_id(UPLOADS, upload, &found.ok_or_else(gone)?);
         changes.remove(UPLOADS, upload);
         // Nothing ever changes an upload but its end.
         if !store.commit(scope, changes).await? {
@@ -298,7 +298,7 @@ impl Files {
                 return made.ok_or_else(|| StorageError::NoSuchUpload(upload.to_owned()));
             };
             put?;
-            changes.expect(UPLOADS, upload, &begun);
+            changes.expect_id(UPLOADS, upload, &begun);
             changes.remove(UPLOADS, upload);
             if store.commit(scope, changes).await? {
                 return Ok(file);

@@ -4,11 +4,11 @@
 
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::Failure;
-use yunbase_base::cluster::changes::Changes;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord, KEYS, KeyRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::collections::check_env_name;
+use yunbase_base::system_store::Changes;
 
 /// Creates an environment unless it exists; says whether it did and where the environment lives. An entry of the audit log
 /// becomes part of the commit that creates it.

@@ -7,12 +7,12 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::audit::Audit;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Failure, Retry};
-use yunbase_base::cluster::changes::Changes;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{
     NODES, NodeRecord, REMOVED_NODES, RemovedNode, SETTINGS, SETTINGS_ID, SettingsRecord,
 };
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::system_store::Changes;
 use yunbase_consensus::GroupId;
 use yunbase_net::peer_proto::membership_server::Membership;
 use yunbase_net::peer_proto::{

@@ -14,11 +14,11 @@ use std::time::Duration;
 use tokio::sync::watch;
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::Failure;
-use yunbase_base::cluster::changes::{Changes, Kept};
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::cluster::placement::{Candidate, place, voters_to_be};
 use yunbase_base::cluster::records::{NODES, NodeRecord, REMOVED_NODES, RemovedNode};
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::system_store::{Changes, Kept};
 use yunbase_consensus::{GroupId, NodeId};
 use yunbase_router::Router;
 

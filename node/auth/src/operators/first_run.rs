@@ -14,9 +14,9 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use yunbase_base::audit::record::{Act, Origin};
-use yunbase_base::cluster::changes::{Changes, Kept};
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::durable_file;
+use yunbase_base::system_store::{Changes, Kept};
 
 use super::access::by_operator;
 use super::manage::{OWNER, check_name, check_password};

@@ -5,8 +5,8 @@
 use bson::doc;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::KeyDirectory;
-use yunbase_base::cluster::changes::{Changes, Kept};
 use yunbase_base::roles::{Grant, LAST_OWNER, Role};
+use yunbase_base::system_store::{Changes, Kept};
 
 use super::limits::OperatorLimits;
 use super::records::{OPERATOR_SETUP, OPERATORS, OperatorRecord, SETUP_ID};

@@ -116,7 +116,7 @@ async fn the_last_owner_stays_whoever_else_tries_at_the_same_time() {
         .await
         .unwrap();
     two.remove(&origin(), "second").await.unwrap();
-    let mut changes = yunbase_base::cluster::changes::Changes::default();
+    let mut changes = yunbase_base::system_store::Changes::default();
     for owner in first.iter().filter(|known| known.record.is_owner()) {
         changes.expect(OPERATORS, owner).unwrap();
     }

@@ -13,7 +13,7 @@ use std::net::IpAddr;
 use bson::doc;
 use tokio::time::{Instant, sleep, timeout_at};
 use yunbase_base::audit::record::{Act, Origin};
-use yunbase_base::cluster::changes::{Changes, Kept};
+use yunbase_base::system_store::{Changes, Kept};
 
 use super::access::{Operator, by_operator};
 use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS, OPERATORS, ScanAnswer, ScanRecord};

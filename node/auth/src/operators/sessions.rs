@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use bson::doc;
 use yunbase_base::audit::record::{Act, Origin};
-use yunbase_base::cluster::changes::{Changes, Kept};
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::system_store::{Changes, Kept};
 
 use super::access::{Operator, by_operator};
 use super::records::{OPERATOR_SESSIONS, OPERATORS, OperatorRecord, OperatorSession};

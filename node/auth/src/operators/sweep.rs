@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bson::{Document, doc};
 use tokio::sync::watch;
-use yunbase_base::cluster::changes::Kept;
 use yunbase_base::leadership::Lead;
+use yunbase_base::system_store::Kept;
 use yunbase_consensus_types::GroupId;
 
 use super::Operators;

@@ -1,62 +1,42 @@
-//! The cluster's documents, read and written through the same router as everybody's.
+//! The [`SystemStore`] bound to environment `_cluster`.
+//!
+//! Only [`ClusterStore::commit`] creates collections here. Other writes to a missing collection fail, which is how a node
+//! learns that the cluster has not been bootstrapped yet.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use bson::{Document, RawDocumentBuf, rawdoc};
+use bson::{Document, RawDocumentBuf, doc};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_docdb_core::op::{FindOp, Op};
 
-use super::changes::{Changes, Kept};
 use super::records::CLUSTER_ENV;
 use crate::audit::record::{CLUSTER_AUDIT, index_by_time};
-use crate::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
+use crate::call::{Execute, Failure, ReadLevel};
 use crate::identity::random_id;
+use crate::system_store::{
+    Changes, Kept, Layout, Scope, SystemStore, committed, inserted, is_missing, or_empty, raw,
+    record,
+};
 
 /// Typed access to environment `_cluster`.
 #[derive(Clone)]
-pub struct ClusterStore {
-    execute: Arc<dyn Execute>,
-    timeout: Duration,
-}
+pub struct ClusterStore(SystemStore);
 
 impl ClusterStore {
     /// A store over `execute`; each call waits at most `timeout`.
     pub fn new(execute: Arc<dyn Execute>, timeout: Duration) -> Self {
-        Self { execute, timeout }
-    }
-
-    async fn call(&self, op: Op) -> Result<OpReply, Failure> {
-        self.call_at(ReadLevel::Linearizable, op).await
-    }
-
-    async fn call_at(&self, read_level: ReadLevel, op: Op) -> Result<OpReply, Failure> {
-        self.execute
-            .execute(Call {
-                caller: Caller::System,
-                env: CLUSTER_ENV.to_owned(),
-                op,
-                session: None,
-                read_level,
-                deadline: Instant::now() + self.timeout,
-                request_id: random_id(),
-            })
-            .await
+        Self(SystemStore::new(
+            execute,
+            timeout,
+            Arc::new(|_| Layout::default()),
+        ))
     }
 
     /// Creates a collection unless it exists.
     pub async fn ensure_collection(&self, collection: &str) -> Result<(), Failure> {
-        match self
-            .call(Op::CreateCollection {
-                collection: collection.to_owned(),
-            })
-            .await
-        {
-            Ok(_) => Ok(()),
-            Err(failure) if failure.code == "DATABASE_COLLECTION_ALREADY_EXIST" => Ok(()),
-            Err(failure) => Err(failure),
-        }
+        self.0.create(&scope(), collection).await
     }
 
     /// Inserts a record; `false` when one with its `_id` exists already.
@@ -65,18 +45,11 @@ impl ClusterStore {
         collection: &str,
         record: &T,
     ) -> Result<bool, Failure> {
-        let document = raw(record)?;
-        match self
-            .call(Op::Insert {
-                collection: collection.to_owned(),
-                documents: vec![document],
-            })
-            .await
-        {
-            Ok(_) => Ok(true),
-            Err(failure) if failure.code == "DATABASE_DUPLICATE_WRITE" => Ok(false),
-            Err(failure) => Err(failure),
-        }
+        let op = Op::Insert {
+            collection: collection.to_owned(),
+            documents: vec![raw(record)?],
+        };
+        inserted(self.0.run(&scope(), op).await)
     }
 
     /// Records that match `filter`, at most a page of them.
@@ -85,20 +58,8 @@ impl ClusterStore {
         collection: &str,
         filter: Document,
     ) -> Result<Vec<T>, Failure> {
-        let find = FindOp {
-            filter: raw(&filter)?,
-            ..FindOp::default()
-        };
-        match self
-            .call(Op::Find {
-                collection: collection.to_owned(),
-                find,
-            })
-            .await?
-        {
-            OpReply::Found { documents, .. } => documents.iter().map(record).collect(),
-            other => Err(unexpected(&other)),
-        }
+        let found = self.documents(ReadLevel::Linearizable, collection, &filter);
+        found.await?.iter().map(record).collect()
     }
 
     /// Records that match `filter`, at most a page of them, each as it must still be for [`ClusterStore::commit`]. None
@@ -118,20 +79,25 @@ impl ClusterStore {
         collection: &str,
         filter: Document,
     ) -> Result<Vec<Kept<T>>, Failure> {
+        let found = or_empty(self.documents(read_level, collection, &filter).await)?;
+        found.into_iter().map(Kept::of).collect()
+    }
+
+    async fn documents(
+        &self,
+        level: ReadLevel,
+        collection: &str,
+        filter: &Document,
+    ) -> Result<Vec<RawDocumentBuf>, Failure> {
         let find = FindOp {
-            filter: raw(&filter)?,
+            filter: raw(filter)?,
             ..FindOp::default()
         };
-        let op = Op::Find {
-            collection: collection.to_owned(),
-            find,
-        };
-        match self.call_at(read_level, op).await {
-            Ok(OpReply::Found { documents, .. }) => documents.into_iter().map(Kept::of).collect(),
-            Ok(other) => Err(unexpected(&other)),
-            Err(failure) if is_missing(&failure) => Ok(Vec::new()),
-            Err(failure) => Err(failure),
-        }
+        let (documents, _) = self
+            .0
+            .find_existing(&scope(), collection, find, level)
+            .await?;
+        Ok(documents)
     }
 
     /// The record with `id`, likewise.
@@ -140,7 +106,7 @@ impl ClusterStore {
         collection: &str,
         id: &str,
     ) -> Result<Option<Kept<T>>, Failure> {
-        let found = self.kept(collection, bson::doc! { "_id": id }).await?;
+        let found = self.kept(collection, doc! { "_id": id }).await?;
         Ok(found.into_iter().next())
     }
 
@@ -150,7 +116,7 @@ impl ClusterStore {
         collection: &str,
         id: &str,
     ) -> Result<Option<T>, Failure> {
-        let filter = bson::doc! { "_id": id };
+        let filter = doc! { "_id": id };
         let found = self.kept_at(ReadLevel::Stale, collection, filter).await?;
         Ok(found.into_iter().next().map(|kept: Kept<T>| kept.record))
     }
@@ -159,25 +125,23 @@ impl ClusterStore {
     /// expect it to be. Makes collections that are missing.
     pub async fn commit(&self, changes: Changes) -> Result<bool, Failure> {
         let collections = changes.collections();
-        let op = Op::Commit(Box::new(changes.into_transaction()));
-        let outcome = match self.call(op.clone()).await {
+        let (scope, op) = (scope(), changes.into_commit());
+        let outcome = match self.0.run(&scope, op.clone()).await {
             Err(failure) if is_missing(&failure) => {
                 for collection in collections {
                     self.ensure_collection(&collection).await?;
                     if collection == CLUSTER_AUDIT {
                         let index = index_by_time();
-                        self.call(Op::CreateIndex { collection, index }).await?;
+                        self.0
+                            .run(&scope, Op::CreateIndex { collection, index })
+                            .await?;
                     }
                 }
-                self.call(op).await
+                self.0.run(&scope, op).await
             }
             outcome => outcome,
         };
-        match outcome {
-            Ok(_) => Ok(true),
-            Err(failure) if failure.code == "DATABASE_TRANSACTION_CONFLICT" => Ok(false),
-            Err(failure) => Err(failure),
-        }
+        committed(outcome)
     }
 
     /// Changes the one record with `id` and returns it as it is then; `None` when there is none.
@@ -187,81 +151,25 @@ impl ClusterStore {
         id: impl Into<bson::Bson>,
         update: Document,
     ) -> Result<Option<T>, Failure> {
-        let update = UpdateOp {
-            filter: raw(&bson::doc! { "_id": id.into() })?,
-            update: raw(&update)?,
-            return_document: true,
-            ..UpdateOp::default()
-        };
-        match self
-            .call(Op::Update {
-                collection: collection.to_owned(),
-                update,
-            })
-            .await?
-        {
-            OpReply::Updated { document, .. } => document.as_ref().map(record).transpose(),
-            other => Err(unexpected(&other)),
-        }
+        let filter = doc! { "_id": id.into() };
+        self.0.update(&scope(), collection, &filter, &update).await
     }
 
     /// Removes the record with `id`; says whether there was one.
     pub async fn remove(&self, collection: &str, id: &str) -> Result<bool, Failure> {
-        let removed = self.remove_matching(collection, rawdoc! { "_id": id }, false);
-        Ok(removed.await? > 0)
+        let filter = doc! { "_id": id };
+        Ok(self.0.remove(&scope(), collection, &filter, false).await? > 0)
     }
 
     /// Removes all records that match `filter`; says how many there were.
     pub async fn remove_all(&self, collection: &str, filter: Document) -> Result<u64, Failure> {
-        self.remove_matching(collection, raw(&filter)?, true).await
-    }
-
-    async fn remove_matching(
-        &self,
-        collection: &str,
-        filter: RawDocumentBuf,
-        multi: bool,
-    ) -> Result<u64, Failure> {
-        let op = Op::Remove {
-            collection: collection.to_owned(),
-            filter,
-            multi,
-        };
-        match self.call(op).await? {
-            OpReply::Removed { removed } => Ok(removed),
-            other => Err(unexpected(&other)),
-        }
+        self.0.remove(&scope(), collection, &filter, true).await
     }
 }
 
-pub(super) fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
-    bson::serialize_to_raw_document_buf(record).map_err(|error| {
-        Failure::new(
-            "SYS_ERR",
-            format!("failed to encode a cluster record: {error}"),
-            Retry::Never,
-        )
-    })
-}
-
-pub(super) fn record<T: DeserializeOwned>(document: &RawDocumentBuf) -> Result<T, Failure> {
-    bson::deserialize_from_slice(document.as_bytes()).map_err(|error| {
-        Failure::new(
-            "SYS_ERR",
-            format!("failed to decode a cluster record: {error}"),
-            Retry::Never,
-        )
-    })
-}
-
-fn is_missing(failure: &Failure) -> bool {
-    failure.code == "DATABASE_COLLECTION_NOT_EXIST"
-}
-
-fn unexpected(reply: &OpReply) -> Failure {
-    Failure::new(
-        "SYS_ERR",
-        format!("unexpected reply from the database: {reply:?}"),
-        Retry::Never,
-    )
+fn scope() -> Scope {
+    Scope {
+        env: CLUSTER_ENV.to_owned(),
+        request_id: random_id(),
+    }
 }

@@ -155,7 +155,8 @@ impl SystemStore {
         Ok(())
     }
 
-    async fn create(&self, scope: &Scope, collection: &str) -> Result<(), Failure> {
+    /// Creates a collection unless it exists.
+    pub(crate) async fn create(&self, scope: &Scope, collection: &str) -> Result<(), Failure> {
         let op = Op::CreateCollection {
             collection: collection.to_owned(),
         };

@@ -49,7 +49,7 @@ impl Deployer {
             file.ok_or_else(|| refused(format!("package not found; upload `{path}` again")))?;
         let (content, bytes) = (&file.record.content, file.record.bytes());
         let summary = self.0.packages.examine(content, bytes, module).await?;
-        commit.expect(FILES, path, &file);
+        commit.expect_id(FILES, path, &file);
         commit.remove(FILES, path);
         Ok(Package {
             content: file.record.content,

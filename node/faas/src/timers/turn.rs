@@ -150,7 +150,7 @@ impl Turn<'_> {
             .and_then(|schedule| schedule.next(after_ms));
         let Some(next) = next else {
             let mut changes = Changes::default();
-            changes.expect(TIMERS, self.id, kept);
+            changes.expect_id(TIMERS, self.id, kept);
             changes.remove(TIMERS, self.id);
             return store.commit(&scope, changes).await;
         };

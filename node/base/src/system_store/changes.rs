@@ -1,26 +1,28 @@
-//! Several changes of the cluster's documents in one commit: all of them, if everything is still as it was read, or none.
+//! Several changes to system documents in one commit. They take effect only if all that was read is unchanged.
 
 use bson::{RawDocumentBuf, rawdoc};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use yunbase_docdb_core::transaction::{ReadDocument, Transaction, WrittenDocument, fingerprint};
 
-use super::store::raw;
+use super::raw;
 use crate::audit::record::Entry;
 use crate::call::{Failure, Retry};
+use yunbase_docdb_core::op::Op;
 
 /// A record as it was read, and its bytes, for a commit to check that it is still so.
+#[derive(Debug, Clone)]
 pub struct Kept<T> {
     /// The record.
     pub record: T,
-    bytes: RawDocumentBuf,
+    pub(super) bytes: RawDocumentBuf,
 }
 
 impl<T: DeserializeOwned> Kept<T> {
     /// Reads a record.
     pub fn of(document: RawDocumentBuf) -> Result<Self, Failure> {
         Ok(Self {
-            record: super::store::record(&document)?,
+            record: super::record(&document)?,
             bytes: document,
         })
     }
@@ -36,12 +38,19 @@ impl Changes {
     /// The record must still be as it was read.
     pub fn expect<T>(&mut self, collection: &str, kept: &Kept<T>) -> Result<(), Failure> {
         let id = kept.bytes.get("_id").ok().flatten().ok_or_else(no_id)?;
-        self.transaction.reads.push(ReadDocument {
-            collection: collection.to_owned(),
-            id: rawdoc! { "": bson::RawBson::from(id) },
-            fingerprint: Some(fingerprint(&kept.bytes)),
-        });
+        let id = rawdoc! { "": bson::RawBson::from(id) };
+        self.read(collection, id, Some(&kept.bytes));
         Ok(())
+    }
+
+    /// The same as [`Self::expect`] for a record whose `_id` the caller knows.
+    pub fn expect_id<T>(&mut self, collection: &str, id: &str, kept: &Kept<T>) {
+        self.read(collection, rawdoc! { "": id }, Some(&kept.bytes));
+    }
+
+    /// There must be no record with this `_id`.
+    pub fn expect_none(&mut self, collection: &str, id: &str) {
+        self.read(collection, rawdoc! { "": id }, None);
     }
 
     /// Adds a record, if there is none of this `_id`.
@@ -51,11 +60,7 @@ impl Changes {
         id: &str,
         record: &T,
     ) -> Result<(), Failure> {
-        self.transaction.reads.push(ReadDocument {
-            collection: collection.to_owned(),
-            id: rawdoc! { "": id },
-            fingerprint: None,
-        });
+        self.expect_none(collection, id);
         self.put(collection, id, record)
     }
 
@@ -66,14 +71,8 @@ impl Changes {
         id: i64,
         record: &T,
     ) -> Result<(), Failure> {
-        let id = rawdoc! { "": id };
-        self.transaction.reads.push(ReadDocument {
-            collection: collection.to_owned(),
-            id: id.clone(),
-            fingerprint: None,
-        });
-        self.write(collection, id, Some(raw(record)?));
-        Ok(())
+        self.read(collection, rawdoc! { "": id }, None);
+        self.put_numbered(collection, id, record)
     }
 
     /// Puts a record in the place of the one with this `_id`.
@@ -114,6 +113,14 @@ impl Changes {
         self.transaction.writes.push(entry.write);
     }
 
+    fn read(&mut self, collection: &str, id: RawDocumentBuf, bytes: Option<&RawDocumentBuf>) {
+        self.transaction.reads.push(ReadDocument {
+            collection: collection.to_owned(),
+            id,
+            fingerprint: bytes.map(|bytes| fingerprint(bytes)),
+        });
+    }
+
     fn write(&mut self, collection: &str, id: RawDocumentBuf, document: Option<RawDocumentBuf>) {
         self.transaction.writes.push(WrittenDocument {
             collection: collection.to_owned(),
@@ -123,12 +130,12 @@ impl Changes {
         });
     }
 
-    pub(super) fn into_transaction(self) -> Transaction {
-        self.transaction
+    pub(crate) fn into_commit(self) -> Op {
+        Op::Commit(Box::new(self.transaction))
     }
 
     /// The collections concerned.
-    pub(super) fn collections(&self) -> Vec<String> {
+    pub(crate) fn collections(&self) -> Vec<String> {
         let mut collections: Vec<String> =
             self.transaction.collections().map(str::to_owned).collect();
         collections.sort();
