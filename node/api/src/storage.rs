@@ -15,6 +15,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError, mpsc};
 use tokio::task::JoinSet;
 use tonic::{Code, Request, Response, Status, Streaming};
 use yunbase_auth::grpc::Authenticator;
+use yunbase_base::audit::record::Origin;
+use yunbase_base::call::Failure;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::Scope;
 use yunbase_client::proto;
@@ -31,8 +33,8 @@ use yunbase_files::{
 };
 
 use limits::{
-    CATCH_UP_TIMEOUT, COMMIT_PAUSE_MAX, COMMIT_UNIT_PIECES, COMMIT_UNITS_MAX, MESSAGE_BYTES_MAX,
-    REPORT_INTERVAL, SMALL_FILE_BYTES_MAX, VERIFICATIONS_MAX, WRITE_WAIT, WRITES_MAX,
+    COMMIT_PAUSE_MAX, COMMIT_UNIT_PIECES, COMMIT_UNITS_MAX, MESSAGE_BYTES_MAX, REPORT_INTERVAL,
+    SMALL_FILE_BYTES_MAX, VERIFICATIONS_MAX, WRITE_WAIT, WRITES_MAX,
 };
 use wire::status_of;
 
@@ -82,21 +84,12 @@ impl StorageService {
         action: Action,
         env: &str,
     ) -> Result<Scope, Status> {
-        let keys = &**self.authenticator.keys();
-        if !keys.has_env(env) {
-            keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
-        }
         let method = format!("/yunbase.v1.Storage/{method}");
-        let place = Place::Environment(env);
+        let refused = |failure: Failure, request_id: &str| status_of(failure.into(), request_id);
         let authorized = self
             .authenticator
-            .authorize(request, &method, action, place)
-            .await;
-        let (admitted, origin) = authorized.map_err(with_retry_advice)?;
-        let request_id = origin.request_id;
-        admitted
-            .check_env(keys, env)
-            .map_err(|failure| status_of(failure.into(), &request_id))?;
+            .authorize_in(request, &method, action, env, refused);
+        let (_, Origin { request_id, .. }) = authorized.await.map_err(with_retry_advice)?;
         Ok(Scope {
             env: env.to_owned(),
             request_id,

@@ -1,4 +1,4 @@
-//! The door of the public gRPC surface: from the metadata of a call to who asks, settled once for each stream.
+//! Authentication and authorization of gRPC calls, for all public services. A stream is authenticated when it opens.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Status};
-use yunbase_base::audit::record::Origin;
+use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::records::CLUSTER_ENV;
@@ -14,6 +14,7 @@ use yunbase_base::roles::{Action, Place};
 use yunbase_client::auth::Authorization;
 use yunbase_net::client_address::ClientAddress;
 
+use crate::audit::OK;
 use crate::operators::access::Access;
 use crate::operators::{Operators, is_access_token};
 use crate::{AuthError, Reason};
@@ -180,6 +181,37 @@ impl Authenticator {
             return Err(Status::permission_denied(failure.message));
         }
         Ok((admitted, origin))
+    }
+
+    /// Authorizes `action` in an environment that must exist. `status_of` converts a refusal of the environment, with
+    /// the request id, into the service's own status.
+    pub async fn authorize_in<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+        status_of: fn(Failure, &str) -> Status,
+    ) -> Result<(Admitted, Origin), Status> {
+        // Another node may have created it a moment ago.
+        if !self.keys.has_env(env) {
+            self.catch_up().await;
+        }
+        let (admitted, origin) = self
+            .authorize(request, method, action, Place::Environment(env))
+            .await?;
+        let checked = admitted.check_env(&*self.keys, env);
+        checked.map_err(|failure| status_of(failure, &origin.request_id))?;
+        Ok((admitted, origin))
+    }
+
+    /// Adds an action and its outcome to the audit log of `env`. `error_code` is `None` for success.
+    pub async fn audit(&self, env: &str, origin: &Origin, act: Act, error_code: Option<&str>) {
+        let outcome = error_code.unwrap_or(OK);
+        self.operators
+            .audit()
+            .record(env, origin, act, outcome)
+            .await;
     }
 }
 

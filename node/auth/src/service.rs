@@ -55,13 +55,10 @@ impl AuthService {
         env: &str,
     ) -> Result<Admitted, Status> {
         let method = format!("/yunbase.v1.Auth/{method}");
-        let place = Place::Environment(env);
-        let (admitted, origin) = self
+        let (_, origin) = self
             .authenticator
-            .authorize(request, &method, action, place)
+            .authorize_in(request, &method, action, env, |failure, _| refused(failure))
             .await?;
-        let keys = &**self.authenticator.keys();
-        admitted.check_env(keys, env).map_err(refused)?;
         let scope = self
             .auth
             .scope(env, &origin.request_id, self.timeout, None)
@@ -69,21 +66,19 @@ impl AuthService {
         Ok(Admitted { scope, origin })
     }
 
-    /// Writes down what a change has come to, and answers with it.
-    async fn told<T>(
+    /// Records the outcome of a change in the audit log, and returns it.
+    async fn audited<T>(
         &self,
         admitted: &Admitted,
         act: Act,
         outcome: AuthResult<T>,
     ) -> Result<T, Status> {
-        let code = match &outcome {
-            Ok(_) => OK,
-            Err(error) => error.reason.action_code(),
-        };
+        let error_code = outcome
+            .as_ref()
+            .err()
+            .map(|error| error.reason.action_code());
         self.authenticator
-            .operators()
-            .audit()
-            .record(&admitted.scope.env, &admitted.origin, act, code)
+            .audit(&admitted.scope.env, &admitted.origin, act, error_code)
             .await;
         outcome.map_err(status_of)
     }
@@ -201,7 +196,7 @@ impl AuthRpc for AuthService {
             },
         };
         let outcome = self.auth.create_user(scope, new).await;
-        let user = self.told(&admitted, act, outcome).await?;
+        let user = self.audited(&admitted, act, outcome).await?;
         Ok(Response::new(proto::CreateUserResponse {
             user: Some(shown(user)),
         }))
@@ -230,7 +225,7 @@ impl AuthRpc for AuthService {
             "user.enable"
         };
         let act = Act::new(action, target(&asked.uid, &asked.username));
-        let user = self.told(&admitted, act, work.await).await?;
+        let user = self.audited(&admitted, act, work.await).await?;
         Ok(Response::new(proto::SetUserDisabledResponse {
             user: Some(shown(user)),
         }))
@@ -253,7 +248,7 @@ impl AuthRpc for AuthService {
             Ok(user.uid)
         };
         let act = Act::new("user.delete", target(&asked.uid, &asked.username));
-        let uid = self.told(&admitted, act, work.await).await?;
+        let uid = self.audited(&admitted, act, work.await).await?;
         Ok(Response::new(proto::DeleteUserResponse { uid }))
     }
 
@@ -276,7 +271,7 @@ impl AuthRpc for AuthService {
             Ok(user.uid)
         };
         let act = Act::new("user.reset_password", target(&asked.uid, &asked.username));
-        let uid = self.told(&admitted, act, work.await).await?;
+        let uid = self.audited(&admitted, act, work.await).await?;
         Ok(Response::new(proto::ResetPasswordResponse { uid }))
     }
 
@@ -319,7 +314,7 @@ impl AuthRpc for AuthService {
             self.auth.revoke_sessions(scope, &user.uid, one).await
         };
         let act = Act::new("user.revoke_sessions", target(&asked.uid, &asked.username));
-        let revoked = self.told(&admitted, act, work.await).await?;
+        let revoked = self.audited(&admitted, act, work.await).await?;
         Ok(Response::new(proto::RevokeSessionsResponse { revoked }))
     }
 
@@ -335,7 +330,7 @@ impl AuthRpc for AuthService {
         let outcome = self.auth.create_ticket_key(scope).await;
         let id = outcome.as_ref().map_or("", |key| key.id.as_str());
         let act = Act::new("login.create_ticket_key", id);
-        let key = self.told(&admitted, act, outcome).await?;
+        let key = self.audited(&admitted, act, outcome).await?;
         Ok(Response::new(proto::CreateTicketKeyResponse {
             private_key_id: key.id,
             private_key: key.private_key,
@@ -372,7 +367,7 @@ impl AuthRpc for AuthService {
         let id = request.into_inner().private_key_id;
         let outcome = self.auth.delete_ticket_key(scope, &id).await;
         let act = Act::new("login.delete_ticket_key", id);
-        let deleted = self.told(&admitted, act, outcome).await?;
+        let deleted = self.audited(&admitted, act, outcome).await?;
         Ok(Response::new(proto::DeleteTicketKeyResponse { deleted }))
     }
 
@@ -396,7 +391,7 @@ impl AuthRpc for AuthService {
             "login.set_wechat"
         };
         let act = Act::new(action, &asked.appid);
-        self.told(&admitted, act, outcome).await?;
+        self.audited(&admitted, act, outcome).await?;
         Ok(Response::new(proto::SetWechatResponse {}))
     }
 
@@ -431,7 +426,7 @@ impl AuthRpc for AuthService {
         let outcome = self.auth.rotate_signing_key(scope).await;
         let kid = outcome.as_ref().map_or("", String::as_str);
         let act = Act::new("login.rotate_signing_key", kid);
-        let kid = self.told(&admitted, act, outcome).await?;
+        let kid = self.audited(&admitted, act, outcome).await?;
         Ok(Response::new(proto::RotateSigningKeyResponse { kid }))
     }
 }

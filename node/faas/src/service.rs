@@ -34,8 +34,6 @@ use wire::{shown_call, shown_version, status_of};
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
 /// Acts that make another version live.
 const MAKE_LIVE: [&str; 2] = ["function.deploy", "function.rollback"];
-/// Longest that a call about an unknown environment waits for this node to catch up with the cluster.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// Calls of one question to the log, and without a number.
 const LOG_CALLS_MAX: usize = 1000;
 const LOG_CALLS: usize = 100;
@@ -87,18 +85,12 @@ impl FunctionService {
         action: Action,
         env: &str,
     ) -> Result<Admitted, Status> {
-        let keys = &**self.authenticator.keys();
-        if !keys.has_env(env) {
-            keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
-        }
         let method = format!("/yunbase.v1.Functions/{method}");
         let place = Place::Environment(env);
         let (admitted, origin) = self
             .authenticator
-            .authorize(request, &method, action, place)
+            .authorize_in(request, &method, action, env, status_of)
             .await?;
-        let checked = admitted.check_env(keys, env);
-        checked.map_err(|failure| status_of(failure, &origin.request_id))?;
         Ok(Admitted {
             scope: Scope {
                 env: env.to_owned(),
@@ -111,26 +103,22 @@ impl FunctionService {
         })
     }
 
-    /// Writes down what came of an act, and answers with it.
-    async fn told<T>(
+    /// Records the outcome of an action in the audit log, and returns it.
+    async fn audited<T>(
         &self,
         admitted: &Admitted,
         act: Act,
         outcome: Result<T, Failure>,
     ) -> Result<T, Status> {
-        let code = match &outcome {
-            Ok(_) => OK,
-            Err(failure) => failure.code.as_ref(),
-        };
-        let audit = self.authenticator.operators().audit();
-        if code == OK && MAKE_LIVE.contains(&act.action) {
+        let error_code = outcome.as_ref().err().map(|failure| &*failure.code);
+        if outcome.is_ok() && MAKE_LIVE.contains(&act.action) {
             let Parts {
                 recorder, clock, ..
             } = self.calls.parts();
             recorder.deployed(&admitted.scope.env, &act.target, clock.now_unix_ms());
         }
-        audit
-            .record(&admitted.scope.env, &admitted.origin, act, code)
+        self.authenticator
+            .audit(&admitted.scope.env, &admitted.origin, act, error_code)
             .await;
         outcome.map_err(|failure| status_of(failure, &admitted.scope.request_id))
     }
@@ -205,7 +193,7 @@ impl Functions for FunctionService {
             true => deployed.map_err(|failure| status_of(failure, &admitted.scope.request_id))?,
             false => {
                 let act = Act::new("function.deploy", names.join(","));
-                self.told(&admitted, act, deployed).await?
+                self.audited(&admitted, act, deployed).await?
             }
         };
         let shown = lives.into_iter().map(|live| self.shown(live, true));
@@ -293,7 +281,7 @@ impl Functions for FunctionService {
             let deployment = wire::source_deployment(asked)?;
             self.deployer.deploy_source(scope, deployment, by).await
         };
-        let (live, warnings) = self.told(&admitted, act, deployed.await).await?;
+        let (live, warnings) = self.audited(&admitted, act, deployed.await).await?;
         Ok(Response::new(proto::DeployFunctionsResponse {
             functions: vec![self.shown(live, true)],
             warnings,
@@ -315,7 +303,7 @@ impl Functions for FunctionService {
             .rollback(&admitted.scope, &asked.name, number)
             .await;
         let act = Act::new("function.rollback", &asked.name);
-        let live = self.told(&admitted, act, rolled).await?;
+        let live = self.audited(&admitted, act, rolled).await?;
         Ok(Response::new(proto::RollbackFunctionResponse {
             function: Some(self.shown(live, true)),
         }))
@@ -332,7 +320,7 @@ impl Functions for FunctionService {
         let name = request.into_inner().name;
         let deleted = self.deployer.delete(&admitted.scope, &name).await;
         let act = Act::new("function.delete", &name);
-        let existed = self.told(&admitted, act, deleted).await?;
+        let existed = self.audited(&admitted, act, deleted).await?;
         Ok(Response::new(proto::DeleteFunctionResponse { existed }))
     }
 
@@ -358,7 +346,7 @@ impl Functions for FunctionService {
             &secrets,
             &asked.removed,
         );
-        let live = self.told(&admitted, act, configured.await).await?;
+        let live = self.audited(&admitted, act, configured.await).await?;
         Ok(Response::new(proto::ConfigureFunctionResponse {
             function: Some(self.shown(live, true)),
         }))

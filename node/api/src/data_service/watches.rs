@@ -29,8 +29,6 @@ const WATCH: &str = "/yunbase.v1.Data/Watch";
 const EVENT_BYTES_MAX: usize = 256 << 10;
 /// What a change costs beyond its document.
 const CHANGE_BYTES: usize = 64;
-/// Longest wait for a node that has not heard of an environment yet.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time for the caller to take one event.
 const TAKE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often it is looked whether the caller may still watch, while nothing happens.
@@ -58,7 +56,7 @@ impl Watches {
         let env = request.get_ref().env.clone();
         let keys = self.authenticator.keys();
         if !keys.has_env(&env) {
-            keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
+            self.authenticator.catch_up().await;
         }
         let place = Place::Environment(&env);
         let (admitted, origin) = self

@@ -24,5 +24,3 @@ pub(super) const COMMIT_PAUSE_MAX: Duration = Duration::from_secs(60);
 pub(super) const VERIFICATIONS_MAX: usize = 1;
 /// How often a check reports.
 pub(super) const REPORT_INTERVAL: Duration = Duration::from_millis(250);
-/// Longest that a call for an environment that is not known here waits for this node to catch up with the cluster.
-pub(super) const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
