@@ -17,7 +17,7 @@ use tonic::{Code, Request, Response, Status, Streaming};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::Origin;
 use yunbase_base::call::Failure;
-use yunbase_base::roles::{Action, Place};
+use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
 use yunbase_client::proto;
 use yunbase_client::proto::storage_server::{Storage, StorageServer};

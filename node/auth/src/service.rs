@@ -6,12 +6,11 @@ use std::time::Duration;
 use tonic::{Code, Request, Response, Status};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::Failure;
-use yunbase_base::roles::{Action, Place};
+use yunbase_base::roles::Action;
 use yunbase_client::proto;
 use yunbase_client::proto::auth_server::{Auth as AuthRpc, AuthServer};
 
 use crate::admin::Named;
-use crate::audit::OK;
 use crate::error::{AuthError, Reason};
 use crate::grpc::Authenticator;
 use crate::records::{self, UserRecord};

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use yunbase_base::call::{Execute, Failure, ReadLevel};
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::system_store::{self, Index, Layout, or_empty, record};
-use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
 use crate::error::{AuthError, AuthResult};
 use crate::records::{GRANTS, IDENTITIES, THROTTLE, USERS};

@@ -13,7 +13,6 @@ use bson::{Document, RawDocumentBuf, rawdoc};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
-use yunbase_docdb_core::transaction::{ReadDocument, Transaction, WrittenDocument, fingerprint};
 
 pub use self::changes::{Changes, Kept};
 use crate::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use futures::Stream;
 use futures::stream::{self, StreamExt as _};
 use tonic::{Request, Response, Status};
-use yunbase_auth::audit::OK;
 use yunbase_auth::grpc::{Authenticator, address_of};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Caller, Failure};

@@ -1,10 +1,8 @@
 //! What other nodes remember: asked of all at once, and put together with what this one does. Who does not answer in time is left out.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use prost::Message as _;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};

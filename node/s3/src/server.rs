@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use s3s::config::{S3Config, StaticConfigProvider};
-use s3s::service::{S3Service, S3ServiceBuilder};
+use s3s::service::S3ServiceBuilder;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use yunbase_net::client_address::TrustedProxies;
@@ -44,7 +44,7 @@ pub fn router(door: S3Service) -> Router {
     Router::new().fallback(answer).with_state(front)
 }
 
-fn service(door: S3Service) -> S3Service {
+fn service(door: S3Service) -> s3s::service::S3Service {
     let keyring = door.keyring.clone();
     let mut config = S3Config::default();
     config.xml_max_body_size = XML_BODY_BYTES_MAX;
