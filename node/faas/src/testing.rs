@@ -61,7 +61,11 @@ pub fn scope() -> Scope {
 
 impl Kit {
     pub async fn new() -> Self {
-        let (stage, documents) = (Stage::new().await, Documents::new());
+        Self::over(Stage::new().await, Documents::new()).await
+    }
+
+    /// Functions whose packages are in `stage` and whose records are in `documents`.
+    pub async fn over(stage: Stage, documents: Arc<Documents>) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let options = EngineOptions {
             node: PathBuf::new(),

@@ -98,7 +98,7 @@ pub struct FixtureNode {
 pub struct Fixture {
     pub clock: Arc<TurnedClock>,
     pub nodes: Vec<FixtureNode>,
-    documents: Arc<Documents>,
+    pub documents: Arc<Documents>,
     addresses: Arc<Mutex<HashMap<u64, SocketAddr>>>,
     folder: tempfile::TempDir,
     /// Disks made so far.

@@ -13,7 +13,7 @@ use yunbase_base::system_store::Scope;
 use yunbase_base::testing::Fixture as Documents;
 use yunbase_docdb_core::op::Op;
 
-use crate::cluster_fixture::Fixture;
+use crate::cluster_fixture::{Fixture, GRACE, LEASE};
 use crate::links::Links;
 use crate::{FileService, StorageAccess};
 
@@ -44,6 +44,18 @@ impl Stage {
 
     pub fn pass(&self, time: Duration) {
         self.bed.clock.pass(time);
+    }
+
+    /// The database that holds the manifests.
+    pub fn documents(&self) -> Arc<Documents> {
+        self.bed.documents.clone()
+    }
+
+    /// Collects garbage before and after the grace period, and returns how many chunks were deleted.
+    pub async fn collect_garbage(&self) -> u64 {
+        let before = self.bed.collect().await;
+        self.pass(2 * (GRACE + LEASE));
+        before + self.bed.collect().await
     }
 
     pub fn scope(env: &str) -> Scope {

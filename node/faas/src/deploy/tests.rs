@@ -32,8 +32,8 @@ impl Kit {
         };
         let files = &self.stage.door.files;
         let record = files.put(&scope(), file, &package[..]).await.unwrap();
-        // The manifests of the stage are in a database of its own.
-        assert!(self.store.insert(&scope(), FILES, &record).await.unwrap());
+        // The stage may keep its manifests in another database.
+        self.store.insert(&scope(), FILES, &record).await.unwrap();
         Code::File {
             path: record.path,
             version: record.version,
@@ -120,4 +120,28 @@ async fn a_package_that_the_disk_has_damaged_is_fetched_again_by_the_next_proces
         assert_eq!(std::fs::read(&file).unwrap(), code);
         assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1);
     }
+}
+
+/// The collector reads version records with a type of its own, so nothing else notices when the two disagree.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deployed_package_survives_garbage_collection() {
+    let stage = yunbase_files::testing::Stage::new().await;
+    let documents = stage.documents();
+    let kit = Kit::over(stage, documents).await;
+    let live = kit.deploy("kept", false).await;
+    let all = bson::Document::new;
+    kit.store.remove_all(&scope(), FILES, all()).await.unwrap();
+    let pieces = live.version.content.pieces().unwrap();
+    let hashes: Vec<_> = pieces.iter().map(|piece| piece.hash).collect();
+    let blobs = kit.stage.door.files.blobs();
+
+    kit.stage.collect_garbage().await;
+    let chunks = blobs.fetch(&hashes).await.unwrap();
+    assert_eq!(chunks.concat().len() as i64, live.version.package_bytes);
+
+    kit.store
+        .remove_all(&scope(), VERSIONS, all())
+        .await
+        .unwrap();
+    assert_eq!(kit.stage.collect_garbage().await, hashes.len() as u64);
 }
