@@ -144,6 +144,13 @@ pub mod rules {
 
     #[deprecated(note = "renamed to `Principal`")]
     pub type Asker<'a> = Principal<'a>;
+
+    pub mod enforce {
+        pub use yunbase_rules::enforce::*;
+
+        #[deprecated(note = "renamed to `Principal`")]
+        pub type Asker<'a> = Principal<'a>;
+    }
 }
 
 pub mod seal {

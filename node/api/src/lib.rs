@@ -9,7 +9,9 @@ pub mod data_service;
 pub mod insight;
 pub mod json_api;
 pub mod peer;
+pub mod peer_port;
 pub mod realtime;
+pub mod routes;
 pub mod rules;
 pub mod storage;
 

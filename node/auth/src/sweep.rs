@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bson::doc;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::leadership::Lead;
@@ -20,29 +21,35 @@ use crate::store::Scope;
 const ENV_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs until `stop` says so.
-pub async fn run(auth: Arc<Auth>, lead: Arc<dyn Lead>, mut stop: watch::Receiver<bool>) {
-    loop {
-        tokio::select! {
-            () = tokio::time::sleep(auth.limits.sweep_interval) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
+pub fn run(
+    auth: Arc<Auth>,
+    lead: Arc<dyn Lead>,
+    mut stop: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        loop {
+            tokio::select! {
+                () = tokio::time::sleep(auth.limits.sweep_interval) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
+            }
+            let environments = auth.map.get().environments.clone();
+            for (env, group) in environments {
+                if *stop.borrow() {
+                    return;
+                }
+                let leads = lead.leads_group(group);
+                if !leads {
+                    continue;
+                }
+                let Ok(scope) = auth.scope(&env, "sweep", ENV_TIMEOUT, None) else {
+                    continue;
+                };
+                if let Err(error) = auth.sweep(&scope).await {
+                    tracing::warn!(env, %error, "failed to remove expired sessions");
+                }
+            }
         }
-        let environments = auth.map.get().environments.clone();
-        for (env, group) in environments {
-            if *stop.borrow() {
-                return;
-            }
-            let leads = lead.leads_group(group);
-            if !leads {
-                continue;
-            }
-            let Ok(scope) = auth.scope(&env, "sweep", ENV_TIMEOUT, None) else {
-                continue;
-            };
-            if let Err(error) = auth.sweep(&scope).await {
-                tracing::warn!(env, %error, "failed to remove expired sessions");
-            }
-        }
-    }
+    })
 }
 
 impl Auth {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_chunkstore::DiskState;
 use yunbase_net::peer_proto::ChunksReport;
@@ -26,19 +27,21 @@ impl StatusBoard {
     }
 
     /// Looks from time to time until the node stops.
-    pub async fn run(self, files: Files, mut stopping: watch::Receiver<bool>) {
-        let work = async {
-            let mut audits = files.auditor().watch();
-            loop {
-                self.last.store(Arc::new(look(&files).await));
-                // Whoever takes a node out waits for what audits find.
-                let _ = tokio::time::timeout(INTERVAL, audits.changed()).await;
+    pub fn run(self, files: Files, mut stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let work = async {
+                let mut audits = files.auditor().watch();
+                loop {
+                    self.last.store(Arc::new(look(&files).await));
+                    // Whoever takes a node out waits for what audits find.
+                    let _ = tokio::time::timeout(INTERVAL, audits.changed()).await;
+                }
+            };
+            tokio::select! {
+                () = work => {}
+                _ = stopping.wait_for(|stopping| *stopping) => {}
             }
-        };
-        tokio::select! {
-            () = work => {}
-            _ = stopping.wait_for(|stopping| *stopping) => {}
-        }
+        })
     }
 }
 

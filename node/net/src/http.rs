@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use futures::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
@@ -57,67 +58,70 @@ const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(10);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Serves `router` on `listener` until `stop` says so, then lets requests in progress finish.
-pub async fn serve(
+pub fn serve(
     listener: TcpListener,
     router: Router,
     limits: HttpLimits,
     proxies: TrustedProxies,
     mut stop: watch::Receiver<bool>,
-) {
-    let connections = Arc::new(Semaphore::new(limits.connections_max));
-    // They end with this future, whichever way it ends: what they hold must be free before the process ends.
-    let mut serving = JoinSet::new();
-    let graceful = GracefulShutdown::new();
-    let builder = builder(limits);
-    loop {
-        let permit = tokio::select! {
-            permit = connections.clone().acquire_owned() => permit,
-            Some(_) = serving.join_next() => continue,
-            () = stopped(&mut stop) => break,
-        };
-        let Ok(permit) = permit else { break };
-        let (stream, peer) = tokio::select! {
-            Some(_) = serving.join_next() => continue,
-            accepted = listener.accept() => match accepted {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    tracing::warn!(%error, "failed to accept a client connection");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
-                    continue;
-                }
-            },
-            () = stopped(&mut stop) => break,
-        };
-        if let Err(error) = stream.set_nodelay(true) {
-            tracing::debug!(%error, "failed to set TCP_NODELAY");
-        }
-        let proxies = proxies.clone();
-        let service = router
-            .clone()
-            .map_request(move |mut request: http::Request<Incoming>| {
-                let client = proxies.client_of(peer.ip(), request.headers());
-                request.extensions_mut().insert(client);
-                request
-            });
-        let service = TowerToHyperService::new(service);
-        let connection = builder
-            .serve_connection_with_upgrades(TokioIo::new(stream), service)
-            .into_owned();
-        let watched = graceful.watch(connection);
-        serving.spawn(async move {
-            if let Err(error) = watched.await {
-                tracing::debug!(%error, "client connection ended");
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let connections = Arc::new(Semaphore::new(limits.connections_max));
+        // They end with this future, whichever way it ends: what they hold must be free before the process ends.
+        let mut serving = JoinSet::new();
+        let graceful = GracefulShutdown::new();
+        let builder = builder(limits);
+        loop {
+            let permit = tokio::select! {
+                permit = connections.clone().acquire_owned() => permit,
+                Some(_) = serving.join_next() => continue,
+                () = stopped(&mut stop) => break,
+            };
+            let Ok(permit) = permit else { break };
+            let (stream, peer) = tokio::select! {
+                Some(_) = serving.join_next() => continue,
+                accepted = listener.accept() => match accepted {
+                    Ok(accepted) => accepted,
+                    Err(error) => {
+                        tracing::warn!(%error, "failed to accept a client connection");
+                        tokio::time::sleep(ACCEPT_PAUSE).await;
+                        continue;
+                    }
+                },
+                () = stopped(&mut stop) => break,
+            };
+            if let Err(error) = stream.set_nodelay(true) {
+                tracing::debug!(%error, "failed to set TCP_NODELAY");
             }
-            drop(permit);
-        });
-    }
-    drop(listener);
-    if tokio::time::timeout(limits.drain_timeout, graceful.shutdown())
-        .await
-        .is_err()
-    {
-        tracing::info!("some clients kept their connections open past the drain time");
-    }
+            let proxies = proxies.clone();
+            let service =
+                router
+                    .clone()
+                    .map_request(move |mut request: http::Request<Incoming>| {
+                        let client = proxies.client_of(peer.ip(), request.headers());
+                        request.extensions_mut().insert(client);
+                        request
+                    });
+            let service = TowerToHyperService::new(service);
+            let connection = builder
+                .serve_connection_with_upgrades(TokioIo::new(stream), service)
+                .into_owned();
+            let watched = graceful.watch(connection);
+            serving.spawn(async move {
+                if let Err(error) = watched.await {
+                    tracing::debug!(%error, "client connection ended");
+                }
+                drop(permit);
+            });
+        }
+        drop(listener);
+        if tokio::time::timeout(limits.drain_timeout, graceful.shutdown())
+            .await
+            .is_err()
+        {
+            tracing::info!("some clients kept their connections open past the drain time");
+        }
+    })
 }
 
 /// Serves one connection of a function until it ends. `host`: what clients call this node.

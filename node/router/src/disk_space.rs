@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::future::BoxFuture;
 use nix::sys::statvfs::statvfs;
 use tokio::sync::watch;
 use yunbase_consensus::{DiskRoom, Group, GroupId, Host};
@@ -118,29 +119,31 @@ pub async fn wait_for_room(folder: &Path, reserve: Reserve) -> io::Result<u64> {
 }
 
 /// Watches until `stop` says so, and tells `recorder` how much space there is.
-pub async fn run(
+pub fn run(
     folder: PathBuf,
     reserve: Reserve,
     host: Host,
     recorder: Arc<Recorder>,
     mut stop: watch::Receiver<bool>,
-) {
-    let mut hand_overs = HandOvers::default();
-    loop {
-        match free_bytes(&folder).await {
-            Ok(free) => {
-                recorder.set_disk_free(free);
-                look(free, reserve, &host, &mut hand_overs).await;
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut hand_overs = HandOvers::default();
+        loop {
+            match free_bytes(&folder).await {
+                Ok(free) => {
+                    recorder.set_disk_free(free);
+                    look(free, reserve, &host, &mut hand_overs).await;
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "failed to check the free space of the data folder")
+                }
             }
-            Err(error) => {
-                tracing::warn!(%error, "failed to check the free space of the data folder")
+            tokio::select! {
+                () = tokio::time::sleep(PAUSE) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
             }
         }
-        tokio::select! {
-            () = tokio::time::sleep(PAUSE) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
-        }
-    }
+    })
 }
 
 async fn look(free: u64, reserve: Reserve, host: &Host, hand_overs: &mut HandOvers) {

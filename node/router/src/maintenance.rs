@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_consensus::{LogEngine, Role};
 
@@ -22,39 +23,42 @@ const BUILD_TURN: Duration = Duration::from_millis(500);
 const BUILD_STEPS: usize = 2;
 
 /// Runs until `stop` says so; reports a group that cannot go on through `failed`.
-pub async fn run(
+pub fn run(
     router: Arc<Router>,
     failed: watch::Sender<Option<String>>,
     mut stop: watch::Receiver<bool>,
-) {
-    let mut next_expiry = Instant::now();
-    let mut turn = 0_usize;
-    loop {
-        let expires = Instant::now() >= next_expiry;
-        if expires {
-            next_expiry = Instant::now() + EXPIRY_PAUSE;
-            turn = turn.wrapping_add(1);
-        }
-        let mut builds = false;
-        for group in router.groups() {
-            if let Some(reason) = broken(&group) {
-                // Storage that failed once is not trusted again: the process ends, and a restart recovers from the log.
-                failed.send_replace(Some(format!("group {} has stopped: {reason}", group.id())));
-                return;
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut next_expiry = Instant::now();
+        let mut turn = 0_usize;
+        loop {
+            let expires = Instant::now() >= next_expiry;
+            if expires {
+                next_expiry = Instant::now() + EXPIRY_PAUSE;
+                turn = turn.wrapping_add(1);
             }
-            if group.is_leader() {
-                builds |= build_indexes(&group).await;
-                if expires {
-                    expire_documents(&group, turn).await;
+            let mut builds = false;
+            for group in router.groups() {
+                if let Some(reason) = broken(&group) {
+                    // Storage that failed once is not trusted again: the process ends, and a restart recovers from the log.
+                    failed
+                        .send_replace(Some(format!("group {} has stopped: {reason}", group.id())));
+                    return;
+                }
+                if group.is_leader() {
+                    builds |= build_indexes(&group).await;
+                    if expires {
+                        expire_documents(&group, turn).await;
+                    }
                 }
             }
+            let pause = if builds { Duration::ZERO } else { PAUSE };
+            tokio::select! {
+                () = tokio::time::sleep(pause) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
+            }
         }
-        let pause = if builds { Duration::ZERO } else { PAUSE };
-        tokio::select! {
-            () = tokio::time::sleep(pause) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
-        }
-    }
+    })
 }
 
 /// Reports a log that cannot go on through `failed`, at once.

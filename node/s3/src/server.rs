@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::Router;
+use futures::future::BoxFuture;
 use s3s::config::{S3Config, StaticConfigProvider};
 use s3s::service::S3ServiceBuilder;
 use tokio::net::TcpListener;
@@ -18,19 +19,21 @@ use crate::state::S3Service;
 use crate::xml::Admission;
 
 /// Serves S3 on `listener` until `stop` says so, then lets requests in progress finish.
-pub async fn serve(
+pub fn serve(
     listener: TcpListener,
     door: S3Service,
     limits: HttpLimits,
     stop: watch::Receiver<bool>,
-) {
-    let limits = HttpLimits {
-        header_bytes_max: READ_BYTES_MAX,
-        ..limits
-    };
-    // Where requests come from decides nothing here.
-    let proxies = TrustedProxies::default();
-    http::serve(listener, router(door), limits, proxies, stop).await;
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let limits = HttpLimits {
+            header_bytes_max: READ_BYTES_MAX,
+            ..limits
+        };
+        // Where requests come from decides nothing here.
+        let proxies = TrustedProxies::default();
+        http::serve(listener, router(door), limits, proxies, stop).await;
+    })
 }
 
 /// Everything that is behind the port.

@@ -4,20 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use tokio::sync::watch;
-use tokio::task::JoinHandle;
 use yunbase_base::clock::now_ms;
-use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::refresh;
 use yunbase_base::identity::{DataDir, Identity, random_id};
-use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::spill::SpillFolder;
 use yunbase_base::{durable_file, threads};
 use yunbase_consensus::{
     ClusterId, GroupId, GrpcNetwork, Host, HostOptions, LogEngine, Peer, RaftOptions, RaftRuntime,
 };
 use yunbase_docdb::rocks::RocksStore;
-use yunbase_docdb::rocks_options::RocksShared;
 use yunbase_docdb::{Database, Options as DatabaseOptions};
 use yunbase_net::peers::PeerAddresses;
 use yunbase_net::tls::{Authority, NewKey, NodeCertificates};
@@ -25,6 +20,8 @@ use yunbase_router::Router;
 use yunbase_router::group_runtime::GroupRuntime;
 use yunbase_router::state_bridge::DatabaseState;
 
+use super::opened::Opened;
+use super::replication::Replication;
 use crate::config::Config;
 
 /// Makes the first node of a new cluster: identity, authority and certificate, durable in an order in which a
@@ -87,18 +84,18 @@ pub(super) fn start_host(
 }
 
 /// Opens all groups, group 0 first, since the map of everything else comes from it.
-#[allow(clippy::too_many_arguments)] // Called once; a struct would only rename the arguments.
-pub(super) async fn open_groups(
-    data: &DataDir,
-    identity: &Identity,
-    host: &Host,
-    router: &Arc<Router>,
-    map: &SharedMap,
-    scan_threads: &ScanThreads,
-    shared: &RocksShared,
-    tasks: &mut Vec<JoinHandle<()>>,
-    stopping: &watch::Receiver<bool>,
-) -> anyhow::Result<()> {
+pub(super) async fn open_groups(node: &Replication, opened: &mut Opened) -> anyhow::Result<()> {
+    let Replication {
+        data,
+        identity,
+        host,
+        router,
+        map,
+        scan_threads,
+        stopping,
+        ..
+    } = node;
+    let Opened { shared, tasks, .. } = opened;
     let spill = SpillFolder::open(data.spill())
         .with_context(|| format!("failed to create folder {}", data.spill().display()))?;
     for id in 0..identity.groups {

@@ -7,9 +7,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
-use yunbase_base::call::Execute;
-use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::identity::{DataDir, Identity};
+use yunbase_base::identity::DataDir;
 use yunbase_chunkstore::background::{self, Pace};
 use yunbase_chunkstore::{Store, StoreOptions, initialize_disk};
 use yunbase_files::blobs::layout::SharedLayout;
@@ -18,9 +16,9 @@ use yunbase_files::blobs::{BlobLimits, Blobs, releases, repairs};
 use yunbase_files::status::StatusBoard;
 use yunbase_files::{Files, StorageLimits};
 use yunbase_net::lanes;
-use yunbase_net::peers::PeerAddresses;
 use yunbase_router::Router;
 
+use super::replication::Replication;
 use crate::config::Config;
 
 /// Damaged chunks that a scrub may report before somebody listens.
@@ -83,14 +81,13 @@ pub(super) async fn disks_of(store: &Store) -> ChunkDisks {
 }
 
 /// Files over the store.
-pub(super) fn files(
-    config: &Config,
-    identity: &Identity,
-    store: Store,
-    map: &SharedMap,
-    addresses: &PeerAddresses,
-    execute: Arc<dyn Execute>,
-) -> Files {
+pub(super) fn files(node: &Replication, store: Store) -> Files {
+    let Replication {
+        config,
+        identity,
+        map,
+        ..
+    } = node;
     let usual = BlobLimits::default();
     let limits = BlobLimits {
         audit_interval: config.chunk_audit_interval,
@@ -99,9 +96,8 @@ pub(super) fn files(
         layout_calm: usual.layout_calm.min(config.chunk_grace),
         ..usual
     };
-    let addresses = addresses.clone();
     let peers = ChunkPeers::new(
-        Arc::new(move |node| addresses.endpoint(node, None)),
+        node.endpoints.clone(),
         lanes::bulk_channel,
         limits.call_timeout,
         limits.suspicion,
@@ -115,7 +111,7 @@ pub(super) fn files(
     };
     let clock = Arc::new(yunbase_base::clock::SystemClock);
     Files::new(
-        execute,
+        node.execute.clone(),
         blobs,
         map.clone(),
         clock,

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::cluster::placement::{Members, Step, next_step};
@@ -27,37 +28,43 @@ const CAUGHT_UP_SILENCE_MAX: Duration = Duration::from_secs(2);
 const LEADER_REST: Duration = Duration::from_secs(10);
 
 /// Runs until `stop` says so.
-pub async fn run(router: Arc<Router>, map: SharedMap, mut stop: watch::Receiver<bool>) {
-    let mut changes = map.watch();
-    let mut elected: std::collections::HashMap<(GroupId, u64), Instant> =
-        std::collections::HashMap::new();
-    loop {
-        let mut busy = false;
-        let current = map.get();
-        let groups = router.groups();
-        let leading: Vec<_> = groups.iter().filter(|group| group.is_leader()).collect();
-        elected.retain(|(id, term), _| {
-            leading
-                .iter()
-                .any(|group| group.id() == *id && group.status().leadership.term == *term)
-        });
-        for group in leading {
-            let status = group.status();
-            let since = *elected
-                .entry((group.id(), status.leadership.term))
-                .or_insert_with(Instant::now);
-            if let Some(step) = wanted(&current, &status, since.elapsed() > LEADER_REST) {
-                busy = true;
-                take(group, &current, &status, step).await;
+pub fn run(
+    router: Arc<Router>,
+    map: SharedMap,
+    mut stop: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut changes = map.watch();
+        let mut elected: std::collections::HashMap<(GroupId, u64), Instant> =
+            std::collections::HashMap::new();
+        loop {
+            let mut busy = false;
+            let current = map.get();
+            let groups = router.groups();
+            let leading: Vec<_> = groups.iter().filter(|group| group.is_leader()).collect();
+            elected.retain(|(id, term), _| {
+                leading
+                    .iter()
+                    .any(|group| group.id() == *id && group.status().leadership.term == *term)
+            });
+            for group in leading {
+                let status = group.status();
+                let since = *elected
+                    .entry((group.id(), status.leadership.term))
+                    .or_insert_with(Instant::now);
+                if let Some(step) = wanted(&current, &status, since.elapsed() > LEADER_REST) {
+                    busy = true;
+                    take(group, &current, &status, step).await;
+                }
+            }
+            let pause = if busy { BUSY_PAUSE } else { IDLE_PAUSE };
+            tokio::select! {
+                () = tokio::time::sleep(pause) => {}
+                _ = changes.changed() => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
             }
         }
-        let pause = if busy { BUSY_PAUSE } else { IDLE_PAUSE };
-        tokio::select! {
-            () = tokio::time::sleep(pause) => {}
-            _ = changes.changed() => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
-        }
-    }
+    })
 }
 
 fn wanted(map: &ClusterMap, status: &GroupStatus, rested: bool) -> Option<Step> {

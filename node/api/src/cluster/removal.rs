@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::Failure;
@@ -269,47 +270,49 @@ fn remaining(map: &ClusterMap, statements: &Statements, node: NodeId) -> BTreeSe
 }
 
 /// Ends removals, on the leader of group 0, until `stop` says so.
-pub async fn run(
+pub fn run(
     router: Arc<Router>,
     map: SharedMap,
     peers: Arc<PeerCalls>,
     store: ClusterStore,
     now_ms: fn() -> i64,
     mut stop: watch::Receiver<bool>,
-) {
-    loop {
-        tokio::select! {
-            () = tokio::time::sleep(PAUSE) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
-        }
-        let current = map.get();
-        let leaving: Vec<NodeId> = current
-            .nodes
-            .iter()
-            .filter(|(_, record)| record.leaving_since_ms.is_some())
-            .map(|(id, _)| *id)
-            .collect();
-        let leads = router
-            .group(GroupId(0))
-            .is_some_and(|group| group.is_leader());
-        if leaving.is_empty() || current.placements.is_empty() || !leads {
-            continue;
-        }
-        let statements = peers.inspect_all().await;
-        for node in leaving {
-            if !may_finish(&current, &statements, node) {
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        loop {
+            tokio::select! {
+                () = tokio::time::sleep(PAUSE) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
+            }
+            let current = map.get();
+            let leaving: Vec<NodeId> = current
+                .nodes
+                .iter()
+                .filter(|(_, record)| record.leaving_since_ms.is_some())
+                .map(|(id, _)| *id)
+                .collect();
+            let leads = router
+                .group(GroupId(0))
+                .is_some_and(|group| group.is_leader());
+            if leaving.is_empty() || current.placements.is_empty() || !leads {
                 continue;
             }
-            match finish(&store, node, now_ms()).await {
-                Ok(true) => tracing::info!(node, "node removed from the cluster"),
-                // Another leader was faster, or will be.
-                Ok(false) => {}
-                Err(failure) => {
-                    tracing::debug!(node, %failure, "failed to complete a node removal")
+            let statements = peers.inspect_all().await;
+            for node in leaving {
+                if !may_finish(&current, &statements, node) {
+                    continue;
+                }
+                match finish(&store, node, now_ms()).await {
+                    Ok(true) => tracing::info!(node, "node removed from the cluster"),
+                    // Another leader was faster, or will be.
+                    Ok(false) => {}
+                    Err(failure) => {
+                        tracing::debug!(node, %failure, "failed to complete a node removal")
+                    }
                 }
             }
         }
-    }
+    })
 }
 
 async fn finish(store: &ClusterStore, node: NodeId, now_ms: i64) -> Result<bool, Failure> {

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::DataDir;
@@ -19,7 +20,7 @@ use crate::peer::PeerCalls;
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs until `stop` says so, or this node was removed: then it tells through `failed`.
-pub async fn run(
+pub fn run(
     node: NodeId,
     data: DataDir,
     map: SharedMap,
@@ -27,33 +28,35 @@ pub async fn run(
     peers: Arc<PeerCalls>,
     failed: watch::Sender<Option<String>>,
     mut stop: watch::Receiver<bool>,
-) {
-    // After a start nothing is known yet.
-    let mut doubts = true;
-    loop {
-        if doubts && peers.was_removed().await {
-            if let Err(error) = data.set_removed(node) {
-                tracing::error!(%error, "failed to record that this node was removed");
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        // After a start nothing is known yet.
+        let mut doubts = true;
+        loop {
+            if doubts && peers.was_removed().await {
+                if let Err(error) = data.set_removed(node) {
+                    tracing::error!(%error, "failed to record that this node was removed");
+                }
+                let reason = WasRemoved(node).to_string();
+                tracing::error!(node, "{reason}");
+                failed.send_replace(Some(reason));
+                return;
             }
-            let reason = WasRemoved(node).to_string();
-            tracing::error!(node, "{reason}");
-            failed.send_replace(Some(reason));
-            return;
+            tokio::select! {
+                () = tokio::time::sleep(PAUSE) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
+            }
+            let known = map.get();
+            let stays = known
+                .nodes
+                .get(&node)
+                .is_some_and(|record| record.leaving_since_ms.is_none());
+            let is_led = router
+                .group(GroupId(0))
+                .is_some_and(|group| group.leader().is_some());
+            doubts = !stays || !is_led;
         }
-        tokio::select! {
-            () = tokio::time::sleep(PAUSE) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
-        }
-        let known = map.get();
-        let stays = known
-            .nodes
-            .get(&node)
-            .is_some_and(|record| record.leaving_since_ms.is_none());
-        let is_led = router
-            .group(GroupId(0))
-            .is_some_and(|group| group.leader().is_some());
-        doubts = !stays || !is_led;
-    }
+    })
 }
 
 /// What a removed node says.

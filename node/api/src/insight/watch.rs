@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
@@ -63,39 +64,45 @@ struct Before {
 }
 
 /// Runs until `stop` says so.
-pub async fn run(recorder: Arc<Recorder>, views: Views, mut stop: watch::Receiver<bool>) {
-    let mut before = Before::default();
-    let mut kept_ms = now_ms();
-    recorder.notice(ClusterEvent {
-        at_ms: kept_ms,
-        kind: kind::STARTED.to_owned(),
-        about: recorder.node(),
-        detail: env!("CARGO_PKG_VERSION").to_owned(),
-        ..ClusterEvent::default()
-    });
-    let mut news = views.map.watch();
-    news.mark_changed();
-    loop {
-        // At the full second by the clock, so that steps end when they should.
-        let pause_ms = LOOK_MS - now_ms().rem_euclid(LOOK_MS);
-        tokio::select! {
-            () = tokio::time::sleep(Duration::from_millis(pause_ms.unsigned_abs())) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
+pub fn run(
+    recorder: Arc<Recorder>,
+    views: Views,
+    mut stop: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut before = Before::default();
+        let mut kept_ms = now_ms();
+        recorder.notice(ClusterEvent {
+            at_ms: kept_ms,
+            kind: kind::STARTED.to_owned(),
+            about: recorder.node(),
+            detail: env!("CARGO_PKG_VERSION").to_owned(),
+            ..ClusterEvent::default()
+        });
+        let mut news = views.map.watch();
+        news.mark_changed();
+        loop {
+            // At the full second by the clock, so that steps end when they should.
+            let pause_ms = LOOK_MS - now_ms().rem_euclid(LOOK_MS);
+            tokio::select! {
+                () = tokio::time::sleep(Duration::from_millis(pause_ms.unsigned_abs())) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
+            }
+            let at_ms = now_ms();
+            if news.has_changed().unwrap_or(false) {
+                news.mark_unchanged();
+                recorder.follow(&views.map.get());
+            }
+            for event in before.compare(at_ms, views.look()) {
+                recorder.notice(event);
+            }
+            let step = |ms: i64| ms.div_euclid(TIERS[0].step_ms);
+            if step(at_ms) != step(kept_ms) {
+                recorder.keep(kept_ms, at_ms, views.levels(&recorder));
+                kept_ms = at_ms;
+            }
         }
-        let at_ms = now_ms();
-        if news.has_changed().unwrap_or(false) {
-            news.mark_unchanged();
-            recorder.follow(&views.map.get());
-        }
-        for event in before.compare(at_ms, views.look()) {
-            recorder.notice(event);
-        }
-        let step = |ms: i64| ms.div_euclid(TIERS[0].step_ms);
-        if step(at_ms) != step(kept_ms) {
-            recorder.keep(kept_ms, at_ms, views.levels(&recorder));
-            kept_ms = at_ms;
-        }
-    }
+    })
 }
 
 impl Views {

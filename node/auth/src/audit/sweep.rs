@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bson::rawdoc;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::audit::limits::{SWEEP_INTERVAL, SWEEP_TIMEOUT, days_ms};
 use yunbase_base::audit::record::collection_of;
@@ -17,39 +18,43 @@ use yunbase_docdb_core::op::{Op, OpReply};
 use super::{Audit, is_missing};
 
 /// Keeps entries for `days`; runs until `stop` says so.
-pub async fn run(
+pub fn run(
     audit: Arc<Audit>,
     lead: Arc<dyn Lead>,
     map: SharedMap,
     days: i64,
     mut stop: watch::Receiver<bool>,
-) {
-    loop {
-        tokio::select! {
-            () = tokio::time::sleep(SWEEP_INTERVAL) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
-        }
-        let environments = map.get().environments.clone();
-        let all = environments
-            .into_iter()
-            .chain([(CLUSTER_ENV.to_owned(), GroupId(0))]);
-        for (env, group) in all {
-            if *stop.borrow() {
-                return;
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        loop {
+            tokio::select! {
+                () = tokio::time::sleep(SWEEP_INTERVAL) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
             }
-            let leads = lead.leads_group(group);
-            if !leads {
-                continue;
-            }
-            match audit.remove_older(&env, days).await {
-                Ok(0) => {}
-                Ok(removed) => tracing::info!(env, removed, "removed expired audit log entries"),
-                Err(failure) => {
-                    tracing::warn!(env, %failure, "failed to remove expired audit log entries");
+            let environments = map.get().environments.clone();
+            let all = environments
+                .into_iter()
+                .chain([(CLUSTER_ENV.to_owned(), GroupId(0))]);
+            for (env, group) in all {
+                if *stop.borrow() {
+                    return;
+                }
+                let leads = lead.leads_group(group);
+                if !leads {
+                    continue;
+                }
+                match audit.remove_older(&env, days).await {
+                    Ok(0) => {}
+                    Ok(removed) => {
+                        tracing::info!(env, removed, "removed expired audit log entries")
+                    }
+                    Err(failure) => {
+                        tracing::warn!(env, %failure, "failed to remove expired audit log entries");
+                    }
                 }
             }
         }
-    }
+    })
 }
 
 impl Audit {

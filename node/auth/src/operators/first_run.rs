@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::cluster::records::CLUSTER_ENV;
@@ -144,37 +145,39 @@ impl Operators {
 
 /// Looks after the set-up code on one node: draws it should nobody have, keeps it in `file`, and takes it away once there is an
 /// operator. Ends then, when another node holds the code, or when `stop` says so. `http_address` is where this node is found.
-pub async fn run(
+pub fn run(
     operators: Arc<Operators>,
     file: PathBuf,
     http_address: String,
     mut stop: watch::Receiver<bool>,
-) {
-    let mut is_told = false;
-    loop {
-        match operators.setup_code(&file).await {
-            Ok(None) => return,
-            Ok(Some(code)) if !is_told => {
-                // The one secret that is meant to be seen in a log: it makes the first operator and nothing else, and a browser
-                // does not send what stands behind the `#`.
-                tracing::info!(
-                    "no operator exists yet; set up this cluster at http://{http_address}/console/setup#{code}"
-                );
-                is_told = true;
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut is_told = false;
+        loop {
+            match operators.setup_code(&file).await {
+                Ok(None) => return,
+                Ok(Some(code)) if !is_told => {
+                    // The one secret that is meant to be seen in a log: it makes the first operator and nothing else, and a browser
+                    // does not send what stands behind the `#`.
+                    tracing::info!(
+                        "no operator exists yet; set up this cluster at http://{http_address}/console/setup#{code}"
+                    );
+                    is_told = true;
+                }
+                Ok(Some(_)) => {}
+                Err(error) => {
+                    tracing::debug!(
+                        error = format!("{error:#}"),
+                        "failed to check or create the setup code"
+                    );
+                }
             }
-            Ok(Some(_)) => {}
-            Err(error) => {
-                tracing::debug!(
-                    error = format!("{error:#}"),
-                    "failed to check or create the setup code"
-                );
+            tokio::select! {
+                () = tokio::time::sleep(LOOK_INTERVAL) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
             }
         }
-        tokio::select! {
-            () = tokio::time::sleep(LOOK_INTERVAL) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
-        }
-    }
+    })
 }
 
 fn not_first() -> AuthError {

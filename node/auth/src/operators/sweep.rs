@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bson::{Document, doc};
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::leadership::Lead;
 use yunbase_base::system_store::Kept;
@@ -18,17 +19,23 @@ use crate::AuthResult;
 const INTERVAL: Duration = Duration::from_secs(600);
 
 /// Runs until `stop` says so.
-pub async fn run(operators: Arc<Operators>, lead: Arc<dyn Lead>, mut stop: watch::Receiver<bool>) {
-    loop {
-        tokio::select! {
-            () = tokio::time::sleep(INTERVAL) => {}
-            _ = stop.wait_for(|stopping| *stopping) => return,
+pub fn run(
+    operators: Arc<Operators>,
+    lead: Arc<dyn Lead>,
+    mut stop: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        loop {
+            tokio::select! {
+                () = tokio::time::sleep(INTERVAL) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
+            }
+            let leads = lead.leads_group(GroupId(0));
+            if leads && let Err(error) = operators.sweep().await {
+                tracing::warn!(%error, "failed to remove expired operator sessions");
+            }
         }
-        let leads = lead.leads_group(GroupId(0));
-        if leads && let Err(error) = operators.sweep().await {
-            tracing::warn!(%error, "failed to remove expired operator sessions");
-        }
-    }
+    })
 }
 
 impl Operators {

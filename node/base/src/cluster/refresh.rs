@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::{Budget, Database, ErrorCode};
@@ -11,19 +12,21 @@ use super::map::{ClusterMap, SharedMap};
 use super::records::{CLUSTER_ENV, ENVIRONMENTS, KEYS, NODES, REMOVED_NODES, SETTINGS};
 
 /// Runs until `stop` says so or group 0 has closed.
-pub async fn run(
+pub fn run(
     database: Arc<Database>,
     map: SharedMap,
     mut applied: watch::Receiver<u64>,
     mut stop: watch::Receiver<bool>,
-) {
-    loop {
-        refresh(&database, &map).await;
-        tokio::select! {
-            changed = applied.changed() => if changed.is_err() { return },
-            _ = stop.wait_for(|stopping| *stopping) => return,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        loop {
+            refresh(&database, &map).await;
+            tokio::select! {
+                changed = applied.changed() => if changed.is_err() { return },
+                _ = stop.wait_for(|stopping| *stopping) => return,
+            }
         }
-    }
+    })
 }
 
 /// Reads the map anew. Those who ask while it is read share the next reading, which begins after they asked.

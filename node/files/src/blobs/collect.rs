@@ -21,6 +21,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use yunbase_base::clock::Clock;
@@ -105,24 +106,26 @@ impl Collector {
     }
 
     /// Collects until the node stops.
-    pub async fn run(self: Arc<Self>, mut stopping: watch::Receiver<bool>) {
-        let work = async {
-            tokio::time::sleep(FIRST_PAUSE).await;
-            loop {
-                match self.pass().await {
-                    Ok(0) => {}
-                    Ok(deleted) => {
-                        tracing::info!(deleted, "deleted unreferenced chunks");
+    pub fn run(self: Arc<Self>, mut stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let work = async {
+                tokio::time::sleep(FIRST_PAUSE).await;
+                loop {
+                    match self.pass().await {
+                        Ok(0) => {}
+                        Ok(deleted) => {
+                            tracing::info!(deleted, "deleted unreferenced chunks");
+                        }
+                        Err(error) => tracing::info!(%error, "chunk garbage collection failed"),
                     }
-                    Err(error) => tracing::info!(%error, "chunk garbage collection failed"),
+                    tokio::time::sleep(self.blobs.inner.limits.collect_interval).await;
                 }
-                tokio::time::sleep(self.blobs.inner.limits.collect_interval).await;
+            };
+            tokio::select! {
+                () = work => {}
+                _ = stopping.wait_for(|stopping| *stopping) => {}
             }
-        };
-        tokio::select! {
-            () = work => {}
-            _ = stopping.wait_for(|stopping| *stopping) => {}
-        }
+        })
     }
 
     /// One pass over all chunks of this node; says how many were deleted that nothing named.

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use yunbase_chunkstore::UploadId;
@@ -35,20 +36,22 @@ impl Releases {
 }
 
 /// Tells of uploads that have ended until the node stops.
-pub async fn run(blobs: Blobs, mut stopping: watch::Receiver<bool>) {
-    let work = async {
-        loop {
-            tokio::time::sleep(INTERVAL).await;
-            let ended = blobs.inner.releases.take();
-            for part in ended.chunks(MESSAGE_UPLOADS_MAX) {
-                blobs.tell(part).await;
+pub fn run(blobs: Blobs, mut stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let work = async {
+            loop {
+                tokio::time::sleep(INTERVAL).await;
+                let ended = blobs.inner.releases.take();
+                for part in ended.chunks(MESSAGE_UPLOADS_MAX) {
+                    blobs.tell(part).await;
+                }
             }
+        };
+        tokio::select! {
+            () = work => {}
+            _ = stopping.wait_for(|stopping| *stopping) => {}
         }
-    };
-    tokio::select! {
-        () = work => {}
-        _ = stopping.wait_for(|stopping| *stopping) => {}
-    }
+    })
 }
 
 impl Blobs {

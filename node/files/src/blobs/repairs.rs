@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -153,24 +154,26 @@ impl Repairs {
 }
 
 /// Makes missing copies until the node stops.
-pub async fn run(blobs: Blobs, mut stopping: watch::Receiver<bool>) {
-    let work = async {
-        let mut at_work = FuturesUnordered::new();
-        loop {
-            let taken = blobs.repairs().take(Instant::now()).into_iter();
-            at_work.extend(taken.map(|(holder, hashes)| blobs.repair(holder, hashes)));
-            tokio::select! {
-                Some(()) = at_work.next() => {}
-                () = blobs.repairs().added.notified() => {}
-                // Somebody may have been left alone for long enough.
-                () = tokio::time::sleep(RETRY_PAUSE) => {}
+pub fn run(blobs: Blobs, mut stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let work = async {
+            let mut at_work = FuturesUnordered::new();
+            loop {
+                let taken = blobs.repairs().take(Instant::now()).into_iter();
+                at_work.extend(taken.map(|(holder, hashes)| blobs.repair(holder, hashes)));
+                tokio::select! {
+                    Some(()) = at_work.next() => {}
+                    () = blobs.repairs().added.notified() => {}
+                    // Somebody may have been left alone for long enough.
+                    () = tokio::time::sleep(RETRY_PAUSE) => {}
+                }
             }
+        };
+        tokio::select! {
+            () = work => {}
+            _ = stopping.wait_for(|stopping| *stopping) => {}
         }
-    };
-    tokio::select! {
-        () = work => {}
-        _ = stopping.wait_for(|stopping| *stopping) => {}
-    }
+    })
 }
 
 impl Blobs {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use yunbase_base::cluster::map::SharedMap;
@@ -132,31 +133,37 @@ impl Auditor {
     }
 
     /// Audits until the node stops.
-    pub async fn run(self: Arc<Self>, lead: Arc<dyn Lead>, mut stopping: watch::Receiver<bool>) {
-        let work = async {
-            let mut members = self.members();
-            loop {
-                self.audit_led(&*lead).await;
-                let interval = self.blobs.inner.limits.audit_interval;
-                tokio::select! {
-                    () = tokio::time::sleep(interval) => {}
-                    () = self.changed(&members) => {}
-                    () = self.departures_due(&*lead) => {}
+    pub fn run(
+        self: Arc<Self>,
+        lead: Arc<dyn Lead>,
+        mut stopping: watch::Receiver<bool>,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let work = async {
+                let mut members = self.members();
+                loop {
+                    self.audit_led(&*lead).await;
+                    let interval = self.blobs.inner.limits.audit_interval;
+                    tokio::select! {
+                        () = tokio::time::sleep(interval) => {}
+                        () = self.changed(&members) => {}
+                        () = self.departures_due(&*lead) => {}
+                    }
+                    members = self.members();
                 }
-                members = self.members();
+            };
+            let listening = async {
+                loop {
+                    tokio::time::sleep(LISTEN_PAUSE).await;
+                    self.older_uploads(&self.blobs.leaving()).await;
+                }
+            };
+            tokio::select! {
+                () = work => {}
+                () = listening => {}
+                _ = stopping.wait_for(|stopping| *stopping) => {}
             }
-        };
-        let listening = async {
-            loop {
-                tokio::time::sleep(LISTEN_PAUSE).await;
-                self.older_uploads(&self.blobs.leaving()).await;
-            }
-        };
-        tokio::select! {
-            () = work => {}
-            () = listening => {}
-            _ = stopping.wait_for(|stopping| *stopping) => {}
-        }
+        })
     }
 
     /// Who holds chunks, and on which disks.

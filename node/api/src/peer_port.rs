@@ -1,0 +1,106 @@
+//! The servers on the peer port. Both are behind mutual TLS, and all services but joining require a member's certificate.
+
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use tokio::sync::watch;
+use tonic::service::Routes;
+use tonic::service::interceptor::InterceptedService;
+use tonic::transport::Server;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_consensus::PeerService;
+use yunbase_faas::PeerFunctions;
+use yunbase_files::blobs::server::ChunkService;
+use yunbase_insight::PeerInsight;
+use yunbase_net::lanes::Incoming;
+use yunbase_net::peer_proto::{chunks_server, forward_server, functions_server, membership_server};
+use yunbase_net::peers::PeerAuth;
+use yunbase_net::tls::NodeCertificates;
+use yunbase_router::forward::ForwardServer;
+
+use crate::cluster::join::MembershipService;
+
+/// Largest message between peers.
+const MESSAGE_BYTES_MAX: usize = 64 << 20;
+
+/// Builds the server of each lane of the peer port.
+pub struct PeerPort {
+    server: Server,
+    auth: PeerAuth,
+    stopping: watch::Receiver<bool>,
+}
+
+impl PeerPort {
+    /// Servers that present `certificates`, refuse the nodes that `map` lists as removed, and run until `stopping` is set.
+    pub fn new(
+        certificates: &NodeCertificates,
+        map: SharedMap,
+        stopping: watch::Receiver<bool>,
+    ) -> Result<Self, tonic::transport::Error> {
+        let server = Server::builder()
+            .tls_config(certificates.server())?
+            .http2_keepalive_interval(Some(Duration::from_secs(5)))
+            .http2_keepalive_timeout(Some(Duration::from_secs(5)))
+            .initial_stream_window_size(8 << 20)
+            .initial_connection_window_size(16 << 20);
+        Ok(Self {
+            server,
+            auth: PeerAuth::new(map),
+            stopping,
+        })
+    }
+
+    /// Serves Raft, forwarded requests and membership.
+    pub fn serve_prompt(
+        &self,
+        lane: Incoming,
+        raft: PeerService,
+        forward: ForwardServer,
+        membership: MembershipService,
+    ) -> BoxFuture<'static, ()> {
+        let forward = forward_server::ForwardServer::new(forward)
+            .max_decoding_message_size(MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX);
+        let routes = Routes::new(self.for_members(raft))
+            .add_service(self.for_members(forward))
+            .add_service(membership_server::MembershipServer::new(membership));
+        self.serve("raft", lane, routes)
+    }
+
+    /// Serves chunks, function calls and metrics, which must not delay Raft.
+    pub fn serve_bulk(
+        &self,
+        lane: Incoming,
+        chunks: ChunkService,
+        functions: PeerFunctions,
+        insight: PeerInsight,
+    ) -> BoxFuture<'static, ()> {
+        let chunks = chunks_server::ChunksServer::new(chunks)
+            .max_decoding_message_size(MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX);
+        let functions = functions_server::FunctionsServer::new(functions)
+            .max_decoding_message_size(MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX);
+        let routes = Routes::new(self.for_members(chunks))
+            .add_service(self.for_members(functions))
+            .add_service(self.for_members(insight.into_server()));
+        self.serve("bulk", lane, routes)
+    }
+
+    fn for_members<S>(&self, service: S) -> InterceptedService<S, PeerAuth> {
+        InterceptedService::new(service, self.auth.clone())
+    }
+
+    fn serve(&self, name: &'static str, lane: Incoming, routes: Routes) -> BoxFuture<'static, ()> {
+        let mut stopping = self.stopping.clone();
+        let stopped = async move {
+            let _ = stopping.wait_for(|stopping| *stopping).await;
+        };
+        let server = self.server.clone().add_routes(routes);
+        Box::pin(async move {
+            if let Err(error) = server.serve_with_incoming_shutdown(lane, stopped).await {
+                tracing::error!(lane = name, %error, "the peer server failed");
+            }
+        })
+    }
+}

@@ -1,0 +1,47 @@
+//! The routes of the public gRPC services and of their JSON mapping.
+
+use tonic::service::Routes;
+use yunbase_auth::audit::service::AuditService;
+use yunbase_auth::operators::service::OperatorsService;
+use yunbase_auth::service::AuthService;
+use yunbase_faas::FunctionService;
+
+use crate::cluster::service::ClusterService;
+use crate::data_service::DataService;
+use crate::insight::service::InsightService;
+use crate::json_api::JsonApi;
+use crate::rules::RulesService;
+use crate::storage::StorageService;
+
+/// The services of package `yunbase.v1`.
+#[allow(missing_docs, reason = "each field is the service of that name")]
+pub struct GrpcServices {
+    pub data: DataService,
+    pub rules: RulesService,
+    pub cluster: ClusterService,
+    pub auth: AuthService,
+    pub operators: OperatorsService,
+    pub audit: AuditService,
+    pub storage: StorageService,
+    pub functions: FunctionService,
+    pub insight: InsightService,
+}
+
+impl GrpcServices {
+    /// Routes that serve them as gRPC and as JSON.
+    pub fn into_routes(self) -> anyhow::Result<axum::Router> {
+        let services = Routes::new(self.data.into_server())
+            .add_service(self.rules.into_server())
+            .add_service(self.cluster.into_server())
+            .add_service(self.auth.into_server())
+            .add_service(self.operators.into_server())
+            .add_service(self.audit.into_server())
+            .add_service(self.storage.into_server())
+            .add_service(self.functions.into_server())
+            .add_service(self.insight.into_server())
+            .into_axum_router()
+            // An unknown path gets a plain 404, which gRPC clients understand as well.
+            .reset_fallback();
+        Ok(JsonApi::new()?.in_front_of(services))
+    }
+}

@@ -1,0 +1,137 @@
+//! The first stage of a start: the node's identity, its Raft log, its chunk store and the router.
+
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use tokio::sync::watch;
+use yunbase_base::call::Execute;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::direct_io;
+use yunbase_base::identity::{DataDir, DirLock, Identity};
+use yunbase_base::scan_threads::ScanThreads;
+use yunbase_consensus::{Host, LogEngine, LogOptions};
+use yunbase_docdb::rocks_options::RocksShared;
+use yunbase_net::peers::{EndpointFactory, PeerAddresses};
+use yunbase_net::tls::NodeCertificates;
+use yunbase_router::disk_space::{self, Reserve};
+use yunbase_router::forward::ForwardPool;
+use yunbase_router::{Router, RouterHandle};
+
+use super::bootstrap::{found, start_host};
+use super::opened::Opened;
+use super::{chunks, membership};
+use crate::config::Config;
+
+/// The storage and consensus layer that all services are built on.
+pub(super) struct Replication {
+    pub(super) config: Config,
+    pub(super) data: DataDir,
+    pub(super) identity: Identity,
+    pub(super) certificates: NodeCertificates,
+    pub(super) map: SharedMap,
+    pub(super) addresses: PeerAddresses,
+    pub(super) endpoints: EndpointFactory,
+    pub(super) log: LogEngine,
+    pub(super) host: Host,
+    pub(super) router: Arc<Router>,
+    pub(super) execute: Arc<dyn Execute>,
+    pub(super) scan_threads: ScanThreads,
+    /// Set when the node stops taking requests.
+    pub(super) stopping: watch::Receiver<bool>,
+}
+
+impl Replication {
+    /// Opens everything but the groups. The caller must close the returned [`Opened`].
+    pub(super) async fn open(
+        config: Config,
+        data: DataDir,
+        lock: DirLock,
+    ) -> anyhow::Result<(Self, Opened)> {
+        let reserve = Reserve(config.disk_reserve_bytes);
+        let disk_free = disk_space::wait_for_room(&config.data_dir, reserve)
+            .await
+            .with_context(|| {
+                format!(
+                    "failed to check the free space of {}",
+                    config.data_dir.display()
+                )
+            })?;
+        let identity = identify(&config, &data).await?;
+        let certificates = NodeCertificates::load(&data.tls())?
+            .with_context(|| format!("{} contains no certificates", data.tls().display()))?;
+
+        let map = SharedMap::default();
+        let addresses = PeerAddresses::new(
+            certificates.clone(),
+            identity.cluster_id.clone(),
+            map.clone(),
+        );
+        let log_options = LogOptions {
+            direct_writes: direct_io::is_supported(&config.data_dir),
+            ..LogOptions::default()
+        };
+        let chunk_store = chunks::open_store(&config, &data).await?;
+        let log = LogEngine::open(&data.consensus(), log_options)
+            .context("failed to open the Raft log")?;
+        let host = start_host(&config, &data, &identity, &addresses, log.clone())?;
+        let endpoints: EndpointFactory = {
+            let addresses = addresses.clone();
+            Arc::new(move |node| addresses.endpoint(node, None))
+        };
+        let pool = ForwardPool::new(endpoints.clone());
+        let router = Router::new(identity.node_id, map.clone(), pool, config.request_timeout);
+        router.recorder().set_disk_free(disk_free);
+        let (stop, stopping) = watch::channel(false);
+        let opened = Opened {
+            host: host.clone(),
+            router: router.clone(),
+            stop,
+            // Separate from `stop`: handing leadership over needs the peer port until the end.
+            stop_peers: watch::Sender::new(false),
+            tasks: Vec::new(),
+            scan_threads: ScanThreads::new(),
+            shared: RocksShared::new(config.block_cache_bytes, config.write_buffer_bytes)
+                .with_direct_writes(direct_io::is_supported(&config.data_dir)),
+            log: log.clone(),
+            chunks: chunk_store,
+            functions: None,
+            _lock: lock,
+        };
+        let replication = Self {
+            execute: Arc::new(RouterHandle(router.clone())),
+            scan_threads: opened.scan_threads.clone(),
+            config,
+            data,
+            identity,
+            certificates,
+            map,
+            addresses,
+            endpoints,
+            log,
+            host,
+            router,
+            stopping,
+        };
+        Ok((replication, opened))
+    }
+
+    pub(super) fn handle(&self) -> RouterHandle {
+        RouterHandle(self.router.clone())
+    }
+}
+
+/// Reads the node's identity, or obtains one by creating or joining a cluster.
+async fn identify(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
+    Ok(match data.identity()? {
+        Some(identity) => {
+            data.claim_log(Some(&identity.disk_id))?;
+            identity
+        }
+        None if config.bootstrap => found(config, data)?,
+        None if !config.join.is_empty() => membership::join(config, data).await?,
+        None => anyhow::bail!(
+            "{} belongs to no cluster yet; set `bootstrap = true` to create one, or `join` and `join_token` to join one",
+            config.data_dir.display()
+        ),
+    })
+}

@@ -1,0 +1,141 @@
+//! The second stage of a start: the services that the peer port, the background tasks and the public routes share.
+
+use std::sync::Arc;
+
+use yunbase_api::peer::PeerCalls;
+use yunbase_api::realtime::by_rules::ByRules;
+use yunbase_auth::audit::Audit;
+use yunbase_auth::operators::{OperatorLimits, Operators};
+use yunbase_auth::{Auth, AuthLimits, SystemRandom};
+use yunbase_base::call::KeyDirectory;
+use yunbase_base::clock::SystemClock;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::signed_token::TokenSigner;
+use yunbase_faas::{EngineOptions, FunctionDependencies, NodeFunctions};
+use yunbase_files::Files;
+use yunbase_files::status::StatusBoard;
+use yunbase_net::inside::Inside;
+use yunbase_realtime as realtime;
+use yunbase_realtime::Realtime;
+
+use super::chunks;
+use super::opened::Opened;
+use super::replication::Replication;
+use crate::directory::Directory;
+
+/// The services of a node.
+pub(super) struct Services {
+    pub(super) store: ClusterStore,
+    pub(super) files: Files,
+    pub(super) chunk_status: StatusBoard,
+    pub(super) peers: Arc<PeerCalls>,
+    pub(super) auth: Arc<Auth>,
+    pub(super) audit: Arc<Audit>,
+    pub(super) operators: Arc<Operators>,
+    pub(super) keys: Arc<dyn KeyDirectory>,
+    pub(super) functions: NodeFunctions,
+    /// Serves the requests that functions send to their own cluster.
+    pub(super) inside: Arc<Inside>,
+    pub(super) realtime: Realtime,
+}
+
+impl Services {
+    pub(super) fn new(node: &Replication, opened: &mut Opened) -> anyhow::Result<Self> {
+        let Replication {
+            config,
+            identity,
+            map,
+            router,
+            execute,
+            ..
+        } = node;
+        let (clock, timeout) = (Arc::new(SystemClock), config.request_timeout);
+        let store = ClusterStore::new(execute.clone(), timeout);
+        let files = chunks::files(node, opened.chunks.clone());
+        let chunk_status = StatusBoard::default();
+        let peers = Arc::new(PeerCalls::new(
+            identity.node_id,
+            node.addresses.clone(),
+            map.clone(),
+            router.clone(),
+            chunk_status.clone(),
+        ));
+        let limits = AuthLimits {
+            request_deadline: timeout,
+            ..AuthLimits::default()
+        };
+        let auth = Arc::new(Auth::new(
+            execute.clone(),
+            map.clone(),
+            clock.clone(),
+            Arc::new(SystemRandom),
+            limits,
+        )?);
+        let inside = Inside::new(&config.http_advertise);
+        let functions = functions(node, &files, &auth, &inside)?;
+        peers.tell_of(functions.clone());
+        opened.functions = Some(super::opened::Functions {
+            functions: functions.clone(),
+            inside: inside.clone(),
+        });
+        let audit = Arc::new(Audit::new(execute.clone(), clock.clone()));
+        let operators = Arc::new(Operators::new(
+            store.clone(),
+            auth.clone(),
+            audit.clone(),
+            clock,
+            OperatorLimits::default(),
+            timeout,
+        ));
+        let keys: Arc<dyn KeyDirectory> = Arc::new(Directory::new(map.clone(), router.clone()));
+        let realtime = watches(node, &keys, &auth);
+        Ok(Self {
+            store,
+            files,
+            chunk_status,
+            peers,
+            auth,
+            audit,
+            operators,
+            keys,
+            functions,
+            inside,
+            realtime,
+        })
+    }
+}
+
+fn functions(
+    node: &Replication,
+    files: &Files,
+    auth: &Arc<Auth>,
+    inside: &Arc<Inside>,
+) -> anyhow::Result<NodeFunctions> {
+    NodeFunctions::new(FunctionDependencies {
+        node: node.identity.node_id,
+        execute: node.execute.clone(),
+        lead: node.router.clone(),
+        recorder: node.router.recorder().clone(),
+        map: node.map.clone(),
+        endpoints: node.endpoints.clone(),
+        files: files.clone(),
+        auth: auth.clone(),
+        clock: Arc::new(SystemClock),
+        options: EngineOptions::of(&node.config, &node.data),
+        gateway: inside.clone(),
+        timeout: node.config.request_timeout,
+    })
+}
+
+fn watches(node: &Replication, keys: &Arc<dyn KeyDirectory>, auth: &Arc<Auth>) -> Realtime {
+    let by_keys = realtime::access::KeysOnly(keys.clone());
+    Realtime::new(
+        node.handle(),
+        Arc::new(ByRules::new(by_keys, node.router.clone(), auth.clone())),
+        keys.clone(),
+        TokenSigner::of_cluster(node.map.clone()),
+        realtime::limits::Limits::default(),
+        node.scan_threads.clone(),
+        node.stopping.clone(),
+    )
+}
