@@ -15,6 +15,7 @@ pub use wire::with_id;
 use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Call, Execute, Failure, ReadLevel, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::transact::Transact;
@@ -131,7 +132,7 @@ impl DataService {
         let read_level = wire::read_level(request.read_level());
         let op = request.op.ok_or_else(|| {
             Failure::new(
-                "INVALID_ACTION",
+                ErrorCode::InvalidAction,
                 "the request specifies no operation that this node supports",
                 Retry::Never,
             )

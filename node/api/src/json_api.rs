@@ -46,6 +46,7 @@ use tonic::Status;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson;
 use yunbase_base::ejson::depth::check_depth;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_client::proto::FILE_DESCRIPTOR_SET;
 use yunbase_net::aside::aside;
 use yunbase_net::body::{HeldBody, read as read_body};
@@ -156,8 +157,12 @@ impl JsonApi {
 
     /// The gRPC request that `json` means.
     fn request(&self, method: &MethodDescriptor, json: &[u8]) -> Result<Bytes, Status> {
-        let invalid =
-            |reason: String| status_of(Failure::new("INVALID_PARAM", reason, Retry::Never), "");
+        let invalid = |reason: String| {
+            status_of(
+                Failure::new(ErrorCode::InvalidParam, reason, Retry::Never),
+                "",
+            )
+        };
         let text = std::str::from_utf8(json).map_err(|error| invalid(error.to_string()))?;
         check_depth(text, self.limits.json_depth_max)
             .map_err(|error| invalid(error.to_string()))?;

@@ -15,6 +15,7 @@ use yunbase_auth::grpc::Authenticator;
 use yunbase_base::call::{Call, Caller, EndUser, Execute, Failure, LoginType, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::FILES;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{self, Place};
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_client::proto::rules_server::{Rules as RulesRpc, RulesServer};
@@ -72,7 +73,11 @@ impl RulesService {
     ) -> Result<TryRulesResponse, Failure> {
         let place = self.trials.clone().try_acquire_owned().map_err(|_| {
             let message = "too many concurrent rule tests on this node; retry later";
-            Failure::new("EXCEED_CONCURRENT_REQUEST_LIMIT", message, Retry::Safe)
+            Failure::new(
+                ErrorCode::ExceedConcurrentRequestLimit,
+                message,
+                Retry::Safe,
+            )
         })?;
         if is_system(&asked.collection) && asked.collection != FILES {
             return Ok(refused("the collection is reserved for the system"));
@@ -177,11 +182,11 @@ fn shown(subject: &str, part: Part) -> RulePart {
 
 fn too_slow() -> Failure {
     let message = "the rule test exceeded the request timeout; use smaller documents";
-    Failure::new("SERVER_TIMEOUT", message, Retry::Never)
+    Failure::new(ErrorCode::ServerTimeout, message, Retry::Never)
 }
 
 fn invalid(message: impl Into<String>) -> Failure {
-    Failure::new("INVALID_PARAM", message, Retry::Never)
+    Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
 }
 
 /// The end user that is meant; `None`: nobody who has signed in.
@@ -224,7 +229,7 @@ fn given(member: &str, bytes: Bytes) -> Result<Option<RawDocumentBuf>, Failure> 
 fn checked(name: &str, document: RawDocumentBuf) -> Result<RawDocumentBuf, Failure> {
     if document.as_bytes().len() > TRIED_DOCUMENT_BYTES_MAX {
         return Err(Failure::new(
-            "EXCEED_REQUEST_SIZE_LIMIT",
+            ErrorCode::ExceedRequestSizeLimit,
             format!(
                 "`{name}` is larger than {TRIED_DOCUMENT_BYTES_MAX} bytes; test rules with smaller documents"
             ),
@@ -268,7 +273,7 @@ impl Reader {
             Ok(OpReply::Described { documents }) => documents.into_iter().next(),
             // Files come to be with the first of them, and have rules before.
             Err(failure)
-                if collection == FILES && failure.code == "DATABASE_COLLECTION_NOT_EXIST" =>
+                if collection == FILES && failure.code == ErrorCode::DatabaseCollectionNotExist =>
             {
                 None
             }
@@ -314,7 +319,7 @@ impl Reader {
                 found.map(|found| checked("document", found)).transpose()
             }
             _ => Err(Failure::new(
-                "SYS_ERR",
+                ErrorCode::SysErr,
                 "unexpected reply type from the database",
                 Retry::Never,
             )),
@@ -338,7 +343,7 @@ impl Documents for Reader {
             let filter = filter.map_err(|error| invalid(error.to_string()))?;
             let found = match self.find(collection, filter).await {
                 // As for requests: a document that is nowhere.
-                Err(failure) if failure.code == "DATABASE_COLLECTION_NOT_EXIST" => None,
+                Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => None,
                 found => found?,
             };
             known.insert(key, found.clone());

@@ -36,6 +36,7 @@ use yunbase_base::audit::record::{
 use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::document_id;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::transaction::{ReadDocument, WrittenDocument};
@@ -140,7 +141,9 @@ impl Audit {
             collection: collection_of(env).to_owned(),
         };
         match self.run(env, op).await {
-            Err(failure) if failure.code != "DATABASE_COLLECTION_ALREADY_EXIST" => Err(failure),
+            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => {
+                Err(failure)
+            }
             _ => self.index(env).await,
         }
     }
@@ -170,12 +173,12 @@ impl Audit {
 }
 
 fn is_missing(failure: &Failure) -> bool {
-    failure.code == "DATABASE_COLLECTION_NOT_EXIST"
+    failure.code == ErrorCode::DatabaseCollectionNotExist
 }
 
 fn raw(record: &AuditRecord) -> Result<RawDocumentBuf, Failure> {
     bson::serialize_to_raw_document_buf(record).map_err(|error| {
         let message = format!("failed to encode an audit log entry: {error}");
-        Failure::new("SYS_ERR", message, yunbase_base::call::Retry::Never)
+        Failure::new(ErrorCode::SysErr, message, yunbase_base::call::Retry::Never)
     })
 }

@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 
 /// A reason. The name on `/auth` is what the clients act on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -112,22 +113,26 @@ impl Reason {
     /// The code of the action protocol (`/web`, `/admin`) and behind the doors.
     pub fn action_code(self) -> &'static str {
         match self {
-            Self::TokenExpired => "ACCESS_TOKEN_EXPIRED",
-            Self::Unauthenticated => "INVALID_ACCESS_TOKEN",
-            Self::InvalidGrant => "INVALID_REFRESH_TOKEN",
-            Self::InvalidTicket => "AUTH_INVALID_CUSTOM_LOGIN_TICKET",
+            Self::TokenExpired => ErrorCode::AccessTokenExpired.as_str(),
+            Self::Unauthenticated => ErrorCode::InvalidAccessToken.as_str(),
+            Self::InvalidGrant => ErrorCode::InvalidRefreshToken.as_str(),
+            Self::InvalidTicket => ErrorCode::AuthInvalidCustomLoginTicket.as_str(),
             Self::InvalidUsernameOrPassword
             | Self::InvalidPassword
             | Self::PasswordNotSet
-            | Self::UserNotFound => "INVALID_CREDENTIALS",
-            Self::PermissionDenied | Self::UserBlocked => "PERMISSION_DENIED",
-            Self::ResourceExhausted => "EXCEED_RATELIMIT",
-            Self::ProviderNotEnabled => "LOGIN_MANNER_UNREGISTED",
-            Self::Unimplemented => "INVALID_ACTION",
-            Self::InvalidArgument | Self::InvalidVerificationCode => "INVALID_PARAM",
-            Self::NotFound | Self::AlreadyExists | Self::FailedPrecondition => "OPERATION_FAIL",
-            Self::Internal => "SYS_ERR",
-            Self::Unavailable => "SERVER_TIMEOUT",
+            | Self::UserNotFound => ErrorCode::InvalidCredentials.as_str(),
+            Self::PermissionDenied | Self::UserBlocked => ErrorCode::PermissionDenied.as_str(),
+            Self::ResourceExhausted => ErrorCode::ExceedRatelimit.as_str(),
+            Self::ProviderNotEnabled => ErrorCode::LoginMannerUnregisted.as_str(),
+            Self::Unimplemented => ErrorCode::InvalidAction.as_str(),
+            Self::InvalidArgument | Self::InvalidVerificationCode => {
+                ErrorCode::InvalidParam.as_str()
+            }
+            Self::NotFound | Self::AlreadyExists | Self::FailedPrecondition => {
+                ErrorCode::OperationFail.as_str()
+            }
+            Self::Internal => ErrorCode::SysErr.as_str(),
+            Self::Unavailable => ErrorCode::ServerTimeout.as_str(),
         }
     }
 }
@@ -179,16 +184,18 @@ impl AuthError {
 
 impl From<Failure> for AuthError {
     fn from(failure: Failure) -> Self {
-        match failure.code.as_ref() {
-            "SERVER_TIMEOUT"
-            | "RESOURCE_NOT_INITIAL"
-            | "RESOURCE_INSUFFICIENT"
-            | "EXCEED_CONCURRENT_REQUEST_LIMIT" => Self::new(Reason::Unavailable, failure.message),
-            "EXCEED_REQUEST_SIZE_LIMIT" | "INVALID_PARAM" | "INVALID_ENV" => {
-                Self::argument(failure.message)
-            }
-            "ACCESS_TOKEN_EXPIRED" => Self::new(Reason::TokenExpired, failure.message),
-            "INVALID_ACCESS_TOKEN" => Self::unauthenticated(failure.message),
+        match failure.known_code() {
+            Some(
+                ErrorCode::ServerTimeout
+                | ErrorCode::ResourceNotInitial
+                | ErrorCode::ResourceInsufficient
+                | ErrorCode::ExceedConcurrentRequestLimit,
+            ) => Self::new(Reason::Unavailable, failure.message),
+            Some(
+                ErrorCode::ExceedRequestSizeLimit | ErrorCode::InvalidParam | ErrorCode::InvalidEnv,
+            ) => Self::argument(failure.message),
+            Some(ErrorCode::AccessTokenExpired) => Self::new(Reason::TokenExpired, failure.message),
+            Some(ErrorCode::InvalidAccessToken) => Self::unauthenticated(failure.message),
             _ => Self::internal(failure),
         }
     }

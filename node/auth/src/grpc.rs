@@ -10,6 +10,7 @@ use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::auth::Authorization;
 use yunbase_net::client_address::ClientAddress;
@@ -47,7 +48,7 @@ impl Admitted {
     pub fn check_env(&self, keys: &dyn KeyDirectory, env: &str) -> Result<(), Failure> {
         if self.env.as_ref().is_some_and(|own| own != env) {
             return Err(Failure::new(
-                "PERMISSION_DENIED",
+                ErrorCode::PermissionDenied,
                 format!("this key is not authorized for environment `{env}`"),
                 Retry::Never,
             ));
@@ -55,7 +56,7 @@ impl Admitted {
         // The cluster's own documents are not for callers: its services manage them.
         if env == CLUSTER_ENV || !keys.has_env(env) {
             return Err(Failure::new(
-                "INVALID_ENV",
+                ErrorCode::InvalidEnv,
                 format!("environment `{env}` does not exist"),
                 Retry::Never,
             ));
@@ -138,7 +139,11 @@ impl Authenticator {
                 let key = self.keys.find(id);
                 if !key.is_some_and(|key| key.in_force(now_ms())) {
                     let message = "the key has been revoked";
-                    return Err(Failure::new("INVALID_ACCESS_TOKEN", message, Retry::Never));
+                    return Err(Failure::new(
+                        ErrorCode::InvalidAccessToken,
+                        message,
+                        Retry::Never,
+                    ));
                 }
             }
             Access::User => {}

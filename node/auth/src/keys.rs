@@ -9,6 +9,7 @@ use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::records::{KEYS, KeyRecord, TEMPORARY_KEY_LIFE_MAX};
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
 use yunbase_base::system_store::{Changes, Kept};
 
@@ -45,7 +46,7 @@ pub async fn create(
         return Ok(record);
     }
     Err(Failure::new(
-        "SYS_ERR",
+        ErrorCode::SysErr,
         "the generated key id is already in use; retry",
         Retry::Safe,
     ))
@@ -72,7 +73,7 @@ pub async fn delete(
         }
     }
     Err(Failure::new(
-        "SERVER_TIMEOUT",
+        ErrorCode::ServerTimeout,
         "the key is being modified concurrently; retry",
         Retry::Safe,
     ))
@@ -87,7 +88,7 @@ fn new_record(
         let hours_max = TEMPORARY_KEY_LIFE_MAX.as_secs() / 3600;
         let message =
             format!("the lifetime of a temporary key must be between 1 and {hours_max} hours");
-        return Err(Failure::new("INVALID_PARAM", message, Retry::Never));
+        return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
     }
     let end =
         |life: Duration| now_ms.saturating_add(i64::try_from(life.as_millis()).unwrap_or(i64::MAX));

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tonic::{Code, Request, Response, Status};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::Failure;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_client::proto;
 use yunbase_client::proto::auth_server::{Auth as AuthRpc, AuthServer};
@@ -96,8 +97,8 @@ fn target(uid: &str, username: &str) -> String {
 
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
 fn refused(failure: Failure) -> Status {
-    let code = match failure.code.as_ref() {
-        "INVALID_ENV" => Code::NotFound,
+    let code = match failure.known_code() {
+        Some(ErrorCode::InvalidEnv) => Code::NotFound,
         _ => Code::PermissionDenied,
     };
     Status::new(code, failure.to_string())

@@ -13,6 +13,7 @@ use yunbase_docdb_core::op::{Op, OpReply};
 
 use crate::cluster::records::CLUSTER_ENV;
 use crate::collections::FILES;
+use crate::error_code::ErrorCode;
 use crate::joins::joined_by;
 
 /// Who asks, as the door has established.
@@ -159,6 +160,11 @@ impl Failure {
             retry,
         }
     }
+
+    /// The code, if this release knows it.
+    pub fn known_code(&self) -> Option<ErrorCode> {
+        ErrorCode::parse(&self.code)
+    }
 }
 
 impl From<yunbase_docdb_core::Error> for Failure {
@@ -236,7 +242,7 @@ pub fn check_collection(caller: &Caller, op: &Op) -> Result<(), Failure> {
     }
     if *caller != Caller::System && (concerns_system(op) || joins_system(op)?) {
         return Err(Failure::new(
-            "DATABASE_PERMISSION_DENIED",
+            ErrorCode::DatabasePermissionDenied,
             "collections whose names begin with `_sys.` or `_cluster.` are reserved for the system; use the corresponding management API",
             Retry::Never,
         ));
@@ -248,7 +254,7 @@ pub fn check_collection(caller: &Caller, op: &Op) -> Result<(), Failure> {
 pub fn check_environment(caller: &Caller, env: &str) -> Result<(), Failure> {
     if env == CLUSTER_ENV && *caller != Caller::System {
         return Err(Failure::new(
-            "INVALID_ENV",
+            ErrorCode::InvalidEnv,
             format!("environment `{env}` does not exist"),
             Retry::Never,
         ));
@@ -328,19 +334,19 @@ pub fn login_type_of(text: &str) -> LoginType {
 )]
 pub fn malformed(error: bson::error::Error) -> Failure {
     Failure::new(
-        "INVALID_PARAM",
+        ErrorCode::InvalidParam,
         format!("malformed bson: {error}; send a well-formed document"),
         Retry::Never,
     )
 }
 
 /// Code of a write that the disk has no room for.
-pub const RESOURCE_INSUFFICIENT: &str = "RESOURCE_INSUFFICIENT";
+pub const RESOURCE_INSUFFICIENT: &str = ErrorCode::ResourceInsufficient.as_str();
 
 /// The failure for a request that was not started because the node is busy.
 pub fn overloaded(reason: &str) -> Failure {
     Failure::new(
-        "EXCEED_CONCURRENT_REQUEST_LIMIT",
+        ErrorCode::ExceedConcurrentRequestLimit,
         format!("{reason}; retry later"),
         Retry::Safe,
     )

@@ -2,6 +2,7 @@
 
 use crate::call::{Failure, Retry};
 use crate::cluster::records::CLUSTER_ENV;
+use crate::error_code::ErrorCode;
 
 /// File manifests, by path.
 pub const FILES: &str = "_sys.files";
@@ -25,7 +26,7 @@ pub fn check_env_name(name: &str) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::new(
-        "INVALID_PARAM",
+        ErrorCode::InvalidParam,
         format!(
             "invalid environment name `{name}`: use up to {ENV_NAME_BYTES_MAX} letters, digits, `-` and `_`, not beginning with `_`"
         ),

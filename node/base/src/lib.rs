@@ -12,6 +12,7 @@ pub mod collections;
 pub mod direct_io;
 pub mod durable_file;
 pub mod ejson;
+pub mod error_code;
 pub mod functions;
 pub mod identity;
 pub mod ids;

@@ -15,6 +15,7 @@ use parking_lot::{Condvar, Mutex};
 use tokio::sync::oneshot;
 
 use crate::call::{Failure, Retry, overloaded};
+use crate::error_code::ErrorCode;
 use crate::priority::Thread;
 
 /// From then on a scan has what others leave. Ten times what a read by an index takes.
@@ -198,7 +199,7 @@ impl Drop for LowerOnDrop {
 impl From<ScanError> for Failure {
     fn from(error: ScanError) -> Self {
         match error {
-            ScanError::Broken => Self::new("SYS_ERR", error.to_string(), Retry::Never),
+            ScanError::Broken => Self::new(ErrorCode::SysErr, error.to_string(), Retry::Never),
             ScanError::NoThread => overloaded(&error.to_string()),
         }
     }

@@ -16,6 +16,7 @@ use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 
 pub use self::changes::{Changes, Kept};
 use crate::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
+use crate::error_code::ErrorCode;
 pub use layout::{Index, Layout};
 use layout::{LaidOut, Layouts};
 
@@ -324,7 +325,7 @@ impl SystemStore {
 pub fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
     bson::serialize_to_raw_document_buf(record).map_err(|error| {
         let message = format!("failed to encode a system record: {error}");
-        Failure::new("SYS_ERR", message, Retry::Never)
+        Failure::new(ErrorCode::SysErr, message, Retry::Never)
     })
 }
 
@@ -332,19 +333,19 @@ pub fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
 pub fn record<T: DeserializeOwned>(document: &RawDocumentBuf) -> Result<T, Failure> {
     bson::deserialize_from_slice(document.as_bytes()).map_err(|error| {
         let message = format!("failed to decode a system record: {error}");
-        Failure::new("SYS_ERR", message, Retry::Never)
+        Failure::new(ErrorCode::SysErr, message, Retry::Never)
     })
 }
 
 /// Whether a collection does not exist.
 pub fn is_missing(failure: &Failure) -> bool {
-    failure.code == "DATABASE_COLLECTION_NOT_EXIST"
+    failure.code == ErrorCode::DatabaseCollectionNotExist
 }
 
 /// What to answer where the database's reply makes no sense.
 pub fn unexpected() -> Failure {
     Failure::new(
-        "SYS_ERR",
+        ErrorCode::SysErr,
         "unexpected reply type from the database",
         Retry::SameSequence,
     )
@@ -361,7 +362,7 @@ pub fn or_empty<T: Default>(outcome: Result<T, Failure>) -> Result<T, Failure> {
 /// Whether an insert took effect; `false` if the `_id` exists.
 pub(crate) fn inserted(outcome: Result<OpReply, Failure>) -> Result<bool, Failure> {
     match outcome {
-        Err(failure) if failure.code == "DATABASE_DUPLICATE_WRITE" => Ok(false),
+        Err(failure) if failure.code == ErrorCode::DatabaseDuplicateWrite => Ok(false),
         outcome => outcome.map(|_| true),
     }
 }
@@ -369,7 +370,7 @@ pub(crate) fn inserted(outcome: Result<OpReply, Failure>) -> Result<bool, Failur
 /// Whether a commit took effect; `false` if something that it had read has changed.
 pub(crate) fn committed(outcome: Result<OpReply, Failure>) -> Result<bool, Failure> {
     match outcome {
-        Err(failure) if failure.code == "DATABASE_TRANSACTION_CONFLICT" => Ok(false),
+        Err(failure) if failure.code == ErrorCode::DatabaseTransactionConflict => Ok(false),
         outcome => outcome.map(|_| true),
     }
 }

@@ -11,6 +11,7 @@ use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use serde_json::{Value, json};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_client::auth::Credentials;
@@ -22,7 +23,6 @@ const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 const ANSWER_BYTES_MAX: usize = 32 << 20;
 /// A transfer that loses so often is an error.
 const RUNS_MAX: u64 = 100;
-const CONFLICT: &str = "DATABASE_TRANSACTION_CONFLICT";
 
 /// Connections to one node, shared by clients.
 #[derive(Clone)]
@@ -143,7 +143,9 @@ impl Transfers {
                 .map_err(|error| unexpected(error.to_string()))?;
             match answer["code"].as_str() {
                 _ if is_fine => Ok(Answer::Fine(answer)),
-                Some(CONFLICT) => Ok(Answer::Conflict),
+                Some(code) if code == ErrorCode::DatabaseTransactionConflict => {
+                    Ok(Answer::Conflict)
+                }
                 code => {
                     let message = answer["message"].as_str().unwrap_or_default();
                     Err(unexpected(format!("{}: {message}", code.unwrap_or("?"))))
@@ -210,7 +212,10 @@ mod tests {
         *commits += 1;
         let pending = std::mem::take(&mut *own.pending.lock().unwrap());
         if *commits % 2 == 1 {
-            return (StatusCode::CONFLICT, Json(json!({ "code": CONFLICT })));
+            return (
+                StatusCode::CONFLICT,
+                Json(json!({ "code": "DATABASE_TRANSACTION_CONFLICT" })),
+            );
         }
         own.money.lock().unwrap().extend(pending);
         (StatusCode::OK, Json(json!({})))

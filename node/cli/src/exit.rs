@@ -2,6 +2,8 @@
 
 use std::process::ExitCode;
 
+use yunbase_base::error_code::ErrorCode;
+
 /// How a command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
@@ -34,35 +36,46 @@ impl From<Exit> for ExitCode {
 impl Exit {
     /// The exit that suits a failure's code.
     pub fn of_code(code: &str) -> Self {
-        match code {
-            "SIGN_PARAM_INVALID"
-            | "PERMISSION_DENIED"
-            | "INVALID_CREDENTIALS"
-            | "INVALID_ACCESS_TOKEN"
-            | "DATABASE_PERMISSION_DENIED"
-            | "STORAGE_EXCEED_AUTHORITY" => Self::Auth,
-            "DATABASE_COLLECTION_NOT_EXIST"
-            | "INVALID_ENV"
-            | "DOCUMENT_NOT_FOUND"
-            | "STORAGE_FILE_NONEXIST"
-            | "FUNCTION_NOT_FOUND"
-            | "FUNCTION_QUALIFIER_NOT_FOUND" => Self::NotFound,
-            "DATABASE_COLLECTION_ALREADY_EXIST"
-            | "DATABASE_DUPLICATE_WRITE"
-            | "OBJECT_ALREADY_EXIST"
-            | "STORAGE_CONDITION_FAILED"
-            | "FUNCTION_CONFLICT" => Self::Conflict,
-            "RESOURCE_INSUFFICIENT"
-            | "EXCEED_REQUEST_LIMIT"
-            | "EXCEED_REQUEST_SIZE_LIMIT"
-            | "EXCEED_CONCURRENT_REQUEST_LIMIT"
-            | "DATABASE_COLLECTION_EXCEED_LIMIT"
-            | "FUNCTION_EXCEED_RESOURCE_LIMIT"
-            | "FUNCTION_MEMORY_LIMIT_EXCEEDED"
-            | "FUNCTION_TIME_LIMIT_EXCEEDED" => Self::Limit,
-            "SERVER_TIMEOUT" | "UNAVAILABLE" | "RESOURCE_UNAVAILABLE" | "RESOURCE_NOT_INITIAL" => {
-                Self::Unavailable
-            }
+        match ErrorCode::parse(code) {
+            Some(
+                ErrorCode::SignParamInvalid
+                | ErrorCode::PermissionDenied
+                | ErrorCode::InvalidCredentials
+                | ErrorCode::InvalidAccessToken
+                | ErrorCode::DatabasePermissionDenied
+                | ErrorCode::StorageExceedAuthority,
+            ) => Self::Auth,
+            Some(
+                ErrorCode::DatabaseCollectionNotExist
+                | ErrorCode::InvalidEnv
+                | ErrorCode::DocumentNotFound
+                | ErrorCode::StorageFileNonexist
+                | ErrorCode::FunctionNotFound
+                | ErrorCode::FunctionQualifierNotFound,
+            ) => Self::NotFound,
+            Some(
+                ErrorCode::DatabaseCollectionAlreadyExist
+                | ErrorCode::DatabaseDuplicateWrite
+                | ErrorCode::ObjectAlreadyExist
+                | ErrorCode::StorageConditionFailed
+                | ErrorCode::FunctionConflict,
+            ) => Self::Conflict,
+            Some(
+                ErrorCode::ResourceInsufficient
+                | ErrorCode::ExceedRequestLimit
+                | ErrorCode::ExceedRequestSizeLimit
+                | ErrorCode::ExceedConcurrentRequestLimit
+                | ErrorCode::DatabaseCollectionExceedLimit
+                | ErrorCode::FunctionExceedResourceLimit
+                | ErrorCode::FunctionMemoryLimitExceeded
+                | ErrorCode::FunctionTimeLimitExceeded,
+            ) => Self::Limit,
+            Some(
+                ErrorCode::ServerTimeout
+                | ErrorCode::Unavailable
+                | ErrorCode::ResourceUnavailable
+                | ErrorCode::ResourceNotInitial,
+            ) => Self::Unavailable,
             _ => Self::Failed,
         }
     }

@@ -39,6 +39,8 @@ pub use format::Format;
 pub(crate) use format::{is_gzip_name, plain_name};
 pub use types::FieldType;
 
+use yunbase_base::error_code::ErrorCode;
+
 use batch::Writer;
 use checkpoint::Checkpoint;
 use dump::{Part, Selection};
@@ -370,7 +372,7 @@ async fn prepare(client: &Client, name: &str, target: &Environment) -> Result<()
             eprintln!("created collection {name} in {}", target.describe());
             Ok(())
         }
-        Err(error) if error.code() == "DATABASE_COLLECTION_ALREADY_EXIST" => {
+        Err(error) if error.code() == ErrorCode::DatabaseCollectionAlreadyExist => {
             eprintln!("importing into {name} in {}", target.describe());
             Ok(())
         }

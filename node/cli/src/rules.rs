@@ -11,6 +11,7 @@ use futures::future::BoxFuture;
 use serde_json::json;
 use yunbase_base::call::{EndUser, Failure, LoginType, Retry};
 use yunbase_base::collections::FILES;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_client::proto::RecentDenialsRequest;
 use yunbase_client::{Client, Collection};
 use yunbase_rules::access::Permission;
@@ -180,7 +181,9 @@ async fn access_of(client: &Client, collection: &str) -> Result<Document, CliErr
     let asked = client.collection::<Document>(collection).access().await;
     let access = match asked {
         // Files come to be with the first of them, and have rules before.
-        Err(error) if collection == FILES && error.code() == "DATABASE_COLLECTION_NOT_EXIST" => {
+        Err(error)
+            if collection == FILES && error.code() == ErrorCode::DatabaseCollectionNotExist =>
+        {
             Document::new()
         }
         asked => asked?,
@@ -414,7 +417,7 @@ impl Documents for ClusterDocuments {
         id: &'a Bson,
     ) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
         Box::pin(async move {
-            let failed = |error: String| Failure::new("SYS_ERR", error, Retry::Never);
+            let failed = |error: String| Failure::new(ErrorCode::SysErr, error, Retry::Never);
             let found: Vec<Document> = self
                 .0
                 .collection::<Document>(collection)

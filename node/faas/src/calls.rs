@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::Clock;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::system_store::Scope;
@@ -58,7 +59,7 @@ impl Calls {
             let message = format!(
                 "function call depth reached the limit of {DEPTH_MAX}; check for a loop of functions that call each other"
             );
-            let code = "FUNCTION_EXCEED_RESOURCE_LIMIT";
+            let code = ErrorCode::FunctionExceedResourceLimit;
             return Err(Failure::new(code, message, Retry::Never));
         }
         let scope = Scope {
@@ -180,7 +181,11 @@ impl CallFunctions for Calls {
         Box::pin(async move {
             running.await.unwrap_or_else(|error| {
                 let message = format!("the call was aborted: {error}");
-                Err(Failure::new("SYS_ERR", message, Retry::SameSequence))
+                Err(Failure::new(
+                    ErrorCode::SysErr,
+                    message,
+                    Retry::SameSequence,
+                ))
             })
         })
     }
@@ -190,17 +195,17 @@ impl CallFunctions for Calls {
 pub(crate) fn failure_of(reason: &Reason) -> Failure {
     let (code, retry) = match reason {
         Reason::Threw { .. } | Reason::Exited(_) | Reason::BadResult(_) => {
-            ("FUNCTION_INVOCATION_FAILED", Retry::Never)
+            (ErrorCode::FunctionInvocationFailed, Retry::Never)
         }
-        Reason::NotLoaded(_) => ("FUNCTION_STATUS_ABNORMAL", Retry::Never),
-        Reason::TimedOut(_) => ("FUNCTION_TIME_LIMIT_EXCEEDED", Retry::Never),
-        Reason::OutOfMemory(_) => ("FUNCTION_MEMORY_LIMIT_EXCEEDED", Retry::Never),
-        Reason::EventTooLarge { .. } => ("FUNCTION_PARAM_INVALID", Retry::Never),
+        Reason::NotLoaded(_) => (ErrorCode::FunctionStatusAbnormal, Retry::Never),
+        Reason::TimedOut(_) => (ErrorCode::FunctionTimeLimitExceeded, Retry::Never),
+        Reason::OutOfMemory(_) => (ErrorCode::FunctionMemoryLimitExceeded, Retry::Never),
+        Reason::EventTooLarge { .. } => (ErrorCode::FunctionParamInvalid, Retry::Never),
         Reason::Overloaded(_) | Reason::NotStarted(_) => {
-            ("FUNCTION_EXCEED_RESOURCE_LIMIT", Retry::Safe)
+            (ErrorCode::FunctionExceedResourceLimit, Retry::Safe)
         }
-        Reason::Unavailable(_) => ("FUNCTION_STATUS_ABNORMAL", Retry::Safe),
-        Reason::CutOff => ("FUNCTION_STATUS_ABNORMAL", Retry::SameSequence),
+        Reason::Unavailable(_) => (ErrorCode::FunctionStatusAbnormal, Retry::Safe),
+        Reason::CutOff => (ErrorCode::FunctionStatusAbnormal, Retry::SameSequence),
     };
     Failure::new(code, reason.to_string(), retry)
 }

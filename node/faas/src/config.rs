@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::limits::{
     CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, TIMEOUT_S,
     TIMEOUT_S_MAX, TRIGGERS_MAX, VARIABLES_BYTES_MAX,
@@ -31,7 +32,7 @@ const RESERVED: [&str; 7] = [
 ];
 
 pub(crate) fn refused(message: impl Into<String>) -> Failure {
-    Failure::new("INVALID_PARAM", message, Retry::Never)
+    Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
 }
 
 /// Refuses what is no name of a function.

@@ -33,6 +33,7 @@ use crate::secrets::Secrets;
 use crate::{changes, timers};
 pub(crate) use code::{Code, Package};
 pub(crate) use source::SourceDeployment;
+use yunbase_base::error_code::ErrorCode;
 
 /// Records of a kind that one function can have, and some.
 const RECORDS_MAX: usize = 1000;
@@ -368,7 +369,11 @@ impl Deployer {
                 deployment.base
             ),
         };
-        Err(Failure::new(CONFLICT, message, Retry::Never))
+        Err(Failure::new(
+            ErrorCode::FunctionConflict,
+            message,
+            Retry::Never,
+        ))
     }
 
     async fn check_count(&self, scope: &Scope, added: usize) -> Result<(), Failure> {
@@ -582,12 +587,9 @@ fn new_generation() -> i64 {
     rand::random_range(1..=i64::MAX)
 }
 
-/// Somebody else has changed what a deploy is about.
-pub(crate) const CONFLICT: &str = "FUNCTION_CONFLICT";
-
 fn conflict(names: &str) -> Failure {
     let message = format!("`{names}` was modified concurrently; review the changes and retry");
-    Failure::new(CONFLICT, message, Retry::Never)
+    Failure::new(ErrorCode::FunctionConflict, message, Retry::Never)
 }
 
 fn about(name: &str, failure: Failure) -> Failure {

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use yunbase_auth::{Auth, KnownAs};
 use yunbase_base::call::{Caller, EndUser, Failure, LoginType, Retry};
 use yunbase_base::clock::Clock;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::keys::{FunctionKeys, Right};
 use yunbase_functions::Invocation;
@@ -78,7 +79,7 @@ impl Identities {
         };
         let key = self.keys.issue(&right).ok_or_else(|| {
             let message = "this node has not loaded the cluster configuration yet; retry later";
-            Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
+            Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
         })?;
         let mut identity = variables(call, user, &known);
         identity.insert("TENCENTCLOUD_SECRETID", key.id);

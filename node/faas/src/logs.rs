@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::clock::Clock;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::limits::{
     LOG_BATCH_BYTES, LOG_BYTES_MAX, LOG_CALLS_MAX, LOG_PAUSE, RETRY_PAUSE_MIN,
 };
@@ -283,7 +284,7 @@ impl CallLog {
         }
         let raw = |document: &bson::Document| {
             bson::RawDocumentBuf::try_from(document)
-                .map_err(|error| Failure::new("SYS_ERR", error.to_string(), Retry::Never))
+                .map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))
         };
         let find = FindOp {
             filter: raw(&filter)?,

@@ -14,6 +14,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::Source;
 use yunbase_base::functions::limits::MEASURED_MAX;
 use yunbase_functions::RunnerFacts;
@@ -24,12 +25,12 @@ use crate::record::LogRecord;
 /// What a call can come to. Codes that are not here count as [`OTHER`], so that no text of an error becomes a label.
 const OUTCOMES: [&str; 7] = [
     OK,
-    "FUNCTION_INVOCATION_FAILED",
-    "FUNCTION_TIME_LIMIT_EXCEEDED",
-    "FUNCTION_MEMORY_LIMIT_EXCEEDED",
-    "FUNCTION_EXCEED_RESOURCE_LIMIT",
-    "FUNCTION_STATUS_ABNORMAL",
-    "FUNCTION_PARAM_INVALID",
+    ErrorCode::FunctionInvocationFailed.as_str(),
+    ErrorCode::FunctionTimeLimitExceeded.as_str(),
+    ErrorCode::FunctionMemoryLimitExceeded.as_str(),
+    ErrorCode::FunctionExceedResourceLimit.as_str(),
+    ErrorCode::FunctionStatusAbnormal.as_str(),
+    ErrorCode::FunctionParamInvalid.as_str(),
 ];
 /// Outcomes, and functions, that have no label of their own. Such functions are of no environment, so that none can have their name.
 const OTHER: &str = "other";

@@ -22,6 +22,7 @@ use yunbase_functions::package::{self, PackageError, PackageLimits, Summary};
 
 use crate::record::VersionRecord;
 pub(crate) use source::NewCode;
+use yunbase_base::error_code::ErrorCode;
 
 /// A package that was not called for so long is removed; the next call fetches it again.
 const UNUSED_MAX: Duration = Duration::from_secs(86_400);
@@ -366,14 +367,14 @@ fn is_digest(name: &str) -> bool {
 /// The disk, or a thread: another node, or another time, may do better.
 fn failed(error: &dyn std::fmt::Display) -> Failure {
     let message = format!("the function's package could not be unpacked: {error}");
-    Failure::new("RESOURCE_UNAVAILABLE", message, Retry::Safe)
+    Failure::new(ErrorCode::ResourceUnavailable, message, Retry::Safe)
 }
 
 fn refused(error: PackageError) -> Failure {
     match error {
         PackageError::Refused(why) => {
             let message = format!("invalid package: {why}");
-            Failure::new("INVALID_PARAM", message, Retry::Never)
+            Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
         }
         error @ PackageError::Io { .. } => failed(&error),
     }

@@ -11,6 +11,7 @@ use tonic::{Request, Response, Status};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 use yunbase_net::lanes;
@@ -132,13 +133,17 @@ impl PeerClient {
                         "node {node} failed while running the function: {}",
                         status.message()
                     );
-                    return Err(Failure::new("SYS_ERR", message, Retry::SameSequence));
+                    return Err(Failure::new(
+                        ErrorCode::SysErr,
+                        message,
+                        Retry::SameSequence,
+                    ));
                 }
             }
         }
         let message = format!("no node can run functions ({})", reasons.join("; "));
         Err(Failure::new(
-            "FUNCTION_STATUS_ABNORMAL",
+            ErrorCode::FunctionStatusAbnormal,
             message,
             Retry::Safe,
         ))

@@ -11,6 +11,7 @@ use bson::RawDocumentBuf;
 use moka::sync::Cache;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::collections::VERSIONS;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_functions::Version;
 
@@ -189,7 +190,7 @@ pub(crate) fn worker_prefix(env: &str, function: &str) -> String {
 pub(crate) fn no_function(name: &str) -> Failure {
     let name: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
     let message = format!("function `{name}` does not exist; deploy it, or check its name");
-    Failure::new("FUNCTION_NOT_FOUND", message, Retry::Never)
+    Failure::new(ErrorCode::FunctionNotFound, message, Retry::Never)
 }
 
 pub(crate) fn no_version(function: &str, number: &str) -> Failure {
@@ -199,5 +200,5 @@ pub(crate) fn no_version(function: &str, number: &str) -> Failure {
         .take(32)
         .collect();
     let message = format!("function `{function}` has no version `{number}`");
-    Failure::new("FUNCTION_QUALIFIER_NOT_FOUND", message, Retry::Never)
+    Failure::new(ErrorCode::FunctionQualifierNotFound, message, Retry::Never)
 }

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use bson::doc;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall};
 use yunbase_base::functions::limits::LEASE;
 use yunbase_base::mutant;
@@ -101,7 +102,7 @@ impl Runs {
                 }
                 Claim::Elsewhere => {
                     let message = "the call is still running; retry with the same request id";
-                    let code = "FUNCTION_STATUS_ABNORMAL";
+                    let code = ErrorCode::FunctionStatusAbnormal;
                     return Err(Failure::new(code, message, Retry::SameSequence));
                 }
             }
@@ -243,7 +244,11 @@ fn told(outcome: RunOutcome) -> Result<FunctionAnswer, Failure> {
 
 fn taken_over() -> Failure {
     let message = "another node has taken over the call; retry with the same request id";
-    Failure::new("FUNCTION_STATUS_ABNORMAL", message, Retry::SameSequence)
+    Failure::new(
+        ErrorCode::FunctionStatusAbnormal,
+        message,
+        Retry::SameSequence,
+    )
 }
 
 #[cfg(test)]

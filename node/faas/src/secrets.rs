@@ -6,6 +6,7 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::signed_token::{Kind, TokenSigner};
 
 /// Encrypts and decrypts.
@@ -34,7 +35,7 @@ impl Secrets {
         let key = key.and_then(|key| UnboundKey::new(&CHACHA20_POLY1305, &key).ok());
         key.map(LessSafeKey::new).ok_or_else(|| {
             let message = "this node has not loaded the cluster configuration yet; retry later";
-            Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
+            Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
         })
     }
 
@@ -96,7 +97,7 @@ fn unreadable(name: &str) -> Failure {
     let message = format!(
         "the secret `{name}` cannot be decrypted because another cluster encrypted it; set it again"
     );
-    Failure::new("FUNCTION_STATUS_ABNORMAL", message, Retry::Never)
+    Failure::new(ErrorCode::FunctionStatusAbnormal, message, Retry::Never)
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ use futures::future::BoxFuture;
 use yunbase_base::call::{Call, Caller, EndUser, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::FILES;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::Scope;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::access::Permission;
@@ -29,9 +30,6 @@ use yunbase_rules::{Action, Documents, Principal, RuleCache, Rules};
 use crate::error::{StorageError, StorageResult};
 use crate::path::FilePath;
 use crate::record::FileRecord;
-
-/// The code of asking for what a collection holds that is not there.
-const NO_COLLECTION: &str = "DATABASE_COLLECTION_NOT_EXIST";
 
 /// The rules of files of all environments.
 #[derive(Clone)]
@@ -174,7 +172,7 @@ impl StorageAccess {
             Ok(OpReply::Described { documents }) => documents,
             Ok(_) => return Err(unexpected()),
             // Nobody has stored a file or set rules yet.
-            Err(failure) if failure.code == NO_COLLECTION => {
+            Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => {
                 return Ok((0, RawDocumentBuf::new()));
             }
             Err(failure) => return Err(failure.into()),
@@ -219,8 +217,10 @@ impl Documents for EnvironmentDocuments<'_> {
         id: &'a Bson,
     ) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
         Box::pin(async move {
-            let filter = RawDocumentBuf::try_from(&doc! { "_id": id.clone() })
-                .map_err(|error| Failure::new("INVALID_PARAM", error.to_string(), Retry::Never))?;
+            let filter =
+                RawDocumentBuf::try_from(&doc! { "_id": id.clone() }).map_err(|error| {
+                    Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never)
+                })?;
             let op = Op::Find {
                 collection: collection.to_owned(),
                 find: FindOp {
@@ -232,7 +232,7 @@ impl Documents for EnvironmentDocuments<'_> {
             match self.access.run(self.scope, op).await {
                 Ok(OpReply::Found { documents, .. }) => Ok(documents.into_iter().next()),
                 Ok(_) => Ok(None),
-                Err(failure) if failure.code == NO_COLLECTION => Ok(None),
+                Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => Ok(None),
                 Err(failure) => Err(failure),
             }
         })
@@ -290,7 +290,7 @@ fn of_rules(failure: Failure) -> StorageError {
 
 fn unexpected() -> StorageError {
     StorageError::Database(Failure::new(
-        "SYS_ERR",
+        ErrorCode::SysErr,
         "unexpected reply from the database: expected an access document",
         Retry::Safe,
     ))

@@ -1,6 +1,7 @@
 //! What callers of files are told, by what they can do about it. Each surface spells it in its own way.
 
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_chunkstore::ChunkHash;
 
 /// Outcome of everything that has to do with files.
@@ -71,17 +72,19 @@ impl StorageError {
     /// The code that the CloudBase clients know.
     pub fn code(&self) -> &str {
         match self {
-            Self::NotFound(_) | Self::NoSuchUpload(_) => "STORAGE_FILE_NONEXIST",
-            Self::Exists(_) => "OBJECT_ALREADY_EXIST",
-            Self::ConditionFailed(_) => "STORAGE_CONDITION_FAILED",
-            Self::Denied(_) => "STORAGE_EXCEED_AUTHORITY",
-            Self::Invalid(_) => "INVALID_PARAM",
-            Self::TooLarge { .. } => "EXCEED_REQUEST_SIZE_LIMIT",
-            Self::BadContent(_) | Self::Unproven(_) | Self::Aborted(_) => "STORAGE_REQUEST_FAIL",
-            Self::TooMany(_) => "EXCEED_CONCURRENT_REQUEST_LIMIT",
-            Self::Full(_) => "RESOURCE_INSUFFICIENT",
-            Self::Unavailable(_) => "RESOURCE_UNAVAILABLE",
-            Self::Damaged(_) => "STORAGE_FILE_DAMAGED",
+            Self::NotFound(_) | Self::NoSuchUpload(_) => ErrorCode::StorageFileNonexist.as_str(),
+            Self::Exists(_) => ErrorCode::ObjectAlreadyExist.as_str(),
+            Self::ConditionFailed(_) => ErrorCode::StorageConditionFailed.as_str(),
+            Self::Denied(_) => ErrorCode::StorageExceedAuthority.as_str(),
+            Self::Invalid(_) => ErrorCode::InvalidParam.as_str(),
+            Self::TooLarge { .. } => ErrorCode::ExceedRequestSizeLimit.as_str(),
+            Self::BadContent(_) | Self::Unproven(_) | Self::Aborted(_) => {
+                ErrorCode::StorageRequestFail.as_str()
+            }
+            Self::TooMany(_) => ErrorCode::ExceedConcurrentRequestLimit.as_str(),
+            Self::Full(_) => ErrorCode::ResourceInsufficient.as_str(),
+            Self::Unavailable(_) => ErrorCode::ResourceUnavailable.as_str(),
+            Self::Damaged(_) => ErrorCode::StorageFileDamaged.as_str(),
             Self::Database(failure) => &failure.code,
         }
     }

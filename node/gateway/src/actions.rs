@@ -19,13 +19,13 @@ use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::ejson::{self, Dialect, write_json_string};
 use yunbase_base::transact::{Step, Transact};
 use yunbase_docdb_core::op::{Op, OpReply};
-use yunbase_net::codes;
 use yunbase_net::large::LARGE_BODY_BYTES;
 
 use crate::envelope::Answer;
 use crate::params::{Params, wrong};
 
 pub(super) use user_info::{ACTION as USER_INFO, user_info};
+use yunbase_base::error_code::ErrorCode;
 
 /// An action under way: its members, and how to have the node carry out what it asks.
 pub(super) struct Action<'a> {
@@ -126,7 +126,11 @@ impl CallContext<'_> {
     pub(super) fn require_administrator(&self, what: &str) -> Result<(), Failure> {
         if matches!(self.caller, Caller::User(_)) {
             let message = format!("{what} requires a secret key and is not available to end users");
-            return Err(Failure::new(codes::ACTION_FORBIDDEN, message, Retry::Never));
+            return Err(Failure::new(
+                ErrorCode::ActionForbidden,
+                message,
+                Retry::Never,
+            ));
         }
         Ok(())
     }
@@ -134,8 +138,8 @@ impl CallContext<'_> {
 
 /// Among the actions a duplicate key is the catch-all code: their clients know no other.
 fn as_actions_spell_it(mut failure: Failure) -> Failure {
-    if failure.code == codes::DATABASE_DUPLICATE_WRITE {
-        failure.code = codes::DATABASE_REQUEST_FAILED.into();
+    if failure.code == ErrorCode::DatabaseDuplicateWrite {
+        failure.code = ErrorCode::DatabaseRequestFailed.into();
     }
     failure
 }
@@ -203,7 +207,7 @@ pub(super) async fn update_one(
 pub(super) fn unknown(name: &str) -> Failure {
     let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
     Failure::new(
-        codes::INVALID_ACTION,
+        ErrorCode::InvalidAction,
         format!("the action `{shown}` is not supported by this version"),
         Retry::Never,
     )
@@ -231,7 +235,7 @@ fn refuse_other_database(params: &Params<'_>, env: &str) -> Result<(), Failure> 
 /// The reply was not of the kind that the operation answers with.
 pub(super) fn unexpected_reply() -> Failure {
     Failure::new(
-        codes::SYS_ERR,
+        ErrorCode::SysErr,
         "unexpected reply type from the database",
         Retry::SameSequence,
     )
@@ -239,7 +243,7 @@ pub(super) fn unexpected_reply() -> Failure {
 
 pub(super) fn unreadable(error: &impl std::fmt::Display) -> Failure {
     Failure::new(
-        codes::SYS_ERR,
+        ErrorCode::SysErr,
         format!("cannot decode the database response: {error}"),
         Retry::Never,
     )

@@ -4,9 +4,10 @@ use std::time::Instant;
 
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_net::body::Members;
-use yunbase_net::{codes, head};
+use yunbase_net::head;
 
 use crate::actions::{self, CallContext};
 use crate::bearer::Identity;
@@ -59,7 +60,7 @@ pub(super) async fn answer(
         if identity.access.operator().is_some() {
             let message = "watching requires a key; operators may not open a WebSocket";
             return Err(Failure::new(
-                codes::PERMISSION_DENIED,
+                ErrorCode::PermissionDenied,
                 message,
                 Retry::Never,
             ));

@@ -8,7 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use yunbase_auth::operators::access::Access;
 use yunbase_base::call::{Caller, Failure, Retry};
-use yunbase_net::codes;
+use yunbase_base::error_code::ErrorCode;
 
 use crate::GatewayState;
 use crate::environment::{self, Named};
@@ -67,7 +67,7 @@ pub(super) fn identify(
         let bytes_max = state.limits.access_token_bytes_max;
         let message = format!("the access token is longer than {bytes_max} bytes: sign in again");
         return Err(Failure::new(
-            codes::INVALID_ACCESS_TOKEN,
+            ErrorCode::InvalidAccessToken,
             message,
             Retry::Never,
         ));

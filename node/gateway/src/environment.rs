@@ -7,7 +7,8 @@
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::records::CLUSTER_ENV;
-use yunbase_net::{codes, head};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_net::head;
 
 use crate::GatewayState;
 
@@ -45,7 +46,7 @@ impl Named {
             .or_else(|| state.keys.only_env());
         env.ok_or_else(|| {
             let message = "the request does not specify an environment and several exist; pass `env` to init, or use a key scoped to one environment";
-            Failure::new(codes::INVALID_ENV, message, Retry::Never)
+            Failure::new(ErrorCode::InvalidEnv, message, Retry::Never)
         })
     }
 }
@@ -56,7 +57,7 @@ pub(super) fn check(state: &GatewayState, env: &str, own: Option<&str>) -> Resul
         let message =
             "the key is not authorized for this environment; use a key for that environment";
         return Err(Failure::new(
-            codes::PERMISSION_DENIED,
+            ErrorCode::PermissionDenied,
             message,
             Retry::Never,
         ));
@@ -64,7 +65,7 @@ pub(super) fn check(state: &GatewayState, env: &str, own: Option<&str>) -> Resul
     let is_name = env.len() <= state.limits.name_bytes_max && env != CLUSTER_ENV;
     if !is_name || !state.keys.has_env(env) {
         let message = "the environment does not exist; check `env`";
-        return Err(Failure::new(codes::INVALID_ENV, message, Retry::Never));
+        return Err(Failure::new(ErrorCode::InvalidEnv, message, Retry::Never));
     }
     Ok(())
 }

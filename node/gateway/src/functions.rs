@@ -18,12 +18,13 @@ use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_base::ejson::write_json_string;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionBackend, FunctionCall, Source};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
 use yunbase_base::roles::Action;
 use yunbase_net::body::Members;
 use yunbase_net::client_address::ClientAddress;
-use yunbase_net::{codes, head};
+use yunbase_net::head;
 
 use crate::actions::{self, CallContext};
 use crate::envelope::Answer;
@@ -112,12 +113,12 @@ pub(super) async fn answer(
     let name = name.filter(|name| !name.is_empty() && !name.contains('/'));
     let name = name.ok_or_else(|| {
         let message = "functions are called at `/v1/functions/{name}`";
-        Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never)
+        Failure::new(ErrorCode::PathNotFound, message, Retry::Never)
     })?;
     if method(parts) != "POST" {
         let message = "functions must be called with POST; to use other methods, give the function a path and use `/http/{env}/{path}`";
         return Err(Failure::new(
-            codes::METHOD_NOT_ALLOWED,
+            ErrorCode::MethodNotAllowed,
             message,
             Retry::Never,
         ));
@@ -196,7 +197,7 @@ fn request_id_of(key: &HeaderValue, bytes_max: usize) -> String {
 fn door(state: &GatewayState) -> Result<&FunctionBackend, Failure> {
     state.functions.as_ref().ok_or_else(|| {
         let message = "functions are not available on this node; use another node, or retry after this one has started";
-        Failure::new(codes::RESOURCE_NOT_INITIAL, message, Retry::Safe)
+        Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
     })
 }
 
@@ -218,7 +219,7 @@ fn wait_longer(parts: &Parts) -> Instant {
 fn check_event(event: &[u8], depth_max: usize) -> Result<(), Failure> {
     let bad = |why: String| {
         let message = format!("the function input is not valid JSON: {why}");
-        Failure::new("FUNCTION_PARAM_INVALID", message, Retry::Never)
+        Failure::new(ErrorCode::FunctionParamInvalid, message, Retry::Never)
     };
     if event.trim_ascii().is_empty() {
         return Ok(());
@@ -234,9 +235,9 @@ fn as_actions_spell_it(failure: Failure) -> Failure {
     if !failure.code.starts_with("FUNCTION_") {
         return failure;
     }
-    let code = match failure.code.as_ref() {
-        "FUNCTION_EXCEED_RESOURCE_LIMIT" => codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
-        _ => "FUNCTIONS_EXECUTE_FAIL",
+    let code = match failure.known_code() {
+        Some(ErrorCode::FunctionExceedResourceLimit) => ErrorCode::ExceedConcurrentRequestLimit,
+        _ => ErrorCode::FunctionsExecuteFail,
     };
     let message = format!("{} ({})", failure.message, failure.code);
     Failure::new(code, message, failure.retry)

@@ -15,10 +15,11 @@ use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_insight::Recorder;
 use yunbase_net::body::{self, HeldBody};
+use yunbase_net::head;
 use yunbase_net::large::LARGE_BODY_BYTES;
-use yunbase_net::{codes, head};
 
 use crate::envelope::{self, Answer};
 use crate::outgoing::Outgoing;
@@ -148,7 +149,7 @@ impl Gateway {
         let work = async {
             let body = body::read(body, limits, &self.body_memory).await?;
             match functions::serve(state, &parts, &body.bytes, request_id, &mut trace).await {
-                Err(failure) if failure.code == codes::INVALID_ENV => {
+                Err(failure) if failure.code == ErrorCode::InvalidEnv => {
                     state.keys.catch_up(deadline).await;
                     functions::serve(state, &parts, &body.bytes, request_id, &mut trace).await
                 }
@@ -176,7 +177,7 @@ impl Gateway {
         let mut trace = Trace::default();
         let work = async {
             match storage::admit(state, &parts, request_id, deadline, &mut trace).await {
-                Err(failure) if failure.code == codes::INVALID_ENV => {
+                Err(failure) if failure.code == ErrorCode::InvalidEnv => {
                     state.keys.catch_up(deadline).await;
                     storage::admit(state, &parts, request_id, deadline, &mut trace).await
                 }
@@ -255,7 +256,7 @@ impl Gateway {
             let body = Arc::new(body::read(body, &self.state.limits, &self.body_memory).await?);
             match self.carry_out(head, &body, trace).await {
                 // Perhaps it was made on another node a moment ago. Nothing has happened yet.
-                Err(failure) if failure.code == codes::INVALID_ENV => {
+                Err(failure) if failure.code == ErrorCode::InvalidEnv => {
                     self.state.keys.catch_up(head.deadline).await;
                     self.carry_out(head, &body, trace).await
                 }
@@ -280,7 +281,7 @@ impl Gateway {
         let Ok(_permit) = self.requests.try_acquire() else {
             let message = "too many concurrent requests; retry later";
             return Err(Failure::new(
-                codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
+                ErrorCode::ExceedConcurrentRequestLimit,
                 message,
                 Retry::Safe,
             ));
@@ -299,13 +300,17 @@ impl Gateway {
             Ok(Err(_panic)) => {
                 tracing::error!(request_id, "a request panicked");
                 let message = format!("internal server error; report the request id {request_id}");
-                Err(Failure::new(codes::SYS_ERR, message, Retry::SameSequence))
+                Err(Failure::new(
+                    ErrorCode::SysErr,
+                    message,
+                    Retry::SameSequence,
+                ))
             }
             Err(_elapsed) => {
                 let message =
                     "the request timed out; if it was a write, it may or may not have been applied";
                 Err(Failure::new(
-                    codes::SERVER_TIMEOUT,
+                    ErrorCode::ServerTimeout,
                     message,
                     Retry::SameSequence,
                 ))

@@ -13,7 +13,7 @@ use hyper::body::{Frame, SizeHint};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Failure, Retry};
-use yunbase_net::codes;
+use yunbase_base::error_code::ErrorCode;
 
 /// Shorter answers go out as they are: what a connection buffers has room for them.
 const SHORT_BYTES: u64 = 16 << 10;
@@ -44,7 +44,7 @@ impl Outgoing {
         };
         let Some(share) = self.make_room(size) else {
             return Err(Failure::new(
-                codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
+                ErrorCode::ExceedConcurrentRequestLimit,
                 format!(
                     "not enough buffer space for a response of {size} bytes while other responses are being sent; request less data, or retry later"
                 ),
@@ -54,7 +54,7 @@ impl Outgoing {
         let (head, body) = response.into_parts();
         let bytes = axum::body::to_bytes(body, usize::MAX).await;
         let bytes = bytes.map_err(|error| {
-            Failure::new(codes::SYS_ERR, error.to_string(), Retry::SameSequence)
+            Failure::new(ErrorCode::SysErr, error.to_string(), Retry::SameSequence)
         })?;
         let size = bytes.len();
         let held = Arc::new(Held {
@@ -197,7 +197,7 @@ mod tests {
         }
         // None is so slow yet that it would have to go.
         let refused = outgoing.hold(answer(20_000)).await.expect_err("no room");
-        assert_eq!(refused.code, codes::EXCEED_CONCURRENT_REQUEST_LIMIT);
+        assert_eq!(refused.code, ErrorCode::ExceedConcurrentRequestLimit);
         assert!(outgoing.hold(answer(10)).await.is_ok());
         let first = bodies[0].frame().await.expect("a frame");
         assert!(first.is_ok());

@@ -7,9 +7,9 @@ use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use serde_json::value::RawValue;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::{self, Context, Root};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::limits::AGGREGATE_STAGES_MAX;
 use yunbase_net::body::{Members, string_of};
-use yunbase_net::codes;
 use yunbase_net::limits::Limits;
 
 /// The members of one request, and what reading them depends on.
@@ -281,7 +281,7 @@ impl<'a> Params<'a> {
         };
         ejson::decode(text, &context).map_err(|error| {
             Failure::new(
-                codes::INVALID_PARAM,
+                ErrorCode::InvalidParam,
                 format!("`{name}` is not valid: {error}"),
                 Retry::Never,
             )
@@ -319,7 +319,7 @@ fn order_step(step: &RawDocument) -> Option<(&str, i32)> {
 /// The refusal of a member that has the wrong type or value.
 pub(crate) fn wrong(name: &str, expected: &str) -> Failure {
     Failure::new(
-        codes::INVALID_PARAM,
+        ErrorCode::InvalidParam,
         format!("invalid `{name}`: expected {expected}"),
         Retry::Never,
     )

@@ -19,8 +19,9 @@ pub(super) use respond::respond;
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::write_json_string;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_net::body::Members;
-use yunbase_net::{codes, head};
+use yunbase_net::head;
 
 use self::route::{Address, Route};
 use crate::actions::{self, CallContext, Family};
@@ -90,7 +91,7 @@ pub(super) fn credentials(parts: &Parts) -> Result<&str, Failure> {
     if matches!(authorization.trim(), "" | "Bearer") {
         let message = "the request has no credentials; sign in first, or configure the client with an accessKey";
         return Err(Failure::new(
-            codes::MISSING_CREDENTIALS,
+            ErrorCode::MissingCredentials,
             message,
             Retry::Never,
         ));

@@ -12,8 +12,8 @@ use axum::http::{HeaderMap, header};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 use yunbase_base::call::{Failure, KeyDirectory, Retry, SecretKey};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_net::body::Members;
-use yunbase_net::codes;
 use yunbase_net::limits::Limits;
 
 /// A request as its signature covers it.
@@ -196,7 +196,7 @@ fn same(left: &[u8], right: &[u8]) -> bool {
 }
 
 fn refusal(message: &str) -> Failure {
-    Failure::new(codes::SIGN_PARAM_INVALID, message, Retry::Never)
+    Failure::new(ErrorCode::SignParamInvalid, message, Retry::Never)
 }
 
 fn mismatch() -> Failure {

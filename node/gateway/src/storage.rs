@@ -25,6 +25,7 @@ pub(super) use bucket::{admit, is_content};
 pub(super) use rest::answer;
 
 use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::Scope;
 use yunbase_files::files::{ATTEMPTS_MAX, busy};
 use yunbase_files::links::{TicketCondition, UploadTicket};
@@ -32,7 +33,7 @@ use yunbase_files::{
     Condition, FileId, FilePath, FileRecord, FileService, NewFile, StorageError, StorageResult,
     address,
 };
-use yunbase_net::{codes, head};
+use yunbase_net::head;
 use yunbase_rules::Action;
 
 use crate::GatewayState;
@@ -91,7 +92,7 @@ impl<'a> FileCalls<'a> {
         let door = state.files.as_deref().ok_or_else(no_files)?;
         let (secure, host) = head::origin(parts).ok_or_else(|| {
             let message = "cannot build file URLs: the request has no valid Host header";
-            Failure::new(codes::INVALID_PARAM, message, Retry::Never)
+            Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
         })?;
         let scheme = if secure { "https" } else { "http" };
         Ok(Self {
@@ -436,7 +437,7 @@ fn outage<T>(outcomes: &[StorageResult<T>]) -> Result<(), Failure> {
 /// What is said about files on a node that has none.
 pub(super) fn no_files() -> Failure {
     let message = "file storage is not available on this node; use another node, or retry after this one has started";
-    Failure::new(codes::RESOURCE_NOT_INITIAL, message, Retry::Safe)
+    Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
 }
 
 /// Only for a moment after the very first start of a node.

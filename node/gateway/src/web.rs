@@ -8,9 +8,10 @@ use std::time::Instant;
 use axum::http::request::Parts;
 use yunbase_auth::{Auth, Scope, is_login_action, web_login_action};
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_net::body::Members;
 use yunbase_net::client_address::ClientAddress;
-use yunbase_net::{codes, head};
+use yunbase_net::head;
 
 use crate::actions::{self, CallContext};
 use crate::envelope::Answer;
@@ -46,7 +47,7 @@ pub(super) async fn answer(
     }
     let token = token.ok_or_else(|| {
         let message = "the request has no access token; sign in first";
-        Failure::new(codes::CHECK_LOGIN_FAILED, message, Retry::Never)
+        Failure::new(ErrorCode::CheckLoginFailed, message, Retry::Never)
     })?;
     let identity = bearer::identify(state, &token, named, now_unix_ms)?;
     identity.name().clone_into(&mut trace.caller);
@@ -105,7 +106,7 @@ async fn login(
 ) -> Result<Answer, Failure> {
     let members = serde_json::from_slice(body).map_err(|error| {
         let message = format!("the body is not a JSON object: {error}");
-        Failure::new(codes::INVALID_PARAM, message, Retry::Never)
+        Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
     })?;
     let answer = web_login_action(auth, scope, action, &members, user).await?;
     Ok(Answer::beside(&answer))

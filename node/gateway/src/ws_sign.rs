@@ -6,7 +6,8 @@
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::write_json_string;
-use yunbase_net::{codes, head};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_net::head;
 use yunbase_realtime as realtime;
 
 use crate::GatewayState;
@@ -28,7 +29,7 @@ pub(super) fn answer(
 ) -> Result<Answer, Failure> {
     let url = socket_url(parts).ok_or_else(|| {
         let message = "cannot build the WebSocket URL: the request has no valid Host header";
-        Failure::new(codes::INVALID_PARAM, message, Retry::Never)
+        Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
     })?;
     let ticket = state
         .tickets

@@ -16,8 +16,8 @@ use serde_json::value::RawValue;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
+use yunbase_base::error_code::ErrorCode;
 
-use crate::codes;
 use crate::limits::Limits;
 
 /// A whole body and its share of the memory for bodies, given back when dropped.
@@ -59,7 +59,7 @@ async fn read_unhurried(
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|_| {
             Failure::new(
-                codes::INVALID_PARAM,
+                ErrorCode::InvalidParam,
                 "the request body is incomplete",
                 Retry::Safe,
             )
@@ -94,7 +94,7 @@ fn hold(
             _share: None,
         };
         return Err(Failure::new(
-            codes::EXCEED_REQUEST_SIZE_LIMIT,
+            ErrorCode::ExceedRequestSizeLimit,
             message,
             Retry::Never,
         ));
@@ -107,7 +107,7 @@ fn hold(
         };
         let message = "too many request bodies are being buffered; retry later";
         return Err(Failure::new(
-            codes::EXCEED_CONCURRENT_REQUEST_LIMIT,
+            ErrorCode::ExceedConcurrentRequestLimit,
             message,
             Retry::Safe,
         ));
@@ -122,7 +122,7 @@ fn hold(
 
 fn too_slow(limit: Duration) -> Failure {
     let message = format!("the body did not arrive within {} s", limit.as_secs_f32());
-    Failure::new(codes::SERVER_TIMEOUT, message, Retry::Safe)
+    Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe)
 }
 
 /// The top-level members of a JSON object, each with its value as sent.
@@ -229,7 +229,7 @@ impl<'de> Visitor<'de> for MembersVisitor {
 struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
 fn invalid(message: String) -> Failure {
-    Failure::new(codes::INVALID_PARAM, message, Retry::Never)
+    Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
 }
 
 #[cfg(test)]

@@ -3,9 +3,9 @@
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, header};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids;
 
-use crate::codes;
 use crate::inside::PublicHost;
 
 /// The id under which the request is answered: the client's own where it is fit, else a new one.
@@ -74,7 +74,7 @@ pub fn check_header_bytes(headers: &HeaderMap, bytes_max: usize) -> Result<(), F
     if bytes > bytes_max {
         let message = format!("the headers are larger than {bytes_max} bytes");
         return Err(Failure::new(
-            codes::EXCEED_REQUEST_SIZE_LIMIT,
+            ErrorCode::ExceedRequestSizeLimit,
             message,
             Retry::Never,
         ));
@@ -88,7 +88,7 @@ pub fn check_headers(headers: &HeaderMap, bytes_max: usize) -> Result<(), Failur
     let multipart = |value: &header::HeaderValue| value.as_bytes().starts_with(b"multipart/");
     if headers.get(header::CONTENT_TYPE).is_some_and(multipart) {
         let message = "multipart bodies are not supported by this version: send JSON";
-        return Err(Failure::new(codes::INVALID_PARAM, message, Retry::Never));
+        return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
     }
     Ok(())
 }

@@ -9,9 +9,8 @@ use std::panic::resume_unwind;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::priority::Thread;
-
-use crate::codes;
 
 /// From here on a body is large; reading it as JSON takes about a millisecond.
 pub const LARGE_BODY_BYTES: usize = 64 << 10;
@@ -51,7 +50,7 @@ impl LargeRequests {
             Some(Ok(outcome)) => Ok(outcome),
             Some(Err(error)) if error.is_panic() => resume_unwind(error.into_panic()),
             _ => Err(Failure::new(
-                codes::SYS_ERR,
+                ErrorCode::SysErr,
                 "the node is shutting down; use another node",
                 Retry::SameSequence,
             )),

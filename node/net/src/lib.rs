@@ -7,7 +7,6 @@
 pub mod aside;
 pub mod body;
 pub mod client_address;
-pub mod codes;
 pub mod cors;
 pub mod head;
 pub mod health;

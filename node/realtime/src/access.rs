@@ -6,6 +6,7 @@ use bson::{RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
 
 /// Collections whose names begin so belong to the system.
 const SYSTEM_PREFIXES: [&str; 2] = ["_sys.", "_cluster."];
@@ -96,5 +97,5 @@ impl Access for KeysOnly {
 }
 
 fn denied(message: &str) -> Failure {
-    Failure::new("COLLECTION_PERMISSION_DENIED", message, Retry::Never)
+    Failure::new(ErrorCode::CollectionPermissionDenied, message, Retry::Never)
 }

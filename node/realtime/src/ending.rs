@@ -3,6 +3,7 @@
 
 use yunbase_base::call::{EndUser, Failure, Retry};
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::change_log::{Change, ChangeKind};
 
 use crate::query::WatchQuery;
@@ -39,12 +40,12 @@ impl Ending {
             Self::Rules { env, collection } => {
                 (query.env == *env && query.collection == *collection).then(|| {
                     let message = "the caller's read permissions have changed; reopen the watch";
-                    Failure::new("QUERYID_INVALID_ERROR", message, Retry::Never)
+                    Failure::new(ErrorCode::QueryidInvalidError, message, Retry::Never)
                 })
             }
             Self::Session { env, id } => (query.env == *env && user.session == *id).then(|| {
                 let message = "the session has ended; sign in again";
-                Failure::new("COLLECTION_PERMISSION_DENIED", message, Retry::Never)
+                Failure::new(ErrorCode::CollectionPermissionDenied, message, Retry::Never)
             }),
         }
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use yunbase_base::call::{EndUser, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangeKind, ChangesError};
 
@@ -324,7 +325,7 @@ pub(crate) fn follow(
         {
             let message = "the watched collection was dropped or renamed";
             return Err(Failure::new(
-                "DATABASE_COLLECTION_NOT_EXIST",
+                ErrorCode::DatabaseCollectionNotExist,
                 message,
                 Retry::Never,
             ));
@@ -348,5 +349,5 @@ pub(crate) fn texts(events: &[Arc<Event>]) -> Result<Texts, Failure> {
         .map(|event| event.text())
         .collect::<Result<Vec<_>, _>>()
         .map(Into::into)
-        .map_err(|error| Failure::new("SYS_ERR", error.to_string(), Retry::Never))
+        .map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))
 }

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot, watch};
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::signed_token::TokenSigner;
 use yunbase_docdb_core::Position;
@@ -206,7 +207,7 @@ impl Hub {
             })?;
             answered.await.map_err(|_| {
                 let message = "resuming the watch was interrupted; try again";
-                Failure::new("SYS_ERR", message, Retry::Safe)
+                Failure::new(ErrorCode::SysErr, message, Retry::Safe)
             })??
         };
         if self.changed(&opening, &query, &grant).await?.is_some() {
@@ -297,7 +298,7 @@ impl Hub {
         }
         if self.access.standing(&opening.caller, &opening.env).await == Standing::Ended {
             return Err(Failure::new(
-                "COLLECTION_PERMISSION_DENIED",
+                ErrorCode::CollectionPermissionDenied,
                 "the session has ended; sign in again",
                 Retry::Never,
             ));
@@ -349,7 +350,11 @@ impl Hub {
             .await
             .map_err(|_| {
                 let message = "too many watches are being opened at once; retry later";
-                Failure::new("EXCEED_CONCURRENT_REQUEST_LIMIT", message, Retry::Safe)
+                Failure::new(
+                    ErrorCode::ExceedConcurrentRequestLimit,
+                    message,
+                    Retry::Safe,
+                )
             })?;
         source.barrier(deadline).await?;
         let (source, limits) = (source.clone(), self.limits.clone());
@@ -392,7 +397,7 @@ fn event_list(documents: &[RawDocumentBuf], number: u64) -> Result<String, Failu
         let event = Event::whole(DataType::Init, QueueType::Init, &document);
         let text = event
             .text()
-            .map_err(|error| Failure::new("SYS_ERR", error.to_string(), Retry::Never))?;
+            .map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))?;
         event::append(&mut list, number, &text);
     }
     Ok(list)
@@ -411,16 +416,16 @@ fn numbered(before: u64, texts: &Texts) -> (u64, String) {
 
 fn rules_change_too_often() -> Failure {
     let message = "the access rules of the collection keep changing; retry later";
-    Failure::new("SERVER_TIMEOUT", message, Retry::Safe)
+    Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe)
 }
 
 fn resync(why: &str) -> Failure {
     let mut message = why.to_owned();
     let _ = write!(message, "; reopen the watch");
-    Failure::new("QUERYID_INVALID_ERROR", message, Retry::Never)
+    Failure::new(ErrorCode::QueryidInvalidError, message, Retry::Never)
 }
 
 fn not_founded() -> Failure {
     let message = "this node has not loaded the cluster metadata yet; retry later";
-    Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
+    Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
 }

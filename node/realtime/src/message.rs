@@ -5,6 +5,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::{self, Root, write_json_string};
+use yunbase_base::error_code::ErrorCode;
 
 use crate::limits::Limits;
 
@@ -137,7 +138,7 @@ pub(crate) fn limit(
 }
 
 pub(crate) fn invalid(message: String) -> Failure {
-    Failure::new("INVALID_PARAM", message, Retry::Never)
+    Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
 }
 
 /// The request id of a message that answers nothing.

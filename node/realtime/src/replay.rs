@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangesError};
 
@@ -84,7 +85,7 @@ pub(crate) fn pass(source: &dyn ChangeSource, limits: &Limits, replays: Vec<Repl
             let message = "timed out reading the change log; try again";
             fail_all(
                 registry,
-                &Failure::new("SERVER_TIMEOUT", message, Retry::Safe),
+                &Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe),
             );
             return;
         }
@@ -189,7 +190,11 @@ impl Replaying {
             self.bytes += match event.text() {
                 Ok(text) => text.len(),
                 Err(error) => {
-                    return Err(Failure::new("SYS_ERR", error.to_string(), Retry::Never));
+                    return Err(Failure::new(
+                        ErrorCode::SysErr,
+                        error.to_string(),
+                        Retry::Never,
+                    ));
                 }
             };
             self.missed.push(event);

@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
 
 use crate::access::Standing;
 use crate::hub::{Hub, Opening};
@@ -19,9 +20,6 @@ use crate::ticket;
 
 /// Longest name that a client may give to a watch or a request.
 const NAME_BYTES_MAX: usize = 256;
-
-/// The code of a request on a socket that has not logged in.
-const LOGIN_FIRST: &str = "CHECK_LOGIN_FAILED";
 
 /// One socket's state.
 pub(crate) struct Session {
@@ -126,7 +124,8 @@ impl Session {
             // Clients answer this failure of a request to watch by logging in and asking again, but one that names the
             // watch they first report to the app. Some believe for a moment that a new socket is logged in, because
             // the one before was.
-            let retries = failure.code == LOGIN_FIRST && inbound.msg_type != "CHECK_LAST";
+            let retries =
+                failure.code == ErrorCode::CheckLoginFailed && inbound.msg_type != "CHECK_LAST";
             let watch_id = watch_id.filter(|_| !retries);
             self.fail(watch_id, &inbound.request_id, &failure);
         }
@@ -167,7 +166,7 @@ impl Session {
         let logins_max = self.hub.limits.logins_per_socket_max;
         if logins.len() >= logins_max && !logins.contains_key(&env) {
             return Err(Failure::new(
-                "EXCEED_REQUEST_LIMIT",
+                ErrorCode::ExceedRequestLimit,
                 format!("a socket may log in to at most {logins_max} environments"),
                 Retry::Never,
             ));
@@ -184,14 +183,14 @@ impl Session {
             .filter(|env| self.hub.keys.has_env(env))
             .ok_or_else(|| {
                 let message = "the environment does not exist; check `env`";
-                Failure::new("INVALIID_ENV", message, Retry::Never)
+                Failure::new(ErrorCode::InvaliidEnv, message, Retry::Never)
             })
     }
 
     fn caller_in(&self, env: &str) -> Result<Caller, Failure> {
         self.logins.lock().get(env).cloned().ok_or_else(|| {
             let message = "LOGIN must be sent first";
-            Failure::new(LOGIN_FIRST, message, Retry::Never)
+            Failure::new(ErrorCode::CheckLoginFailed, message, Retry::Never)
         })
     }
 
@@ -248,7 +247,7 @@ impl Session {
             .await
             .unwrap_or_else(|_| {
                 let message = "timed out opening the watch; try again";
-                Err(Failure::new("SERVER_TIMEOUT", message, Retry::Safe))
+                Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe))
             })
     }
 
@@ -328,7 +327,7 @@ impl Session {
 
 fn too_many(what: &str) -> Failure {
     Failure::new(
-        "EXCEED_CONCURRENT_REQUEST_LIMIT",
+        ErrorCode::ExceedConcurrentRequestLimit,
         format!("too many {what}: close some"),
         Retry::Safe,
     )

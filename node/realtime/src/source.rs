@@ -9,6 +9,7 @@ use bson::RawDocumentBuf;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::{Budget, Database, Position};
@@ -71,7 +72,7 @@ pub fn find_in(
     let (reply, position) = database.read_with_position(env, &op, &budget, now_ms)?;
     let OpReply::Found { documents, .. } = reply else {
         return Err(Failure::new(
-            "SYS_ERR",
+            ErrorCode::SysErr,
             "unexpected reply type from the database",
             Retry::Never,
         ));
@@ -83,7 +84,7 @@ pub fn find_in(
     if bytes > limits.result_bytes_max {
         let bytes_max = limits.result_bytes_max;
         return Err(Failure::new(
-            "EXCEED_REQUEST_LIMIT",
+            ErrorCode::ExceedRequestLimit,
             format!("the result of the watch is larger than {bytes_max} bytes; narrow its query"),
             Retry::Never,
         ));

@@ -12,6 +12,7 @@ use bson::{RawBson, RawDocumentBuf};
 use tokio::sync::{Semaphore, mpsc, watch};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::ChangesError;
@@ -97,12 +98,16 @@ impl Drop for First {
 /// The end of a watch that would go on if it were opened anew.
 pub fn interrupted(why: &str) -> Failure {
     let message = format!("{why}; reopen the watch");
-    Failure::new("WATCH_INTERRUPTED", message, Retry::Safe)
+    Failure::new(ErrorCode::WatchInterrupted, message, Retry::Safe)
 }
 
 fn too_many() -> Failure {
     let message = "too many watches on this node; close some, or use another node";
-    Failure::new("EXCEED_CONCURRENT_REQUEST_LIMIT", message, Retry::Safe)
+    Failure::new(
+        ErrorCode::ExceedConcurrentRequestLimit,
+        message,
+        Retry::Safe,
+    )
 }
 
 impl Hub {

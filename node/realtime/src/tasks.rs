@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 
 use crate::follow::{Follower, Join};
 use crate::limits::Limits;
@@ -66,7 +67,11 @@ impl GroupTasks {
     pub(crate) fn replay(&self, replay: Replay) -> Result<(), Failure> {
         self.replays.try_send(replay).map_err(|_| {
             let message = "too many watches are resuming at once; retry later";
-            Failure::new("EXCEED_CONCURRENT_REQUEST_LIMIT", message, Retry::Safe)
+            Failure::new(
+                ErrorCode::ExceedConcurrentRequestLimit,
+                message,
+                Retry::Safe,
+            )
         })
     }
 }

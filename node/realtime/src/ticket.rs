@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::signed_token::{Kind, TokenSigner};
 
 /// Longest ticket that is looked at.
@@ -31,7 +32,7 @@ pub(crate) fn issue(
         Caller::User(user) => Holder::User((**user).clone()),
         Caller::System => {
             let message = "watch tickets are not issued to the system caller";
-            return Err(Failure::new("SYS_ERR", message, Retry::Never));
+            return Err(Failure::new(ErrorCode::SysErr, message, Retry::Never));
         }
     };
     let ticket = Ticket {
@@ -39,10 +40,10 @@ pub(crate) fn issue(
         holder,
     };
     let payload = serde_json::to_vec(&ticket)
-        .map_err(|error| Failure::new("SYS_ERR", error.to_string(), Retry::Never))?;
+        .map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))?;
     seal.seal(Kind::Ticket, env, &payload).ok_or_else(|| {
         let message = "this node has not loaded the cluster metadata yet; retry later";
-        Failure::new("RESOURCE_NOT_INITIAL", message, Retry::Safe)
+        Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
     })
 }
 
@@ -55,12 +56,16 @@ pub(crate) fn check(
 ) -> Result<Caller, Failure> {
     if text.is_empty() {
         let message = "LOGIN has no signStr; call auth.wsWebSign to get one";
-        return Err(Failure::new("SIGN_PARAM_INVALID", message, Retry::Never));
+        return Err(Failure::new(
+            ErrorCode::SignParamInvalid,
+            message,
+            Retry::Never,
+        ));
     }
     let invalid = || {
         let message =
             "signStr was not issued for this environment; call auth.wsWebSign to get a new one";
-        Failure::new("SIGN_INVALID_ERROR", message, Retry::Never)
+        Failure::new(ErrorCode::SignInvalidError, message, Retry::Never)
     };
     if text.len() > TICKET_BYTES_MAX {
         return Err(invalid());
@@ -69,7 +74,11 @@ pub(crate) fn check(
     let ticket: Ticket = serde_json::from_slice(&payload).map_err(|_| invalid())?;
     if now_ms >= ticket.expires_at_ms {
         let message = "signStr expired; call auth.wsWebSign to get a new one";
-        return Err(Failure::new("SIGN_EXPIRED_ERROR", message, Retry::Never));
+        return Err(Failure::new(
+            ErrorCode::SignExpiredError,
+            message,
+            Retry::Never,
+        ));
     }
     Ok(match ticket.holder {
         Holder::Administrator(key_id) => Caller::Administrator { key_id },

@@ -11,6 +11,7 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout};
 use yunbase_base::call::{Call, Caller, Failure, ReadLevel, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::GroupId;
 use yunbase_docdb_core::op::Op;
 
@@ -23,8 +24,6 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a request waits for a contact that is lost already. Where no node has any, callers so spend their time at nodes, which
 /// serve them as soon as they can, and not in ever longer pauses of their own.
 const REGAIN_TIMEOUT: Duration = Duration::from_millis(200);
-
-const TIMEOUT: &str = "SERVER_TIMEOUT";
 
 /// The contact of this node with one group. Probes end when it is dropped.
 pub struct Contact {
@@ -55,7 +54,7 @@ impl Contact {
                 let Some(router) = router else { return false };
                 // That there is no such collection is as good an answer as any.
                 let answer = router.read(group, call).await;
-                !answer.is_err_and(|failure| failure.code == TIMEOUT)
+                !answer.is_err_and(|failure| failure.code == ErrorCode::ServerTimeout)
             }
         })
     }
@@ -143,7 +142,7 @@ impl Contact {
         let group = self.group;
         let message =
             format!("this node cannot reach a majority of group {group}; use another node");
-        Failure::new(TIMEOUT, message, retry)
+        Failure::new(ErrorCode::ServerTimeout, message, retry)
     }
 }
 

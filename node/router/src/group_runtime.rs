@@ -12,6 +12,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use yunbase_base::call::{
     Failure, RESOURCE_INSUFFICIENT, ReadLevel, Retry, SessionSequence, overloaded,
 };
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::scan_threads::{ScanError, ScanThreads};
 use yunbase_base::spill::SpillFolder;
 use yunbase_consensus::{
@@ -29,9 +30,6 @@ const SCANS_MAX: usize = 4;
 
 /// Pause between attempts at a barrier while there is no leader; a new one cuts it short.
 const BARRIER_PAUSE: Duration = Duration::from_millis(100);
-
-/// Code of what ended for want of time.
-const TIMEOUT: &str = "SERVER_TIMEOUT";
 
 /// What came of one attempt at a call.
 #[derive(Debug)]
@@ -147,7 +145,7 @@ impl GroupRuntime {
             }
             if Instant::now() >= deadline {
                 return Err(Failure::new(
-                    TIMEOUT,
+                    ErrorCode::ServerTimeout,
                     format!(
                         "timed out waiting for a leader of group {}; retry",
                         self.id()
@@ -291,7 +289,7 @@ impl GroupRuntime {
         // Once a step was carried out, a later one that did nothing must not read as "nothing happened".
         let mut has_begun = false;
         let refused = |failure: Failure, has_begun: bool| match has_begun {
-            true if failure.code == TIMEOUT || failure.retry == Retry::Safe => {
+            true if failure.code == ErrorCode::ServerTimeout || failure.retry == Retry::Safe => {
                 Attempt::Unknown(failure.message)
             }
             _ => Attempt::Done(Err(failure)),
@@ -416,7 +414,7 @@ impl GroupRuntime {
             Attempt::Done(Ok(reply)) => Attempt::Done(match decode_reply(&reply) {
                 Ok(CommandReply::SessionOpened { session, .. }) => Ok(session),
                 Ok(_) => Err(Failure::new(
-                    "SYS_ERR",
+                    ErrorCode::SysErr,
                     "unexpected reply from the group: expected a session",
                     Retry::Never,
                 )),
@@ -444,7 +442,7 @@ impl GroupRuntime {
                 Attempt::Done(Err(overloaded(&error.to_string())))
             }
             Err(error @ ProposeError::TooLarge { .. }) => Attempt::Done(Err(Failure::new(
-                "EXCEED_REQUEST_SIZE_LIMIT",
+                ErrorCode::ExceedRequestSizeLimit,
                 error.to_string(),
                 Retry::Never,
             ))),
@@ -532,7 +530,7 @@ async fn turn(semaphore: Arc<Semaphore>, deadline: Instant) -> Option<OwnedSemap
 
 fn too_late(group: GroupId, others: &str) -> Failure {
     Failure::new(
-        TIMEOUT,
+        ErrorCode::ServerTimeout,
         format!("too many {others} are queued in group {group}; retry later"),
         Retry::Safe,
     )
@@ -549,7 +547,7 @@ fn disk_full() -> Failure {
 
 fn stopped(group: GroupId) -> Failure {
     Failure::new(
-        "RESOURCE_NOT_INITIAL",
+        ErrorCode::ResourceNotInitial,
         format!("group {group} does not run on this node; use another node"),
         Retry::Safe,
     )
@@ -576,7 +574,7 @@ mod tests {
         let failure = too_late(GroupId(3), "queries");
         assert_eq!(
             (failure.code.as_ref(), failure.retry),
-            (TIMEOUT, Retry::Safe)
+            ("SERVER_TIMEOUT", Retry::Safe)
         );
     }
 

@@ -52,6 +52,7 @@ use crate::sessions::SessionPool;
 use crate::transactions::Registry;
 
 pub use contact::Contact;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::transact::TransactionCall;
 
 use outcome::{doubt, settle, unknown};
@@ -158,8 +159,9 @@ impl Router {
         }
         if let Op::SetAccess { access, .. } = &call.op {
             // Only rules that can be evaluated are ever set.
-            Rules::parse(access)
-                .map_err(|error| Failure::new("INVALID_PARAM", error.to_string(), Retry::Never))?;
+            Rules::parse(access).map_err(|error| {
+                Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never)
+            })?;
         }
         if call.op.is_read() {
             return self.read(group, call).await;
@@ -182,7 +184,9 @@ impl Router {
             ..call.clone()
         };
         match self.run_write(group, &make).await {
-            Err(failure) if failure.code != "DATABASE_COLLECTION_ALREADY_EXIST" => Err(failure),
+            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => {
+                Err(failure)
+            }
             _ => Ok(()),
         }
     }
@@ -205,7 +209,8 @@ impl Router {
             match self.write_held(group, call, name).await {
                 // No attempt of this call has done anything; after one in doubt it would not be `Safe`.
                 Err(failure)
-                    if failure.code == "SESSION_EXPIRED" && failure.retry == Retry::Safe =>
+                    if failure.code == ErrorCode::SessionExpired
+                        && failure.retry == Retry::Safe =>
                 {
                     self.sessions.forget(group, name.session);
                 }
@@ -213,7 +218,7 @@ impl Router {
             }
         }
         Err(Failure::new(
-            "SYS_ERR",
+            ErrorCode::SysErr,
             "the node's internal session expired twice in a row; retry",
             Retry::Safe,
         ))
@@ -223,7 +228,7 @@ impl Router {
     pub(crate) fn group_of(&self, env: &str) -> Result<GroupId, Failure> {
         self.map.get().group_of(env).ok_or_else(|| {
             Failure::new(
-                "INVALID_ENV",
+                ErrorCode::InvalidEnv,
                 format!("environment `{env}` does not exist"),
                 Retry::Never,
             )
@@ -241,7 +246,7 @@ impl Router {
     pub(crate) fn local(&self, group: GroupId) -> Result<Arc<GroupRuntime>, Failure> {
         self.group(group).ok_or_else(|| {
             Failure::new(
-                "RESOURCE_NOT_INITIAL",
+                ErrorCode::ResourceNotInitial,
                 format!("this node has not opened group {group} yet"),
                 Retry::Safe,
             )
@@ -541,7 +546,7 @@ impl Router {
                     local.write(write, &request.request_id).await
                 }
                 None => Attempt::Done(Err(Failure::new(
-                    "INVALID_PARAM",
+                    ErrorCode::InvalidParam,
                     "a forwarded write requires a session",
                     Retry::Never,
                 ))),
@@ -567,7 +572,7 @@ impl Router {
 
 fn unknown_body() -> Failure {
     Failure::new(
-        "SYS_ERR",
+        ErrorCode::SysErr,
         "a transaction step was unexpectedly routed to a group",
         Retry::Never,
     )
@@ -592,7 +597,7 @@ impl Pause {
         let left = self.deadline.saturating_duration_since(Instant::now());
         if left.is_zero() {
             return Err(Failure::new(
-                "SERVER_TIMEOUT",
+                ErrorCode::ServerTimeout,
                 format!(
                     "timed out waiting for a response from a leader of group {}; retry",
                     group.id()

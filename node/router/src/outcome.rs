@@ -1,13 +1,13 @@
 //! What the failure of an attempt says about the call as a whole.
 
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 
 use crate::group_runtime::Attempt;
-use crate::user::CHANGED;
 
 /// Something may have happened, and nobody knows.
 pub(super) fn unknown(reason: String) -> Failure {
-    Failure::new("SERVER_TIMEOUT", reason, Retry::SameSequence)
+    Failure::new(ErrorCode::ServerTimeout, reason, Retry::SameSequence)
 }
 
 /// A failure that a leader reported: unknown outcomes are tried again here, everything else is final.
@@ -26,7 +26,7 @@ pub(super) fn doubt(failure: Failure, doubtful: bool) -> Failure {
         return failure;
     }
     // Whoever compiles the rules goes by this code, and carries on under the same name.
-    if failure.code == CHANGED {
+    if failure.code == ErrorCode::AccessChanged {
         return Failure {
             retry: Retry::SameSequence,
             ..failure
@@ -69,8 +69,8 @@ mod tests {
         for doubtful in [false, true] {
             let refused = Failure::new("DATABASE_DUPLICATE_WRITE", "there", Retry::Never);
             assert_eq!(doubt(refused.clone(), doubtful), refused);
-            let changed = Failure::new(CHANGED, "other rules", Retry::Safe);
-            assert_eq!(doubt(changed, doubtful).code, CHANGED);
+            let changed = Failure::new("ACCESS_CHANGED", "other rules", Retry::Safe);
+            assert_eq!(doubt(changed, doubtful).code, "ACCESS_CHANGED");
         }
     }
 }

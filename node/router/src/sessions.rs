@@ -15,6 +15,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Failure, SessionSequence};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::GroupId;
 
 /// Sessions of this process, by group.
@@ -84,7 +85,7 @@ impl NodeSession {
                 _permit: permit,
             }),
             _ => Err(Failure::new(
-                "SYS_ERR",
+                ErrorCode::SysErr,
                 "no free slot in the session",
                 yunbase_base::call::Retry::Safe,
             )),

@@ -11,6 +11,7 @@ use bson::{RawDocumentBuf, doc};
 use yunbase_base::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, check_collection};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::transaction::RequiredDocument;
@@ -164,7 +165,7 @@ fn own(call: &TransactionCall, op: Op) -> Call {
 fn signed_in(user: &EndUser) -> Result<RequiredDocument, Failure> {
     let raw = |document: bson::Document| {
         RawDocumentBuf::try_from(&document)
-            .map_err(|error| Failure::new("SYS_ERR", error.to_string(), Retry::Never))
+            .map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))
     };
     Ok(RequiredDocument {
         collection: SESSIONS.to_owned(),

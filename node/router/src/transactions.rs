@@ -22,13 +22,14 @@ pub use registry::{Open, Registry};
 pub use working_set::{Named, WorkingSet, Write};
 
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 
 /// A document that the transaction had read has been changed since: the clients run it again.
-pub const CONFLICT: &str = "DATABASE_TRANSACTION_CONFLICT";
+pub const CONFLICT: &str = ErrorCode::DatabaseTransactionConflict.as_str();
 /// There is no such transaction, or no longer.
-pub const NOT_EXIST: &str = "DATABASE_TRANSACTION_NOT_EXIST";
+pub const NOT_EXIST: &str = ErrorCode::DatabaseTransactionNotExist.as_str();
 /// The transaction cannot go on.
-pub const FAIL: &str = "DATABASE_TRANSACTION_FAIL";
+pub const FAIL: &str = ErrorCode::DatabaseTransactionFail.as_str();
 
 pub(crate) fn unknown() -> Failure {
     Failure::new(

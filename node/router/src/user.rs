@@ -8,6 +8,7 @@ use bson::{Bson, Document, RawDocument, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence};
 use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::GroupId;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::limits::RECOMPILATIONS_MAX;
@@ -17,9 +18,6 @@ use yunbase_rules::{
 };
 
 use crate::Router;
-
-/// How the database says that rules have changed since they were compiled.
-pub(super) const CHANGED: &str = "ACCESS_CHANGED";
 
 impl Router {
     pub(super) async fn run_for_user(
@@ -59,7 +57,7 @@ impl Router {
         for attempt in 0..RECOMPILATIONS_MAX {
             let op = self.enforced(group, call, user, attempt > 0).await?;
             match self.read(group, own(call, op, call.read_level)).await {
-                Err(failure) if failure.code == CHANGED => {}
+                Err(failure) if failure.code == ErrorCode::AccessChanged => {}
                 outcome => return outcome,
             }
         }
@@ -81,7 +79,7 @@ impl Router {
             let op = self.enforced(group, call, user, attempt > 0).await?;
             let held = own(call, op, call.read_level);
             match self.write(group, &held, session).await {
-                Err(failure) if failure.code == CHANGED => {}
+                Err(failure) if failure.code == ErrorCode::AccessChanged => {}
                 outcome => return outcome,
             }
         }
@@ -124,7 +122,7 @@ impl Router {
                 Ok((restriction, guard.access_version))
             }
             _ => Err(Failure::new(
-                "SYS_ERR",
+                ErrorCode::SysErr,
                 "the access rules returned no guard",
                 Retry::Never,
             )),
@@ -217,7 +215,7 @@ impl Router {
         }
         .ok_or_else(|| {
             Failure::new(
-                "SYS_ERR",
+                ErrorCode::SysErr,
                 "unexpected reply from the group: expected an access document",
                 Retry::Never,
             )
@@ -249,7 +247,7 @@ fn access_of(documents: &[RawDocumentBuf]) -> Option<(u64, RawDocumentBuf)> {
 
 fn changed_too_often() -> Failure {
     Failure::new(
-        "DATABASE_REQUEST_FAILED",
+        ErrorCode::DatabaseRequestFailed,
         "the access rules changed repeatedly during the request; retry",
         Retry::Safe,
     )
@@ -283,8 +281,9 @@ impl Documents for GroupDocuments<'_> {
     ) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
         Box::pin(async move {
             let filter: Document = doc! { "_id": id.clone() };
-            let filter = RawDocumentBuf::try_from(&filter)
-                .map_err(|error| Failure::new("INVALID_PARAM", error.to_string(), Retry::Never))?;
+            let filter = RawDocumentBuf::try_from(&filter).map_err(|error| {
+                Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never)
+            })?;
             let find = Op::Find {
                 collection: collection.to_owned(),
                 find: FindOp {
@@ -298,7 +297,7 @@ impl Documents for GroupDocuments<'_> {
             match read.await {
                 Ok(OpReply::Found { documents, .. }) => Ok(documents.into_iter().next()),
                 Ok(_) => Ok(None),
-                Err(failure) if failure.code == "DATABASE_COLLECTION_NOT_EXIST" => Ok(None),
+                Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => Ok(None),
                 Err(failure) => Err(failure),
             }
         })

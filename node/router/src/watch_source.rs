@@ -10,6 +10,7 @@ use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::GroupId;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
@@ -178,7 +179,7 @@ impl ChangeSource for Remote {
                 position,
             } => Ok((documents, position)),
             _ => Err(Failure::new(
-                "SYS_ERR",
+                ErrorCode::SysErr,
                 "unexpected reply type from the leader",
                 Retry::Never,
             )),
@@ -239,6 +240,11 @@ fn read(group: &GroupRuntime, env: &str, body: ForwardBody, deadline: Instant) -
                 Failure::from(yunbase_docdb_core::Error::from(error)).into()
             }
         },
-        _ => Failure::new("SYS_ERR", "the request is not a watch read", Retry::Never).into(),
+        _ => Failure::new(
+            ErrorCode::SysErr,
+            "the request is not a watch read",
+            Retry::Never,
+        )
+        .into(),
     }
 }

@@ -5,6 +5,7 @@
 
 use bson::{Bson, RawDocument, RawDocumentBuf, doc};
 use yunbase_base::call::Failure;
+use yunbase_base::error_code::ErrorCode;
 
 use crate::access::{Action, Permission, Rules};
 use crate::ast::{Expr, Expression};
@@ -53,7 +54,7 @@ impl<'a> Trial<'a> {
     pub fn subjects(&self) -> Result<Vec<(&'static str, &'a RawDocument)>, Failure> {
         let missing = |what: &str| {
             Failure::new(
-                "INVALID_PARAM",
+                ErrorCode::InvalidParam,
                 format!("`{}` requires the `{what}` document", self.action.as_str()),
                 yunbase_base::call::Retry::Never,
             )

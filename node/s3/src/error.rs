@@ -3,6 +3,7 @@
 use axum::http::StatusCode;
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_files::error::StorageError;
 use yunbase_files::limits::PATH_BYTES_MAX;
 use yunbase_files::path::FilePath;
@@ -36,11 +37,11 @@ pub(super) fn told(error: StorageError) -> S3Error {
 }
 
 fn code_of(failure: &Failure) -> S3ErrorCode {
-    match (&*failure.code, failure.retry) {
-        ("INVALID_ENV", _) => S3ErrorCode::NoSuchBucket,
-        ("INVALID_PARAM", _) => S3ErrorCode::InvalidArgument,
-        ("DATABASE_PERMISSION_DENIED", _) => S3ErrorCode::AccessDenied,
-        ("EXCEED_CONCURRENT_REQUEST_LIMIT", _) => S3ErrorCode::SlowDown,
+    match (failure.known_code(), failure.retry) {
+        (Some(ErrorCode::InvalidEnv), _) => S3ErrorCode::NoSuchBucket,
+        (Some(ErrorCode::InvalidParam), _) => S3ErrorCode::InvalidArgument,
+        (Some(ErrorCode::DatabasePermissionDenied), _) => S3ErrorCode::AccessDenied,
+        (Some(ErrorCode::ExceedConcurrentRequestLimit), _) => S3ErrorCode::SlowDown,
         (_, Retry::Safe | Retry::SameSequence) => S3ErrorCode::ServiceUnavailable,
         (_, Retry::Never) => S3ErrorCode::InternalError,
     }

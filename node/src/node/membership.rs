@@ -10,6 +10,7 @@ use yunbase_base::cluster::records::{
     ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
 };
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::{DataDir, Identity, LogLost, random_id};
 use yunbase_net::peer_proto::membership_client::MembershipClient;
 use yunbase_net::peer_proto::{JoinRequest, JoinResponse};
@@ -61,8 +62,13 @@ pub fn node_record(
     now_ms: i64,
 ) -> Result<NodeRecord, Failure> {
     Ok(NodeRecord {
-        id: i64::try_from(identity.node_id)
-            .map_err(|_| Failure::new("SYS_ERR", "the node id is out of range", Retry::Never))?,
+        id: i64::try_from(identity.node_id).map_err(|_| {
+            Failure::new(
+                ErrorCode::SysErr,
+                "the node id is out of range",
+                Retry::Never,
+            )
+        })?,
         disk_id: identity.disk_id.clone(),
         peer_address: config.peer_advertise.clone(),
         http_address: config.http_advertise.clone(),

@@ -12,6 +12,7 @@ use yunbase_base::cluster::records::{
     NODES, NodeRecord, REMOVED_NODES, RemovedNode, SETTINGS, SETTINGS_ID, SettingsRecord,
 };
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::Changes;
 use yunbase_consensus::GroupId;
 use yunbase_net::peer_proto::membership_server::Membership;
@@ -81,7 +82,7 @@ impl MembershipService {
             .await?
             .ok_or_else(|| {
                 Failure::new(
-                    "RESOURCE_NOT_INITIAL",
+                    ErrorCode::ResourceNotInitial,
                     "the cluster has not been bootstrapped yet",
                     Retry::Safe,
                 )
@@ -111,7 +112,7 @@ impl MembershipService {
             return Ok(record);
         }
         Err(Failure::new(
-            "SERVER_TIMEOUT",
+            ErrorCode::ServerTimeout,
             "another node has taken this id; retry",
             Retry::Safe,
         ))

@@ -15,6 +15,7 @@ use yunbase_base::call::{Failure, KeyDirectory, REASON, REASON_UNSAFE};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto::cluster_server::{Cluster, ClusterServer};
 use yunbase_client::proto::{
@@ -148,11 +149,13 @@ fn sees(access: &Access, env: &str) -> bool {
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
 fn status_of(failure: Failure) -> Status {
     let text = failure.to_string();
-    match failure.code.as_ref() {
-        "INVALID_PARAM" => Status::invalid_argument(text),
-        "SERVER_TIMEOUT" | "RESOURCE_NOT_INITIAL" | "RESOURCE_INSUFFICIENT" => {
-            Status::unavailable(text)
-        }
+    match failure.known_code() {
+        Some(ErrorCode::InvalidParam) => Status::invalid_argument(text),
+        Some(
+            ErrorCode::ServerTimeout
+            | ErrorCode::ResourceNotInitial
+            | ErrorCode::ResourceInsufficient,
+        ) => Status::unavailable(text),
         _ => Status::internal(text),
     }
 }
@@ -359,7 +362,7 @@ impl Cluster for ClusterService {
         let code = if outcome.is_ok() {
             OK
         } else {
-            "OPERATION_FAIL"
+            ErrorCode::OperationFail.as_str()
         };
         self.audit().record(CLUSTER_ENV, &origin, act, code).await;
         match outcome {

@@ -3,6 +3,7 @@
 use bson::{RawDocumentBuf, rawdoc};
 use bytes::Bytes;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
 use yunbase_client::proto;
 use yunbase_docdb_core::op::{
@@ -113,7 +114,7 @@ fn create_index(op: proto::CreateIndex) -> Result<Op, Failure> {
     let geo = places.next().map(|(at, _)| at);
     if places.next().is_some() {
         return Err(Failure::new(
-            "INVALID_PARAM",
+            ErrorCode::InvalidParam,
             "an index may have at most one GeoJSON field",
             Retry::Never,
         ));
@@ -178,7 +179,7 @@ fn update(op: proto::Update) -> Result<UpdateOp, Failure> {
 
 fn missing(member: &str) -> Failure {
     Failure::new(
-        "INVALID_PARAM",
+        ErrorCode::InvalidParam,
         format!("`{member}` is missing"),
         Retry::Never,
     )
@@ -191,7 +192,7 @@ pub(crate) fn document(member: &str, bytes: Bytes) -> Result<RawDocumentBuf, Fai
     }
     RawDocumentBuf::from_bytes(bytes.into()).map_err(|error| {
         Failure::new(
-            "INVALID_PARAM",
+            ErrorCode::InvalidParam,
             format!("`{member}` is not a BSON document: {error}"),
             Retry::Never,
         )

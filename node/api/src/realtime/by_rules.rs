@@ -11,6 +11,7 @@ use bson::{RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
 use yunbase_auth::Auth;
 use yunbase_base::call::{Caller, Failure};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_realtime::access::{Access, Grant, KeysOnly, Standing};
 use yunbase_router::Router;
 use yunbase_rules::fill_in;
@@ -54,7 +55,7 @@ impl Access for ByRules {
                 }),
                 Err(mut failure) => {
                     if failure.code == DENIED {
-                        failure.code = "COLLECTION_PERMISSION_DENIED".into();
+                        failure.code = ErrorCode::CollectionPermissionDenied.into();
                     }
                     Err(failure)
                 }

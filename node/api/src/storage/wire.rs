@@ -5,6 +5,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use tonic::{Code, Status};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 use yunbase_client::proto;
 use yunbase_client::proto::file_condition::Is;
@@ -205,15 +206,19 @@ fn class_of(error: &StorageError) -> Code {
 }
 
 fn class_of_failure(failure: &Failure) -> Code {
-    match failure.code.as_ref() {
-        "INVALID_PARAM" => Code::InvalidArgument,
-        "INVALID_ENV" => Code::NotFound,
-        "PERMISSION_DENIED" | "DATABASE_PERMISSION_DENIED" => Code::PermissionDenied,
-        "RESOURCE_INSUFFICIENT"
-        | "EXCEED_REQUEST_LIMIT"
-        | "EXCEED_REQUEST_SIZE_LIMIT"
-        | "EXCEED_CONCURRENT_REQUEST_LIMIT" => Code::ResourceExhausted,
-        "SERVER_TIMEOUT" | "RESOURCE_NOT_INITIAL" => Code::Unavailable,
+    match failure.known_code() {
+        Some(ErrorCode::InvalidParam) => Code::InvalidArgument,
+        Some(ErrorCode::InvalidEnv) => Code::NotFound,
+        Some(ErrorCode::PermissionDenied | ErrorCode::DatabasePermissionDenied) => {
+            Code::PermissionDenied
+        }
+        Some(
+            ErrorCode::ResourceInsufficient
+            | ErrorCode::ExceedRequestLimit
+            | ErrorCode::ExceedRequestSizeLimit
+            | ErrorCode::ExceedConcurrentRequestLimit,
+        ) => Code::ResourceExhausted,
+        Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial) => Code::Unavailable,
         _ => Code::Internal,
     }
 }

@@ -4,6 +4,7 @@ use bson::{Document, RawDocumentBuf, doc};
 use yunbase_base::audit::limits::{PAGE_DEFAULT, PAGE_MAX};
 use yunbase_base::audit::record::{AuditRecord, collection_of};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
 use super::{Audit, is_missing};
@@ -98,7 +99,7 @@ fn raw(document: &Document) -> Result<RawDocumentBuf, Failure> {
 
 fn broken(reason: &str) -> Failure {
     Failure::new(
-        "SYS_ERR",
+        ErrorCode::SysErr,
         format!("failed to read the audit log: {reason}"),
         Retry::Never,
     )

@@ -4,6 +4,7 @@ use tonic::{Request, Response, Status};
 use yunbase_base::audit::record::{Act, AuditRecord};
 use yunbase_base::call::Failure;
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_client::proto;
 use yunbase_client::proto::audit_server::{Audit as AuditRpc, AuditServer};
@@ -44,11 +45,13 @@ impl AuditService {
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
 fn status_of(failure: Failure) -> Status {
     let text = failure.to_string();
-    match failure.code.as_ref() {
-        "SERVER_TIMEOUT" | "RESOURCE_NOT_INITIAL" | "RESOURCE_INSUFFICIENT" => {
-            Status::unavailable(text)
-        }
-        "EXCEED_REQUEST_LIMIT" => Status::resource_exhausted(text),
+    match failure.known_code() {
+        Some(
+            ErrorCode::ServerTimeout
+            | ErrorCode::ResourceNotInitial
+            | ErrorCode::ResourceInsufficient,
+        ) => Status::unavailable(text),
+        Some(ErrorCode::ExceedRequestLimit) => Status::resource_exhausted(text),
         _ => Status::internal(text),
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use yunbase_base::audit::record::Origin;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Grant, Place, permits};
 
 /// An operator as one of its sign-ins proves it.
@@ -114,5 +115,5 @@ pub fn by_operator(name: &str) -> String {
 }
 
 fn denied(message: String) -> Failure {
-    Failure::new("PERMISSION_DENIED", message, Retry::Never)
+    Failure::new(ErrorCode::PermissionDenied, message, Retry::Never)
 }

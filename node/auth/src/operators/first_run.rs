@@ -17,6 +17,7 @@ use tokio::sync::watch;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::durable_file;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Changes, Kept};
 
 use super::access::by_operator;
@@ -68,7 +69,12 @@ impl Operators {
         let Some(setup) = setup.filter(|setup| equal(&presented, &setup.record.code_hash)) else {
             let act = Act::new("operator.add", "").with("with a setup code");
             self.audit
-                .record(CLUSTER_ENV, origin, act, "INVALID_CREDENTIALS")
+                .record(
+                    CLUSTER_ENV,
+                    origin,
+                    act,
+                    ErrorCode::InvalidCredentials.as_str(),
+                )
                 .await;
             return Err(AuthError::new(
                 Reason::InvalidPassword,

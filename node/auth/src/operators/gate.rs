@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bson::RawBsonRef;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb_core::op::{Op, OpReply};
@@ -14,9 +15,6 @@ use yunbase_docdb_core::op::{Op, OpReply};
 use super::Operators;
 use super::access::Access;
 use crate::audit::OK;
-
-/// The code of creating a collection that exists.
-const ALREADY_THERE: &str = "DATABASE_COLLECTION_ALREADY_EXIST";
 
 /// A gate for one caller.
 #[derive(Clone)]
@@ -112,7 +110,7 @@ impl Gate {
                 Err(failure) => (act, failure.code.as_ref()),
             };
             // Apps make sure of their collections at every start: that one is there already is no act.
-            if code != ALREADY_THERE {
+            if code != ErrorCode::DatabaseCollectionAlreadyExist {
                 operators.audit().record(&env, &origin, act, code).await;
             }
             outcome
@@ -120,7 +118,7 @@ impl Gate {
         Box::pin(async move {
             told.await.unwrap_or_else(|error| {
                 Err(Failure::new(
-                    "SYS_ERR",
+                    ErrorCode::SysErr,
                     format!("the operation was interrupted: {error}"),
                     yunbase_base::call::Retry::SameSequence,
                 ))

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use bson::doc;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Changes, Kept};
 
 use super::access::{Operator, by_operator};
@@ -117,7 +118,12 @@ impl Operators {
         };
         let act = Act::new("operator.sign_in", target);
         self.audit
-            .record(CLUSTER_ENV, &origin, act, "INVALID_CREDENTIALS")
+            .record(
+                CLUSTER_ENV,
+                &origin,
+                act,
+                ErrorCode::InvalidCredentials.as_str(),
+            )
             .await;
     }
 

@@ -10,6 +10,7 @@ use yunbase_docdb_core::transaction::{Transaction, WrittenDocument};
 use super::limits::{RETENTION_DAYS_MIN, days_ms};
 use super::record::collection_of;
 use crate::call::{Failure, Retry};
+use crate::error_code::ErrorCode;
 
 /// Refuses what would change or remove entries of the log of `env`.
 pub fn check(env: &str, op: &Op, now_ms: i64) -> Result<(), Failure> {
@@ -26,7 +27,7 @@ pub fn check(env: &str, op: &Op, now_ms: i64) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::new(
-        "DATABASE_PERMISSION_DENIED",
+        ErrorCode::DatabasePermissionDenied,
         "the audit log is append-only: entries cannot be changed, or removed before they expire",
         Retry::Never,
     ))

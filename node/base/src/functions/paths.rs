@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_docdb_core::op::FindOp;
 
 use crate::call::{Failure, ReadLevel, Retry};
+use crate::error_code::ErrorCode;
 use crate::system_store::{Scope, SystemStore, record};
 
 /// Paths of live versions: [`PathRecord`], by path.
@@ -40,8 +41,9 @@ impl Paths {
         let above = paths_above(path);
         let filter = bson::RawDocumentBuf::try_from(&doc! { "_id": { "$in": above } });
         let find = FindOp {
-            filter: filter
-                .map_err(|error| Failure::new("SYS_ERR", error.to_string(), Retry::Never))?,
+            filter: filter.map_err(|error| {
+                Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never)
+            })?,
             ..FindOp::default()
         };
         let found = self.store.find(scope, PATHS, find, ReadLevel::Linearizable);

@@ -3,12 +3,13 @@
 use bson::{RawDocumentBuf, rawdoc};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use yunbase_docdb_core::op::Op;
 use yunbase_docdb_core::transaction::{ReadDocument, Transaction, WrittenDocument, fingerprint};
 
 use super::raw;
 use crate::audit::record::Entry;
 use crate::call::{Failure, Retry};
-use yunbase_docdb_core::op::Op;
+use crate::error_code::ErrorCode;
 
 /// A record as it was read, and its bytes, for a commit to check that it is still so.
 #[derive(Debug, Clone)]
@@ -145,5 +146,5 @@ impl Changes {
 }
 
 fn no_id() -> Failure {
-    Failure::new("SYS_ERR", "cluster record has no _id", Retry::Never)
+    Failure::new(ErrorCode::SysErr, "cluster record has no _id", Retry::Never)
 }

@@ -13,6 +13,7 @@ use yunbase_docdb_core::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
 
 use super::{Scope, SystemStore, record, unexpected};
 use crate::call::Failure;
+use crate::error_code::ErrorCode;
 
 /// How a collection's records end by themselves.
 const EXPIRY_INDEX: &str = "expiry";
@@ -161,7 +162,9 @@ impl SystemStore {
             collection: collection.to_owned(),
         };
         match self.run(scope, op).await {
-            Err(failure) if failure.code != "DATABASE_COLLECTION_ALREADY_EXIST" => Err(failure),
+            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => {
+                Err(failure)
+            }
             _ => Ok(()),
         }
     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bson::{Bson, Document, RawDocument, doc, rawdoc};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_client::{Client, Collection, Error, ErrorKind};
 use yunbase_docdb_core::value::key::encoded;
 
@@ -242,7 +243,9 @@ impl Writer {
         while let Some(document) = documents.next().await {
             let document = match document {
                 // A dry run may be about a collection that is not there yet.
-                Err(error) if error.code() == "DATABASE_COLLECTION_NOT_EXIST" && self.dry_run => {
+                Err(error)
+                    if error.code() == ErrorCode::DatabaseCollectionNotExist && self.dry_run =>
+                {
                     return Ok(stored);
                 }
                 document => document?,
@@ -289,7 +292,7 @@ impl Writer {
             Err(error) if is_about_a_row(&error) => error,
             Err(error) => return Err(error.into()),
         };
-        let conflict = error.code() == "DATABASE_DUPLICATE_WRITE";
+        let conflict = error.code() == ErrorCode::DatabaseDuplicateWrite;
         // The same code says that a unique index has the value: that is for the user to decide.
         if conflict
             && let Some(id) = &id
@@ -330,7 +333,7 @@ impl Writer {
             // There is nothing to set, so all that matters is that the document exists.
             return match collection.insert_raw(vec![row.bytes.clone()]).await {
                 Err(error)
-                    if error.code() == "DATABASE_DUPLICATE_WRITE"
+                    if error.code() == ErrorCode::DatabaseDuplicateWrite
                         && collection.get_raw(id).await?.is_some() =>
                 {
                     Ok(Settled::Written)
@@ -398,7 +401,11 @@ fn in_front(head: &RawDocument, body: &[u8]) -> Bytes {
 fn is_about_a_row(error: &Error) -> bool {
     error.kind() == ErrorKind::Refused
         && !matches!(
-            error.code(),
-            "DATABASE_COLLECTION_NOT_EXIST" | "INVALID_ENV" | "INVALID_ACTION"
+            ErrorCode::parse(error.code()),
+            Some(
+                ErrorCode::DatabaseCollectionNotExist
+                    | ErrorCode::InvalidEnv
+                    | ErrorCode::InvalidAction
+            )
         )
 }

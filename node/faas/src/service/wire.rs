@@ -2,6 +2,7 @@
 
 use tonic::{Code as Class, Status};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::adopt_request_id;
 use yunbase_client::proto;
 use yunbase_client::status::failed;
@@ -9,7 +10,7 @@ use yunbase_functions::Level;
 use yunbase_functions::package::{Edits, SourceFiles};
 
 use crate::config::{check_name, config_of, refused};
-use crate::deploy::{CONFLICT, Code, Deployment, SourceDeployment};
+use crate::deploy::{Code, Deployment, SourceDeployment};
 use crate::packages::NewCode;
 use crate::record::{LogRecord, Missed, VersionConfig, VersionRecord};
 use crate::timers;
@@ -68,7 +69,7 @@ pub(super) fn source_deployment(
             let message = format!(
                 "the zip file is {bytes} bytes; the limit per request is {ZIP_BYTES_MAX}; use `yunbase fn deploy` for larger packages"
             );
-            let code = "EXCEED_REQUEST_SIZE_LIMIT";
+            let code = ErrorCode::ExceedRequestSizeLimit;
             return Err(Failure::new(code, message, Retry::Never));
         }
         (_, false) => Some(NewCode::Zip(asked.zip)),
@@ -211,22 +212,34 @@ pub(super) fn shown_call(call: LogRecord) -> proto::FunctionLogEntry {
 /// A failure as a status.
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
 pub(super) fn status_of(failure: Failure, request_id: &str) -> Status {
-    let class = match failure.code.as_ref() {
-        "INVALID_PARAM" | "FUNCTION_PARAM_INVALID" => Class::InvalidArgument,
-        "INVALID_ENV" | "FUNCTION_NOT_FOUND" | "FUNCTION_QUALIFIER_NOT_FOUND" => Class::NotFound,
-        CONFLICT => Class::FailedPrecondition,
-        "PERMISSION_DENIED" => Class::PermissionDenied,
-        "EXCEED_REQUEST_SIZE_LIMIT"
-        | "EXCEED_REQUEST_LIMIT"
-        | "EXCEED_CONCURRENT_REQUEST_LIMIT"
-        | "FUNCTION_EXCEED_RESOURCE_LIMIT"
-        | "RESOURCE_INSUFFICIENT" => Class::ResourceExhausted,
-        "SERVER_TIMEOUT" | "RESOURCE_NOT_INITIAL" | "RESOURCE_UNAVAILABLE" => Class::Unavailable,
+    let class = match failure.known_code() {
+        Some(ErrorCode::InvalidParam | ErrorCode::FunctionParamInvalid) => Class::InvalidArgument,
+        Some(
+            ErrorCode::InvalidEnv
+            | ErrorCode::FunctionNotFound
+            | ErrorCode::FunctionQualifierNotFound,
+        ) => Class::NotFound,
+        Some(ErrorCode::FunctionConflict) => Class::FailedPrecondition,
+        Some(ErrorCode::PermissionDenied) => Class::PermissionDenied,
+        Some(
+            ErrorCode::ExceedRequestSizeLimit
+            | ErrorCode::ExceedRequestLimit
+            | ErrorCode::ExceedConcurrentRequestLimit
+            | ErrorCode::FunctionExceedResourceLimit
+            | ErrorCode::ResourceInsufficient,
+        ) => Class::ResourceExhausted,
+        Some(
+            ErrorCode::ServerTimeout
+            | ErrorCode::ResourceNotInitial
+            | ErrorCode::ResourceUnavailable,
+        ) => Class::Unavailable,
         // The function's own fault, not the service's.
-        "FUNCTION_INVOCATION_FAILED"
-        | "FUNCTION_STATUS_ABNORMAL"
-        | "FUNCTION_TIME_LIMIT_EXCEEDED"
-        | "FUNCTION_MEMORY_LIMIT_EXCEEDED" => Class::Aborted,
+        Some(
+            ErrorCode::FunctionInvocationFailed
+            | ErrorCode::FunctionStatusAbnormal
+            | ErrorCode::FunctionTimeLimitExceeded
+            | ErrorCode::FunctionMemoryLimitExceeded,
+        ) => Class::Aborted,
         _ => Class::Internal,
     };
     let retry = match failure.retry {

@@ -2,6 +2,7 @@
 
 use axum::body::Body;
 use axum::http::{HeaderValue, Response, StatusCode, header};
+use yunbase_base::error_code::ErrorCode;
 
 use crate::error::StorageError;
 
@@ -97,12 +98,14 @@ fn shape(error: &StorageError) -> (StatusCode, &'static str) {
         StorageError::Full(_) => (StatusCode::INSUFFICIENT_STORAGE, "InsufficientStorage"),
         StorageError::Unavailable(_) => (StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable"),
         StorageError::Damaged(_) => (StatusCode::INTERNAL_SERVER_ERROR, "InternalError"),
-        StorageError::Database(failure) => match failure.code.as_ref() {
-            "INVALID_ENV" => (StatusCode::NOT_FOUND, "NoSuchBucket"),
-            "SERVER_TIMEOUT" | "RESOURCE_NOT_INITIAL" => {
+        StorageError::Database(failure) => match failure.known_code() {
+            Some(ErrorCode::InvalidEnv) => (StatusCode::NOT_FOUND, "NoSuchBucket"),
+            Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable")
             }
-            "RESOURCE_INSUFFICIENT" => (StatusCode::INSUFFICIENT_STORAGE, "InsufficientStorage"),
+            Some(ErrorCode::ResourceInsufficient) => {
+                (StatusCode::INSUFFICIENT_STORAGE, "InsufficientStorage")
+            }
             _ => (StatusCode::INTERNAL_SERVER_ERROR, "InternalError"),
         },
     }

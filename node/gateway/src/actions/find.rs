@@ -2,8 +2,8 @@
 
 use bson::{Bson, rawdoc};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
-use yunbase_net::codes;
 
 use super::aggregate::list_of;
 use super::{Action, Family, query, unexpected_reply, with_id_in, write_found};
@@ -75,7 +75,7 @@ pub(super) async fn one(action: &Action<'_>, ids: &[Bson]) -> Result<Answer, Fai
     };
     let document = documents.first().ok_or_else(|| {
         let message = "there is no document with this _id";
-        Failure::new(codes::DOCUMENT_NOT_FOUND, message, Retry::Never)
+        Failure::new(ErrorCode::DocumentNotFound, message, Retry::Never)
     })?;
     let mut data = String::new();
     write_found(&mut data, &mut String::new(), document, action.family)?;
@@ -85,7 +85,7 @@ pub(super) async fn one(action: &Action<'_>, ids: &[Bson]) -> Result<Answer, Fai
 /// The refusal of a result that does not fit into an answer.
 pub(super) fn too_large(what: String) -> Failure {
     let message = what + "; request fewer documents or fields";
-    Failure::new(codes::EXCEED_REQUEST_SIZE_LIMIT, message, Retry::Never)
+    Failure::new(ErrorCode::ExceedRequestSizeLimit, message, Retry::Never)
 }
 
 pub(super) async fn count(action: &Action<'_>) -> Result<Answer, Failure> {

@@ -5,10 +5,10 @@ use bson::{Bson, RawDocumentBuf};
 use serde_json::{Map, Value, json};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::{self, Dialect, write_json_string};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids;
 use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
-use yunbase_net::codes;
 
 use super::{Action, CallContext, Family, insert, query, unexpected_reply, update, write_id};
 use crate::envelope::Answer;
@@ -178,7 +178,7 @@ fn one(params: &Params<'_>) -> Result<RawDocumentBuf, Failure> {
             let filter = query(params)?;
             if filter.is_empty() {
                 return Err(Failure::new(
-                    codes::INVALID_PARAM,
+                    ErrorCode::InvalidParam,
                     "inside a transaction, specify the document by its _id",
                     Retry::Never,
                 ));

@@ -11,9 +11,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
 use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::system_store::Scope;
-use yunbase_net::{codes, head};
+use yunbase_net::head;
 
 use super::{address_of, door, wait_longer};
 use crate::GatewayState;
@@ -49,7 +50,7 @@ pub(crate) async fn serve(
     if !is_name || env == yunbase_base::cluster::records::CLUSTER_ENV || !state.keys.has_env(env) {
         let message =
             "the environment does not exist; function paths have the form `/http/{env}/{path}`";
-        return Err(Failure::new(codes::INVALID_ENV, message, Retry::Never));
+        return Err(Failure::new(ErrorCode::InvalidEnv, message, Retry::Never));
     }
     env.clone_into(&mut trace.env);
     let door = door(state)?;
@@ -65,7 +66,7 @@ pub(crate) async fn serve(
         .ok_or_else(|| {
             let message =
                 "no function is mapped to this path; set a path when deploying the function";
-            Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never)
+            Failure::new(ErrorCode::PathNotFound, message, Retry::Never)
         })?;
     let call = FunctionCall {
         env: env.to_owned(),
@@ -139,7 +140,7 @@ fn event(
     let Query(pairs) =
         Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(|error| {
             let message = format!("cannot parse the query string: {error}");
-            Failure::new(codes::INVALID_PARAM, message, Retry::Never)
+            Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
         })?;
     let query: Map<String, Value> = pairs
         .into_iter()
@@ -237,7 +238,7 @@ fn set_header(response: &mut Response<Body>, name: &str, value: &Value) -> Resul
 
 fn wrong(what: &str) -> Failure {
     let message = format!("the function returned an invalid HTTP response: {what}");
-    Failure::new("FUNCTION_INVOCATION_FAILED", message, Retry::Never)
+    Failure::new(ErrorCode::FunctionInvocationFailed, message, Retry::Never)
 }
 
 #[cfg(test)]

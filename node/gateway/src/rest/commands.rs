@@ -5,9 +5,9 @@
 
 use bson::{RawArray, RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
-use yunbase_net::codes;
 
 use crate::actions::insert::with_id;
 use crate::actions::update::{operators, replacement};
@@ -54,7 +54,7 @@ pub(super) async fn run(params: &Params<'_>, context: &CallContext<'_>) -> Resul
             let message =
                 "the results of these commands are too large for one response; send fewer commands";
             return Err(Failure::new(
-                codes::EXCEED_REQUEST_SIZE_LIMIT,
+                ErrorCode::ExceedRequestSizeLimit,
                 message,
                 Retry::Never,
             ));
@@ -79,7 +79,11 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
         _ => {
             let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
             let message = format!("the command `{shown}` is not supported by this version");
-            return Err(Failure::new(codes::INVALID_ACTION, message, Retry::Never));
+            return Err(Failure::new(
+                ErrorCode::InvalidAction,
+                message,
+                Retry::Never,
+            ));
         }
     };
     let collection = target
@@ -202,7 +206,7 @@ async fn carry_out(
             if !next.is_empty() && (documents.len() as u64) < limit {
                 let message = "the requested documents do not fit in one result; request fewer";
                 return Err(Failure::new(
-                    codes::EXCEED_REQUEST_SIZE_LIMIT,
+                    ErrorCode::ExceedRequestSizeLimit,
                     message,
                     Retry::Never,
                 ));
@@ -371,5 +375,5 @@ fn unknown(place: &str, member: &str) -> Failure {
         .take(64)
         .collect();
     let message = format!("`{shown}` in `{place}` is not supported by this version; omit it");
-    Failure::new(codes::INVALID_PARAM, message, Retry::Never)
+    Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
 }

@@ -2,8 +2,8 @@
 
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Response, StatusCode, header};
-use yunbase_base::call::{Failure, RESOURCE_INSUFFICIENT};
-use yunbase_net::codes;
+use yunbase_base::call::Failure;
+use yunbase_base::error_code::ErrorCode;
 
 use crate::envelope::{Answer, body_of_failure};
 
@@ -34,55 +34,71 @@ pub(crate) fn respond(outcome: Result<Answer, Failure>, request_id: &str) -> Res
 /// Here all that is wrong with credentials has one code, but for a token that only needs to be refreshed.
 fn as_rest_spells_it(mut failure: Failure) -> Failure {
     if matches!(
-        failure.code.as_ref(),
-        codes::SIGN_PARAM_INVALID | codes::INVALID_ACCESS_TOKEN
+        failure.known_code(),
+        Some(ErrorCode::SignParamInvalid | ErrorCode::InvalidAccessToken)
     ) {
-        failure.code = codes::INVALID_CREDENTIALS.into();
+        failure.code = ErrorCode::InvalidCredentials.into();
     }
     failure
 }
 
 /// The status that goes with a code.
 fn status_of(code: &str) -> StatusCode {
-    match code {
-        codes::MISSING_CREDENTIALS
-        | codes::INVALID_CREDENTIALS
-        | "ACCESS_TOKEN_EXPIRED"
-        | "INVALID_ACCESS_TOKEN"
-        | "CHECK_LOGIN_FAILED"
-        | "DATABASE_PERMISSION_DENIED" => StatusCode::UNAUTHORIZED,
-        codes::ACTION_FORBIDDEN
-        | codes::PERMISSION_DENIED
-        | "DATABASE_INVALID_OPERRATOR"
-        | "STORAGE_EXCEED_AUTHORITY" => StatusCode::FORBIDDEN,
-        codes::PATH_NOT_FOUND
-        | codes::DOCUMENT_NOT_FOUND
-        | "DATABASE_COLLECTION_NOT_EXIST"
-        | "OBJECT_NOT_EXIST"
-        | "FUNCTION_NOT_FOUND"
-        | "FUNCTION_QUALIFIER_NOT_FOUND"
-        | "DATABASE_TRANSACTION_NOT_EXIST" => StatusCode::NOT_FOUND,
-        codes::METHOD_NOT_ALLOWED => StatusCode::METHOD_NOT_ALLOWED,
-        codes::DATABASE_DUPLICATE_WRITE
-        | "DATABASE_COLLECTION_ALREADY_EXIST"
-        | "OBJECT_ALREADY_EXIST"
-        | "STORAGE_CONDITION_FAILED"
-        | "DATABASE_TRANSACTION_CONFLICT" => StatusCode::CONFLICT,
-        codes::EXCEED_REQUEST_SIZE_LIMIT => StatusCode::PAYLOAD_TOO_LARGE,
-        codes::EXCEED_CONCURRENT_REQUEST_LIMIT
-        | "EXCEED_REQUEST_LIMIT"
-        | "EXCEED_RATELIMIT"
-        | "FUNCTION_EXCEED_RESOURCE_LIMIT" => StatusCode::TOO_MANY_REQUESTS,
-        "FUNCTION_INVOCATION_FAILED"
-        | "FUNCTION_MEMORY_LIMIT_EXCEEDED"
-        | "FUNCTION_TIME_LIMIT_EXCEEDED" => StatusCode::INTERNAL_SERVER_ERROR,
+    match ErrorCode::parse(code) {
+        Some(
+            ErrorCode::MissingCredentials
+            | ErrorCode::InvalidCredentials
+            | ErrorCode::AccessTokenExpired
+            | ErrorCode::InvalidAccessToken
+            | ErrorCode::CheckLoginFailed
+            | ErrorCode::DatabasePermissionDenied,
+        ) => StatusCode::UNAUTHORIZED,
+        Some(
+            ErrorCode::ActionForbidden
+            | ErrorCode::PermissionDenied
+            | ErrorCode::DatabaseInvalidOperrator
+            | ErrorCode::StorageExceedAuthority,
+        ) => StatusCode::FORBIDDEN,
+        Some(
+            ErrorCode::PathNotFound
+            | ErrorCode::DocumentNotFound
+            | ErrorCode::DatabaseCollectionNotExist
+            | ErrorCode::ObjectNotExist
+            | ErrorCode::FunctionNotFound
+            | ErrorCode::FunctionQualifierNotFound
+            | ErrorCode::DatabaseTransactionNotExist,
+        ) => StatusCode::NOT_FOUND,
+        Some(ErrorCode::MethodNotAllowed) => StatusCode::METHOD_NOT_ALLOWED,
+        Some(
+            ErrorCode::DatabaseDuplicateWrite
+            | ErrorCode::DatabaseCollectionAlreadyExist
+            | ErrorCode::ObjectAlreadyExist
+            | ErrorCode::StorageConditionFailed
+            | ErrorCode::DatabaseTransactionConflict,
+        ) => StatusCode::CONFLICT,
+        Some(ErrorCode::ExceedRequestSizeLimit) => StatusCode::PAYLOAD_TOO_LARGE,
+        Some(
+            ErrorCode::ExceedConcurrentRequestLimit
+            | ErrorCode::ExceedRequestLimit
+            | ErrorCode::ExceedRatelimit
+            | ErrorCode::FunctionExceedResourceLimit,
+        ) => StatusCode::TOO_MANY_REQUESTS,
+        Some(
+            ErrorCode::FunctionInvocationFailed
+            | ErrorCode::FunctionMemoryLimitExceeded
+            | ErrorCode::FunctionTimeLimitExceeded,
+        ) => StatusCode::INTERNAL_SERVER_ERROR,
         // Not one of those that js-sdk takes for the absence of a file.
-        codes::STORAGE_BUCKET_NOT_EXIST => StatusCode::UNPROCESSABLE_ENTITY,
-        codes::SYS_ERR | "STORAGE_FILE_DAMAGED" => StatusCode::INTERNAL_SERVER_ERROR,
-        codes::INVALID_ACTION => StatusCode::NOT_IMPLEMENTED,
-        codes::RESOURCE_NOT_INITIAL | "RESOURCE_UNAVAILABLE" => StatusCode::SERVICE_UNAVAILABLE,
-        RESOURCE_INSUFFICIENT => StatusCode::INSUFFICIENT_STORAGE,
-        codes::SERVER_TIMEOUT => StatusCode::GATEWAY_TIMEOUT,
+        Some(ErrorCode::StorageBucketNotExist) => StatusCode::UNPROCESSABLE_ENTITY,
+        Some(ErrorCode::SysErr | ErrorCode::StorageFileDamaged) => {
+            StatusCode::INTERNAL_SERVER_ERROR
+        }
+        Some(ErrorCode::InvalidAction) => StatusCode::NOT_IMPLEMENTED,
+        Some(ErrorCode::ResourceNotInitial | ErrorCode::ResourceUnavailable) => {
+            StatusCode::SERVICE_UNAVAILABLE
+        }
+        Some(ErrorCode::ResourceInsufficient) => StatusCode::INSUFFICIENT_STORAGE,
+        Some(ErrorCode::ServerTimeout) => StatusCode::GATEWAY_TIMEOUT,
         _ => StatusCode::BAD_REQUEST,
     }
 }

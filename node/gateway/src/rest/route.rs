@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
 use yunbase_base::call::{Failure, Retry};
-use yunbase_net::codes;
+use yunbase_base::error_code::ErrorCode;
 
 const PREFIX: &str = "/v1/database/instances/";
 
@@ -156,12 +156,12 @@ fn only<'a>(wanted: &str, method: &str, route: Route<'a>) -> Result<Route<'a>, F
 
 fn no_such_path() -> Failure {
     let message = "unknown path: expected /v1/database/instances/{instance}/databases/{database}/ followed by collections, transactions or commands";
-    Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never)
+    Failure::new(ErrorCode::PathNotFound, message, Retry::Never)
 }
 
 fn wrong_method(wanted: &str) -> Failure {
     let message = format!("this path requires the method {wanted}");
-    Failure::new(codes::METHOD_NOT_ALLOWED, message, Retry::Never)
+    Failure::new(ErrorCode::MethodNotAllowed, message, Retry::Never)
 }
 
 #[cfg(test)]

@@ -27,8 +27,8 @@ pub(crate) use content::{admit, is_content};
 pub(super) use route::is_part;
 
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_files::StorageError;
-use yunbase_net::codes;
 
 use super::FileCalls;
 
@@ -46,7 +46,7 @@ fn check_bucket(calls: &FileCalls<'_>, bucket: &str) -> Result<(), Failure> {
         "bucket `{shown}` does not exist: each environment has one bucket, so use `from(\"{env}\")` and a folder for each kind of file"
     );
     Err(Failure::new(
-        codes::STORAGE_BUCKET_NOT_EXIST,
+        ErrorCode::StorageBucketNotExist,
         message,
         Retry::Never,
     ))

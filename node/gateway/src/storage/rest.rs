@@ -11,10 +11,11 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_files::StorageError;
 use yunbase_net::body::Members;
-use yunbase_net::{codes, head};
+use yunbase_net::head;
 
 use super::actions::{CopyMember, content_type_of, life_of};
 use super::{Copying, FILES_MAX, FileCalls, bucket, outage};
@@ -47,13 +48,13 @@ impl Route {
             "copy-objects" => Self::Copy,
             _ => {
                 let message = "no such endpoint under /v1/storages";
-                return Err(Failure::new(codes::PATH_NOT_FOUND, message, Retry::Never));
+                return Err(Failure::new(ErrorCode::PathNotFound, message, Retry::Never));
             }
         };
         if method != "POST" {
             let message = "this endpoint requires the method POST";
             return Err(Failure::new(
-                codes::METHOD_NOT_ALLOWED,
+                ErrorCode::MethodNotAllowed,
                 message,
                 Retry::Never,
             ));
@@ -123,7 +124,7 @@ pub(crate) async fn answer(
 fn text_of(body: &[u8], depth_max: usize) -> Result<&str, Failure> {
     let text = std::str::from_utf8(body).map_err(|_| wrong("body", "JSON in UTF-8"))?;
     check_depth(text, depth_max)
-        .map_err(|error| Failure::new(codes::INVALID_PARAM, error.to_string(), Retry::Never))?;
+        .map_err(|error| Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never))?;
     Ok(text)
 }
 
@@ -137,7 +138,7 @@ fn elements<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, Failure> {
             "a request may contain at most {FILES_MAX} files; split it into several requests"
         );
         return Err(Failure::new(
-            "OBJECT_BATCH_TOO_LARGE",
+            ErrorCode::ObjectBatchTooLarge,
             message,
             Retry::Never,
         ));
@@ -249,17 +250,19 @@ async fn copies(calls: &FileCalls<'_>, text: &str) -> Result<Vec<Value>, Failure
 /// The code that the clients of the REST know for what is wrong with a file; `None` where nothing is wrong with the file.
 pub(super) fn code_of(error: &StorageError) -> Option<&'static str> {
     Some(match error {
-        StorageError::NotFound(_) | StorageError::NoSuchUpload(_) => "OBJECT_NOT_EXIST",
-        StorageError::Exists(_) => "OBJECT_ALREADY_EXIST",
-        StorageError::Denied(_) => "STORAGE_EXCEED_AUTHORITY",
-        StorageError::Invalid(_) => codes::INVALID_PARAM,
+        StorageError::NotFound(_) | StorageError::NoSuchUpload(_) => {
+            ErrorCode::ObjectNotExist.as_str()
+        }
+        StorageError::Exists(_) => ErrorCode::ObjectAlreadyExist.as_str(),
+        StorageError::Denied(_) => ErrorCode::StorageExceedAuthority.as_str(),
+        StorageError::Invalid(_) => ErrorCode::InvalidParam.as_str(),
         _ => return None,
     })
 }
 
 /// An element that failed.
 fn failed(mut row: Value, error: &StorageError) -> Value {
-    row["code"] = Value::from(code_of(error).unwrap_or("COS_ACTION_FAILED"));
+    row["code"] = Value::from(code_of(error).unwrap_or(ErrorCode::CosActionFailed.as_str()));
     row["message"] = Value::from(error.to_string());
     row
 }

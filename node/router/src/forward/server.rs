@@ -7,6 +7,7 @@ use std::sync::Arc;
 use futures::{Stream, StreamExt as _};
 use tonic::{Request, Response, Status, Streaming};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_net::multiplex::{StreamLimits, serve};
 use yunbase_net::peer_proto::forward_server::Forward;
 use yunbase_net::peer_proto::{ForwardFrame, ForwardItem};
@@ -62,7 +63,9 @@ impl Forward for ForwardServer {
                 async move {
                     let response = match decode::<ForwardRequest>(&item.body) {
                         Ok(request) => leader.lead(request).await,
-                        Err(reason) => Failure::new("INVALID_PARAM", reason, Retry::Never).into(),
+                        Err(reason) => {
+                            Failure::new(ErrorCode::InvalidParam, reason, Retry::Never).into()
+                        }
                     };
                     // An answer that cannot be encoded is left out; the caller takes it as unknown at its deadline.
                     let body = encode(&response).unwrap_or_default();

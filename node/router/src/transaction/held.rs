@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Failure, malformed};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::op::Op;
 use yunbase_docdb_core::{Checks, Guard};
 use yunbase_rules::refusal::DENIED;
@@ -139,7 +140,7 @@ impl Documents for InTransaction<'_> {
             let wrapped = wrapped.map_err(malformed)?;
             let id = wrapped.get("").ok().flatten().unwrap_or(RawBsonRef::Null);
             match self.get(collection, id, &Held::default()).await {
-                Err(failure) if failure.code == "DATABASE_COLLECTION_NOT_EXIST" => Ok(None),
+                Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => Ok(None),
                 outcome => outcome,
             }
         })

@@ -4,6 +4,7 @@
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::transact::TransactionCall;
 use yunbase_docdb_core::filter::within_write_budget;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
@@ -11,12 +12,11 @@ use yunbase_docdb_core::projection::Projection;
 use yunbase_docdb_core::sort::Sort;
 use yunbase_docdb_core::transaction::ReadQuery;
 use yunbase_docdb_core::update::{Update, UpdateContext, replace};
-use yunbase_docdb_core::{Error, ErrorCode, WritePlan};
+use yunbase_docdb_core::{Error, WritePlan};
 
 use super::held::Held;
 use crate::Router;
 use crate::transactions::{Open, Write, conflict};
-use crate::user::CHANGED;
 
 /// One operation inside a transaction.
 pub(super) struct InTransaction<'a> {
@@ -127,7 +127,11 @@ impl<'a> InTransaction<'a> {
                 let message = format!(
                     "a document with this _id already exists in collection '{collection}'; choose another _id"
                 );
-                return Err(Error::new(ErrorCode::DuplicateWrite, message).into());
+                return Err(Failure::new(
+                    ErrorCode::DatabaseDuplicateWrite,
+                    message,
+                    Retry::Never,
+                ));
             }
             ids.push(insert.id.clone());
             inserts.push(insert);
@@ -320,8 +324,8 @@ impl<'a> InTransaction<'a> {
             .router
             .run_inside(self.call, Op::Positioned(Box::new(op)))
             .await
-            .map_err(|failure| match &*failure.code {
-                CHANGED => conflict(),
+            .map_err(|failure| match failure.known_code() {
+                Some(ErrorCode::AccessChanged) => conflict(),
                 _ => failure,
             })?;
         let OpReply::Positioned {
@@ -343,7 +347,7 @@ impl<'a> InTransaction<'a> {
                 Ok(Found { documents, query })
             }
             OpReply::Found { .. } => Err(Failure::new(
-                "EXCEED_REQUEST_LIMIT",
+                ErrorCode::ExceedRequestLimit,
                 "the query matches more documents than a transaction can hold; narrow it",
                 Retry::Never,
             )),
@@ -354,7 +358,7 @@ impl<'a> InTransaction<'a> {
 
 fn outside() -> Failure {
     Failure::new(
-        "INVALID_PARAM",
+        ErrorCode::InvalidParam,
         "this operation is not supported in a transaction, which can only read, add, set, update and remove documents; omit transactionId",
         Retry::Never,
     )
@@ -362,7 +366,7 @@ fn outside() -> Failure {
 
 fn unexpected() -> Failure {
     Failure::new(
-        "SYS_ERR",
+        ErrorCode::SysErr,
         "unexpected reply from the database",
         Retry::Never,
     )

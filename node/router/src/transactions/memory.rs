@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 
 /// Most bytes of documents that the open transactions of a node have written and not committed.
 const BYTES_MAX: usize = 256 << 20;
@@ -43,7 +44,7 @@ impl Share {
                 .is_err()
             {
                 return Err(Failure::new(
-                    "EXCEED_REQUEST_LIMIT",
+                    ErrorCode::ExceedRequestLimit,
                     format!(
                         "open transactions on this node have reached the memory limit of {BYTES_MAX} bytes; retry later"
                     ),

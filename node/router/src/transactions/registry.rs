@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
 use yunbase_consensus::NodeId;
 
@@ -133,7 +134,7 @@ fn room(
 ) -> Result<(), Failure> {
     let full = |most: usize, whose: &str| {
         Err(Failure::new(
-            "EXCEED_REQUEST_LIMIT",
+            ErrorCode::ExceedRequestLimit,
             format!(
                 "the limit of {most} open transactions {whose} on this node is reached; retry later"
             ),

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::Error;
 use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
 use yunbase_docdb_core::limits::{
@@ -305,7 +306,7 @@ impl WorkingSet {
 
 fn too_large() -> Failure {
     Failure::new(
-        "EXCEED_REQUEST_SIZE_LIMIT",
+        ErrorCode::ExceedRequestSizeLimit,
         format!(
             "a transaction can read and write at most {TRANSACTION_DOCUMENTS_MAX} documents, write {TRANSACTION_BYTES_MAX} bytes and run {TRANSACTION_QUERIES_MAX} queries; split it into smaller transactions"
         ),

@@ -5,7 +5,6 @@ use yunbase_base::testing::zip;
 use yunbase_functions::package::Edits;
 
 use super::*;
-use crate::deploy::CONFLICT;
 use crate::testing::{Kit, scope};
 
 const NAME: &str = "pay";
@@ -105,7 +104,7 @@ async fn nobody_saves_over_what_it_has_not_seen() {
         ..edits(&[("index.js", CODE)], &[])
     };
     let code = |saved: Result<_, Failure>| saved.map_err(|failure| failure.code.into_owned());
-    let conflict = Err(CONFLICT.to_owned());
+    let conflict = Err("FUNCTION_CONFLICT".to_owned());
     assert_eq!(code(kit.save(at(1, false)).await), conflict);
     assert_eq!(code(kit.save(at(0, false)).await), Ok((1, vec![])));
     assert_eq!(code(kit.save(at(0, false)).await), conflict);

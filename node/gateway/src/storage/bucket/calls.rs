@@ -7,10 +7,10 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_files::transfer::user_metadata;
 use yunbase_files::{FilePath, StorageError, StorageResult, address};
-use yunbase_net::codes;
 
 use super::super::actions::life_of;
 use super::super::rest::PREFIX;
@@ -92,7 +92,7 @@ pub(crate) async fn answer(
 
 fn by_command() -> Failure {
     let message = "each environment has exactly one bucket, which is created and deleted with it; use folders, set permissions with `yunbase rules set _sys.files`, or create another environment with `yunbase env create`";
-    Failure::new(codes::INVALID_ACTION, message, Retry::Never)
+    Failure::new(ErrorCode::InvalidAction, message, Retry::Never)
 }
 
 /// The members that a call needs.

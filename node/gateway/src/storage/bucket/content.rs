@@ -11,13 +11,14 @@ use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, Response};
 use serde_json::json;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
 use yunbase_files::links::UploadTicket;
 use yunbase_files::transfer::TransferState;
 use yunbase_files::{FileId, FilePath, FileRecord, StorageResult};
 use yunbase_net::body::Members;
-use yunbase_net::{codes, head};
+use yunbase_net::head;
 
 use super::super::FileCalls;
 use super::route::{Content, Place, Route, wrong_method};
@@ -92,7 +93,7 @@ pub(crate) async fn admit(
     if is_upload && !credentials.starts_with("Bearer ") {
         let message = "signed uploads are not supported on this endpoint; configure the client with an API key as accessKey instead of a key pair, or use uploadFile";
         return Err(Failure::new(
-            codes::INVALID_CREDENTIALS,
+            ErrorCode::InvalidCredentials,
             message,
             Retry::Never,
         ));

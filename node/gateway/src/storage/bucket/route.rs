@@ -5,8 +5,8 @@
 
 use percent_encoding::percent_decode_str;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_files::FilePath;
-use yunbase_net::codes;
 
 use super::super::rest::PREFIX;
 use super::failure_of;
@@ -117,7 +117,7 @@ impl Route {
 
 pub(super) fn wrong_method() -> Failure {
     let message = "the bucket API has no endpoint with this method and path";
-    Failure::new(codes::METHOD_NOT_ALLOWED, message, Retry::Never)
+    Failure::new(ErrorCode::MethodNotAllowed, message, Retry::Never)
 }
 
 /// A part of a path without its escapes.
