@@ -26,7 +26,7 @@ function nameLaterFiles(): Plugin {
   };
 }
 
-/** What a node says with the page, so that tests of its parts find what the policy forbids: `node/src/console`. */
+/** What a node says with the page, so that tests of its parts find what the policy forbids: `node/src/console.rs`. */
 const TEST_NONCE = 'dGVzdHM=';
 const policy = [
   "default-src 'none'",
@@ -62,7 +62,7 @@ export default defineConfig(({ mode }) => ({
   server: {
     // Packages are installed outside of the repository; the command line has the templates of functions.
     fs: {
-      allow: ['.', '../src/cli/functions/templates', realpathSync(fileURLToPath(new URL('./node_modules', import.meta.url)))],
+      allow: ['.', '../cli/src/functions/templates', realpathSync(fileURLToPath(new URL('./node_modules', import.meta.url)))],
     },
     proxy: Object.fromEntries(
       ['/yunbase.v1.', '/healthz', '/openapi.json', '/storage', '/v1/storages'].map((path) => [path, node]),

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import type { SeriesName } from '@/api/series';
 import { promql, scrapeConfig } from './promql';
 
-const source = ['metrics.rs', 'functions/metrics.rs', 'realtime/metrics.rs']
-  .map((file) => readFileSync(new URL(`../../../../src/${file}`, import.meta.url), 'utf8'))
+const source = ['src/metrics.rs', 'faas/src/metrics.rs', 'realtime/src/metrics.rs']
+  .map((file) => readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8'))
   .join('');
 
 const KNOWN: SeriesName[] = [

@@ -1,14 +1,14 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import words from '@/i18n/en/access.json';
 import { ALL_ACTS } from './acts';
 
-const SOURCE = new URL('../../../../../src/', import.meta.url);
+const SOURCE = new URL('../../../../../', import.meta.url);
 
 test('there are words for every act that the cluster writes down', () => {
-  const files = readdirSync(SOURCE, { recursive: true, encoding: 'utf8' });
+  const files = globSync(['src/**/*.rs', '*/src/**/*.rs'], { cwd: SOURCE });
   const written = new Set<string>();
-  for (const file of files.filter((name) => name.endsWith('.rs') && !name.endsWith('_test.rs'))) {
+  for (const file of files.filter((name) => !/(_test|tests)\.rs$/.test(name))) {
     const source = readFileSync(new URL(file, SOURCE), 'utf8');
     for (const [, act] of source.matchAll(/Act::new\(\s*"([a-z_.]+)"/g)) written.add(act ?? '');
   }

@@ -1,4 +1,4 @@
-/** Beginnings of the names that the cluster sets itself: as `node/src/functions/config.rs` has them. */
+/** Beginnings of the names that the cluster sets itself: as `node/faas/src/config.rs` has them. */
 const RESERVED = ['TENCENTCLOUD_', 'TCB_', 'WX_', 'SCF_', '_SCF_', 'YUNBASE_', 'LOGINTYPE'];
 
 /** What is wrong with the name of a new variable. The answers are keys of the catalogue, below `variables.problems`. */

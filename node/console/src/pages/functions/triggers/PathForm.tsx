@@ -14,7 +14,7 @@ export interface PathFormProps {
   onClose: () => void;
 }
 
-/** Letters, digits, `-`, `_`, `.` and `~`, with `/` between parts: as `node/src/functions/config.rs` has it. */
+/** Letters, digits, `-`, `_`, `.` and `~`, with `/` between parts: as `node/faas/src/config.rs` has it. */
 const isPath = (path: string) => /^(?:\/(?!\.{1,2}(?:\/|$))[\w.~-]+)+$|^\/$/.test(path) && path.length <= 256;
 
 /** Asks for a path that calls the function. */
