@@ -110,3 +110,4 @@ pub use state_machine::{Command, StateMachine};
 pub use state_machine_store::ApplyOptions;
 pub use status::{FollowerStatus, GroupStatus, Leadership, Role};
 pub use types::{Batch, GroupId, NodeId, Peer};
+pub use wire::{PROTOCOL, PROTOCOL_MISMATCH_REMEDY};

@@ -17,7 +17,9 @@ use tonic::{Status, Streaming};
 use crate::grpc_network::MESSAGE_MAX_BYTES;
 use crate::peer_network::{ClusterId, Parties, PeerHandler, PeerRequest};
 use crate::wire::proto::peer_server::{Peer, PeerServer};
-use crate::wire::{PROTOCOL, Reason, RequestBody, ResponseBody, proto, refused};
+use crate::wire::{
+    PROTOCOL, PROTOCOL_MISMATCH_REMEDY, Reason, RequestBody, ResponseBody, proto, refused,
+};
 
 /// Requests under way on one stream.
 const STREAM_MAX_REQUESTS: usize = 256;
@@ -122,7 +124,7 @@ fn admit(handler: &dyn PeerHandler, first: proto::Request) -> Result<u64, Respon
     };
     if hello.protocol != PROTOCOL {
         let detail = format!(
-            "this node uses peer protocol {PROTOCOL}, not {}",
+            "this node uses peer protocol {PROTOCOL}, not {}: {PROTOCOL_MISMATCH_REMEDY}",
             hello.protocol
         );
         return Err(refused(Reason::WrongProtocol, detail));

@@ -28,8 +28,12 @@ pub(crate) use proto::refused::Reason;
 pub(crate) use proto::request::Body as RequestBody;
 pub(crate) use proto::response::Body as ResponseBody;
 
-/// Version of the conversation between nodes; nodes with different versions do not talk.
-pub(crate) const PROTOCOL: u32 = 1;
+/// Version of the protocol between nodes. Nodes with different versions refuse each other. Release 0.1.0 has version 1:
+/// it skips commands that it cannot decode, so it must not be in a cluster with a later release.
+pub const PROTOCOL: u32 = 2;
+
+/// What an operator must do about nodes with different protocol versions.
+pub const PROTOCOL_MISMATCH_REMEDY: &str = "the nodes run different releases; stop all nodes, install the same release on each, then start them again";
 
 /// Upper bound for an encoded membership: a group has a handful of members with short addresses.
 const MEMBERSHIP_MAX_BYTES: u64 = 64 * 1024;

@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use yunbase_api::cluster::standing::WasRemoved;
 pub use yunbase_base::clock::now_ms;
+use yunbase_base::data_format;
 use yunbase_base::identity::DataDir;
 
 use self::bootstrap::{found_groups, open_groups};
@@ -76,6 +77,7 @@ impl Node {
         let began = Instant::now();
         let data = DataDir::open(&config.data_dir)?;
         let lock = data.lock().await?;
+        data_format::check(&data)??;
         if let Some(node) = data.removed()? {
             return Err(WasRemoved(node).into());
         }

@@ -155,6 +155,7 @@ async fn only_a_peer_of_ours_that_means_this_node_is_heard() {
             hello(OURS, 9, 1, PROTOCOL + 1),
             "uses peer protocol",
         ),
+        ("release 0.1.0", hello(OURS, 9, 1, 1), "stop all nodes"),
         ("no hello", candidacy(), "must be hello"),
     ];
     for (who, first, reason) in strangers {

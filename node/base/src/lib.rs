@@ -9,6 +9,7 @@ pub mod call;
 pub mod clock;
 pub mod cluster;
 pub mod collections;
+pub mod data_format;
 pub mod direct_io;
 pub mod durable_file;
 pub mod ejson;

@@ -8,6 +8,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 use yunbase_api::cluster::join::JoinRefused;
 use yunbase_api::cluster::standing::WasRemoved;
+use yunbase_base::data_format::NewerFormat;
 use yunbase_base::identity::LogLost;
 use yunbase_base::threads;
 use yunbase_cli::exit::Exit;
@@ -77,7 +78,7 @@ fn exit_of(error: &anyhow::Error) -> Exit {
         error.downcast_ref(),
         Some(LogLost::Lost { .. } | LogLost::Foreign { .. })
     );
-    if error.is::<WasRemoved>() || log_lost {
+    if error.is::<WasRemoved>() || error.is::<NewerFormat>() || log_lost {
         return Exit::Unsafe;
     }
     if error.is::<JoinRefused>() {

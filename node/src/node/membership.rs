@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use tonic::transport::Endpoint;
-use tonic::{Response, Status};
-use yunbase_api::cluster::join::JoinRefused;
+use tonic::{Request, Status};
+use yunbase_api::cluster::join::{JoinRefused, add_protocol, check_protocol};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::records::{
     ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
@@ -127,10 +127,11 @@ async fn ask(
         .connect()
         .await
         .map_err(|error| Status::unavailable(format!("{error:?}")))?;
-    MembershipClient::new(channel)
-        .join(request)
-        .await
-        .map(Response::into_inner)
+    let mut request = Request::new(request);
+    add_protocol(request.metadata_mut());
+    let response = MembershipClient::new(channel).join(request).await?;
+    check_protocol(response.metadata())?;
+    Ok(response.into_inner())
 }
 
 fn settle(

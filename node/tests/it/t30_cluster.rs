@@ -273,3 +273,28 @@ async fn t33_a_node_without_a_replica_takes_requests_too() {
         }
     }
 }
+
+/// Steps: a node records the folder's format; a folder of a newer format is refused unchanged; the folder starts again
+/// once it has its own format back.
+#[test]
+fn t39_a_data_folder_of_a_newer_format_is_refused() {
+    use yunbase_base::{data_format, durable_file};
+
+    let mut hosts = Hosts::new(20_400);
+    hosts.configure(1, "bootstrap = true\ngroups = 1");
+    hosts.start(1);
+    hosts.stop(1);
+    let file = hosts.data(1).join("format");
+    let format = || durable_file::read::<u32>(&file, "format", 1).unwrap();
+    assert_eq!(format(), Some(data_format::VERSION));
+
+    let newer = data_format::VERSION + 1;
+    durable_file::write(&file, "format", 1, &newer).unwrap();
+    assert_eq!(hosts.start_refused(1).code(), Some(6));
+    let log = hosts.log(1);
+    assert!(log.contains(&format!("has format {newer}")), "{log}");
+    assert_eq!(format(), Some(newer));
+
+    durable_file::write(&file, "format", 1, &data_format::VERSION).unwrap();
+    hosts.start(1);
+}

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use subtle::ConstantTimeEq as _;
+use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status};
 use yunbase_auth::audit::Audit;
 use yunbase_base::audit::record::{Act, Origin};
@@ -14,7 +15,7 @@ use yunbase_base::cluster::records::{
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::Changes;
-use yunbase_consensus::GroupId;
+use yunbase_consensus::{GroupId, PROTOCOL, PROTOCOL_MISMATCH_REMEDY};
 use yunbase_net::peer_proto::membership_server::Membership;
 use yunbase_net::peer_proto::{
     DigestRequest, DigestResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse,
@@ -123,6 +124,7 @@ impl MembershipService {
 impl Membership for MembershipService {
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
         let from = request.remote_addr().map(|from| from.ip().to_string());
+        check_protocol(request.metadata())?;
         let request = request.into_inner();
         let map = self.map.get();
         let settings = map
@@ -171,12 +173,14 @@ impl Membership for MembershipService {
             peer = request.peer_address,
             "node joined the cluster"
         );
-        Ok(Response::new(JoinResponse {
+        let mut response = Response::new(JoinResponse {
             cluster_id: settings.cluster_id.clone(),
             node_id,
             certificate,
             groups: u32::try_from(settings.groups).unwrap_or(0) + 1,
-        }))
+        });
+        add_protocol(response.metadata_mut());
+        Ok(response)
     }
 
     async fn inspect(
@@ -202,5 +206,43 @@ impl Membership for MembershipService {
             Err(error @ DigestError::Late) => Err(Status::deadline_exceeded(error.to_string())),
             Err(error) => Err(Status::internal(error.to_string())),
         }
+    }
+}
+
+/// The metadata key under which both sides of a join state their peer protocol. Release 0.1.0 does not send it.
+const PROTOCOL_KEY: &str = "yunbase-protocol";
+
+/// States this node's peer protocol in a join request or response.
+pub fn add_protocol(metadata: &mut MetadataMap) {
+    metadata.insert(PROTOCOL_KEY, PROTOCOL.into());
+}
+
+/// Refuses a join between nodes that could not replicate to each other.
+#[allow(clippy::result_large_err)] // The error type of tonic's services.
+pub fn check_protocol(metadata: &MetadataMap) -> Result<(), Status> {
+    let theirs = metadata
+        .get(PROTOCOL_KEY)
+        .and_then(|value| value.to_str().ok())
+        .unwrap_or("1");
+    if theirs.parse() == Ok(PROTOCOL) {
+        return Ok(());
+    }
+    Err(Status::permission_denied(format!(
+        "peer protocols {theirs} and {PROTOCOL} are incompatible: {PROTOCOL_MISMATCH_REMEDY}"
+    )))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_join_with_a_node_that_states_no_protocol_is_refused() {
+        let mut metadata = MetadataMap::new();
+        let refused = check_protocol(&metadata).unwrap_err();
+        assert_eq!(refused.code(), tonic::Code::PermissionDenied);
+        assert!(refused.message().contains("stop all nodes"), "{refused}");
+        add_protocol(&mut metadata);
+        assert!(check_protocol(&metadata).is_ok());
     }
 }

@@ -16,8 +16,10 @@ use crate::error::{Error, ErrorCode, Result};
 use crate::filter::WorkScope;
 use crate::index_build::BuildStep;
 use crate::keys::{self, CollectionId};
-use crate::kv::{Family, StorageResult};
-use crate::limits::{INDEX_STEP_DOCUMENTS_MAX, SESSION_WINDOW, STEP_DOCUMENTS_MAX};
+use crate::kv::{Family, StorageError, StorageResult};
+use crate::limits::{
+    INDEX_STEP_DOCUMENTS_MAX, OUTCOME_BYTES_MAX, SESSION_WINDOW, STEP_DOCUMENTS_MAX,
+};
 use crate::op::{IndexOptions, OpReply};
 use crate::session::{self, Seen, StepProgress};
 use crate::state::State;
@@ -54,10 +56,13 @@ pub(crate) fn command(
     payload: &[u8],
 ) -> StorageResult<Vec<u8>> {
     draft.savepoint();
-    let command = match Command::decode(payload) {
-        Ok(command) => command,
-        Err(error) => return Ok(encode_reply(&Err(error))),
-    };
+    // Not a reply: a replica that skipped a command which others apply would diverge without notice.
+    let command = Command::decode(payload).map_err(|error| {
+        StorageError::corrupt(format!(
+            "log entry {log_index}: {}; if a newer release wrote it, upgrade this node, otherwise replace the node",
+            error.message
+        ))
+    })?;
     let _shared = WorkScope::of_command(command.op.whole_documents());
     state.tick(command.now_ms);
     let mut progress = StepProgress::default();
@@ -81,7 +86,13 @@ pub(crate) fn command(
     };
     let (reply, progress) = match executed {
         Ok(Executed { reply, progress }) => (Ok(reply), progress),
-        Err(error) => (Err(error), None),
+        Err(mut error) => {
+            // Whether a session keeps the outcome depends on its size, which must not depend on wording.
+            error
+                .message
+                .truncate(error.message.floor_char_boundary(OUTCOME_BYTES_MAX / 2));
+            (Err(error), None)
+        }
     };
     let is_replan = matches!(
         &reply,

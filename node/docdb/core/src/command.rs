@@ -301,4 +301,33 @@ mod tests {
         );
         assert_eq!(decode_reply(&bytes), refused);
     }
+
+    #[test]
+    fn an_undecodable_command_stops_the_database_before_later_ones_apply() {
+        use crate::memory::MemoryStore;
+        use crate::{Database, Entry, Options};
+
+        let known = open_session(1).unwrap();
+        let mut newer_version = known.clone();
+        newer_version[1] += 1;
+        let mut unknown_operation = known.clone();
+        *unknown_operation.last_mut().unwrap() = 1;
+        for payload in [&newer_version, &unknown_operation, &Vec::new()] {
+            let database =
+                Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap();
+            let entry = |log_index, payload| Entry {
+                log_index,
+                position: 0,
+                payload,
+            };
+            database.apply(&[entry(1, &known)], b"1").unwrap();
+            let error = database
+                .apply(&[entry(2, payload), entry(3, &known)], b"3")
+                .unwrap_err()
+                .to_string();
+            assert!(error.contains("log entry 2"), "{error}");
+            assert!(database.apply(&[entry(4, &known)], b"4").is_err());
+            assert_eq!(database.progress().unwrap().unwrap(), b"1");
+        }
+    }
 }

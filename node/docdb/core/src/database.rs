@@ -9,30 +9,25 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::{Mutex, RwLock};
 
-use crate::apply;
 use crate::catalog::{Access, Catalog, Collection, IndexState};
 use crate::change_log::{self, Changes, ChangesError, Retention};
 use crate::command::{Command, WriteOp};
+use crate::digest::digest_of;
 use crate::draft::Draft;
 use crate::error::Result;
-use crate::expiry;
 use crate::keys::{self, IndexId, Position};
-use crate::kv::{Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View};
+use crate::kv::{Family, StorageError, StorageResult, Store, StoreSize};
 use crate::limits::{
     APPLY_BATCH_BYTES_MAX, APPLY_REPLY_BYTES_MAX, CHANGE_LOG_AGE_MS_MAX, CHANGE_LOG_BYTES_MAX,
     CHANGE_SEGMENT_BYTES, EXPIRY_STEPS_MAX, INDEX_STEP_DOCUMENTS_MAX, OUTCOME_BYTES_MAX,
 };
-use crate::mutant;
 use crate::op::{Op, OpReply};
 use crate::partial_apply::PartialApply;
-use crate::point_read;
 use crate::query::Budget;
 use crate::read::Snapshot;
 use crate::state::{Counters, State};
 use crate::total::TotalState;
-
-/// What a digest reads before it asks whether to go on: some milliseconds of work.
-const DIGEST_TURN_BYTES: usize = 1 << 20;
+use crate::{apply, expiry, mutant, point_read};
 
 /// A hash of all content, and the `progress` that it belongs to.
 pub type ContentAt = ([u8; 32], Option<Vec<u8>>);
@@ -142,7 +137,7 @@ impl Database {
     /// more than [`APPLY_BATCH_BYTES_MAX`].
     ///
     /// Returns one reply a command. A command that is refused is a reply; an error here means that the
-    /// store failed, after which the database refuses everything.
+    /// store failed or a command could not be decoded, after which the database refuses everything.
     pub fn apply(&self, entries: &[Entry<'_>], progress: &[u8]) -> StorageResult<Vec<Vec<u8>>> {
         self.check_poison()?;
         let mut state = self.state.lock();
@@ -474,44 +469,4 @@ fn load(store: &dyn Store, options: Options) -> StorageResult<State> {
     let mut state = None;
     store.with_view(&mut |view| state = Some(State::load(view, options.retention)))?;
     state.unwrap_or(Err(StorageError::Poisoned))
-}
-
-/// All of it is replicated: statistics, caches and what else a replica has for itself are in memory only. But `progress`
-/// moves with the members too, and with how the log was cut into batches.
-fn digest_of(
-    view: &dyn View,
-    goes_on: &mut dyn FnMut() -> bool,
-) -> StorageResult<Option<ContentAt>> {
-    if PartialApply::load(view)?.is_some() {
-        return Ok(None);
-    }
-    let mut hasher = blake3::Hasher::new();
-    // No key of ours begins with 0xff: ids and log indexes count from zero, meta kinds are letters.
-    let everything = KeyRange {
-        start: Vec::new(),
-        end: vec![u8::MAX],
-    };
-    let mut unasked = 0;
-    for family in Family::ALL {
-        let mut cursor = view.scan(family, &everything, Direction::Forward);
-        while cursor.advance()? {
-            if family == Family::Meta && cursor.key() == keys::progress() {
-                continue;
-            }
-            for part in [cursor.key(), cursor.value()] {
-                hasher.update(&(part.len() as u64).to_le_bytes());
-                hasher.update(part);
-                unasked += part.len();
-            }
-            if unasked >= DIGEST_TURN_BYTES {
-                unasked = 0;
-                if !goes_on() {
-                    return Ok(None);
-                }
-            }
-        }
-        hasher.update(&u64::MAX.to_le_bytes());
-    }
-    let progress = view.get(Family::Meta, &keys::progress())?;
-    Ok(Some((*hasher.finalize().as_bytes(), progress)))
 }

@@ -235,6 +235,11 @@ fn id_range(id: u64) -> KeyRange {
     }
 }
 
+/// Whether a meta key names an outcome slot.
+pub(crate) fn is_outcome(key: &[u8]) -> bool {
+    key.first() == Some(&(MetaKind::Outcome as u8))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -17,7 +17,7 @@
 //! | what | files |
 //! |---|---|
 //! | the seam to callers | `op`, `error`, `limits`, `raw_bson` |
-//! | opening, applying, reading | `database`, `point_read`, `read`, `statistics`, `total` |
+//! | opening, applying, reading | `database`, `digest`, `point_read`, `read`, `statistics`, `total` |
 //! | writes: on the leader, in the log, on every replica | `write_plan`, `dry_run`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `partial_apply` |
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
@@ -31,7 +31,7 @@
 //!
 //! # Promises
 //!
-//! * Replicas that applied the same commands hold the same bytes ([`Database::digest`]) and gave the
+//! * Replicas that applied the same commands hold the same data ([`Database::digest`]) and gave the
 //!   same replies (within [`limits::APPLY_REPLY_BYTES_MAX`]), however the log was cut into calls and whichever store is below.
 //! * A command is visible, and after a crash present, as a whole or not at all. Applying what follows the stored
 //!   `progress` carries out each command once.
@@ -53,6 +53,7 @@ pub mod change_log;
 mod codec;
 pub mod command;
 pub mod database;
+mod digest;
 mod draft;
 mod dry_run;
 pub mod error;
@@ -93,6 +94,9 @@ mod validator;
 pub mod value;
 mod write;
 pub mod write_plan;
+
+#[cfg(test)]
+mod golden_test;
 
 pub use catalog::Access;
 pub use command::{CommandReply, SessionSequence};

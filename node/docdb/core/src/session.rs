@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, Magic};
-use crate::command::{SessionSequence, StepCounts};
+use crate::command::{self, SessionSequence, StepCounts};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, Result};
 use crate::kv::{Direction, Family, StorageError, StorageResult, View};
@@ -249,6 +249,20 @@ pub(crate) fn peek(view: &dyn View, request: SessionSequence) -> StorageResult<R
         view.get(Family::Meta, &slot_key(request))?.as_deref(),
         request,
     )
+}
+
+/// The record of a slot with its error message emptied; `None` if the slot holds no error.
+pub(crate) fn without_error_text(record: &[u8]) -> StorageResult<Option<Vec<u8>>> {
+    let mut slot: Slot = codec::decode_record(Magic::Outcome, record)?;
+    let SlotState::Finished(reply) = &mut slot.state else {
+        return Ok(None);
+    };
+    let Err(error) = command::decode_reply(reply) else {
+        return Ok(None);
+    };
+    *reply =
+        command::encode_reply(&Err(Error::new(error.code, ""))).map_err(StorageError::Corrupt)?;
+    codec::encode_record(Magic::Outcome, &slot).map(Some)
 }
 
 /// Keeps the outcome of a finished request.

@@ -15,6 +15,7 @@ use crate::raw_bson;
 use crate::total::{Total, TotalState};
 use crate::validator::Validator;
 use crate::value::Path;
+use crate::value::key::KEY_ENCODING_VERSION;
 
 /// An index in a collection's record; its options stand apart, for records that were written before there were any.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -132,6 +133,12 @@ impl Collection {
             .into_iter()
             .chain(std::iter::repeat_with(IndexOptions::default));
         for (index, options) in record.indexes.into_iter().zip(options) {
+            if index.key_encoding != KEY_ENCODING_VERSION {
+                return Err(StorageError::corrupt(format!(
+                    "index `{}` of collection `{}` has key encoding {}, but this release reads only {KEY_ENCODING_VERSION}; upgrade this node",
+                    index.spec.name, collection.name, index.key_encoding
+                )));
+            }
             collection
                 .push_index(Index::from_record(index, options))
                 .map_err(|error| StorageError::corrupt(error.message))?;
@@ -346,5 +353,41 @@ mod tests {
         };
         let bytes = codec::encode_record_as(Magic::Collection, WITH_ACCESS, &first).unwrap();
         assert_eq!(collection.encode().unwrap(), bytes);
+    }
+
+    #[test]
+    fn an_index_with_another_key_encoding_is_refused() {
+        let index = |key_encoding| IndexRecord {
+            id: IndexId(2),
+            spec: IndexSpec {
+                name: "by_a".into(),
+                fields: vec![IndexField {
+                    path: "a".into(),
+                    descending: false,
+                }],
+                unique: false,
+            },
+            state: IndexState::Ready,
+            multikey: vec![false],
+            key_encoding,
+        };
+        let load = |key_encoding| {
+            let record = CollectionRecord {
+                env: "e".into(),
+                name: "c".into(),
+                created_ms: 0,
+                indexes: vec![index(key_encoding)],
+            };
+            Collection::decode(
+                CollectionId(1),
+                &codec::encode_record(Magic::Collection, &record).unwrap(),
+            )
+        };
+        assert!(load(KEY_ENCODING_VERSION).is_ok());
+        let error = load(KEY_ENCODING_VERSION + 1).unwrap_err().to_string();
+        assert!(
+            error.contains("`by_a`") && error.contains("key encoding 2"),
+            "{error}"
+        );
     }
 }

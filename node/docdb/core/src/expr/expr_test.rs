@@ -245,7 +245,11 @@ fn types_and_dates() {
     check(Bson::Document(doc! { "$year": old }), 0);
     check(Bson::Document(doc! { "$dayOfYear": old }), 366);
     refused(bson!({ "$toInt": "x1" }), ErrorCode::RequestFailed, "x1");
-    refused(bson!({ "$toInt": 3e9 }), ErrorCode::RequestFailed, "fit");
+    refused(
+        bson!({ "$toInt": 3e9 }),
+        ErrorCode::RequestFailed,
+        "out of range",
+    );
 }
 
 /// `{name: {date: $d, timezone: zone}}`
@@ -432,7 +436,11 @@ fn logarithms_sets_of_numbers_and_fields() {
 fn mistakes_are_named() {
     use ErrorCode::{InvalidOperator, InvalidParam};
     refused(bson!({ "$foo": 1 }), InvalidOperator, "$foo");
-    refused(bson!({ "$add": [1], "$sum": 1 }), InvalidOperator, "alone");
+    refused(
+        bson!({ "$add": [1], "$sum": 1 }),
+        InvalidOperator,
+        "the only field",
+    );
     refused(bson!("$$x"), InvalidParam, "$$x");
     refused(bson!("$"), InvalidParam, "literal");
     refused(bson!("$a..b"), InvalidParam, "a..b");

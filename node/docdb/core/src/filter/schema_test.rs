@@ -44,7 +44,7 @@ fn each_keyword_passes_and_names_what_breaks_it() {
             doc! { "properties": { "a": { "properties": { "b": { "enum": [1, "x"] } } } } },
             doc! { "a": { "b": 1.0 } },
             doc! { "a": { "b": 2 } },
-            "field 'a.b' has none",
+            "field 'a.b' is not one of",
         ),
         (
             doc! { "properties": { "a": { "minimum": 1, "maximum": 5 } } },
