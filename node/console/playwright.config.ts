@@ -1,7 +1,7 @@
 // With YUNBASE_DEV_JSON (the `dev.json` of running nodes) the whole console is tested against them: `tests/cluster`.
 // Without it the parts of the page are, against answers that the tests make up: `tests/parts`.
 import { defineConfig } from '@playwright/test';
-import { chromium, cluster } from './tests/environment.ts';
+import { chromium, cluster, isBenchmark } from './tests/environment.ts';
 
 const port = 5199;
 const site = 'test-results/site';
@@ -10,6 +10,8 @@ const serve = `npx vite build --mode parts --outDir ${site} && npx vite preview 
 export default defineConfig({
   testDir: cluster ? 'tests/cluster' : 'tests/parts',
   outputDir: cluster ? 'test-results/cluster' : 'test-results/parts',
+  // `@speed` tests also check a speed target in the benchmark; `@benchmark` tests check nothing else.
+  ...(isBenchmark ? { grep: /@speed/ } : { grepInvert: /@benchmark/ }),
   workers: 1,
   timeout: 60_000,
   expect: { timeout: 15_000 },

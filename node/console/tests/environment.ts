@@ -25,3 +25,6 @@ export const chromium: LaunchOptions = {
   ...(executablePath ? { executablePath } : {}),
   args: ['--disable-gpu', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])],
 };
+
+/** Whether speed targets are checked: `deploy/bench-responsiveness` sets it. */
+export const isBenchmark: boolean = Boolean(process.env.YUNBASE_BENCH);

@@ -1,6 +1,7 @@
 // How long the frames of a page take, and how soon it is there. Playwright looks for elements within the page, which is more work
 // than what is measured: so none of this waits for elements by `expect`.
-import type { Page } from '@playwright/test';
+import { expect, type Page } from '@playwright/test';
+import { isBenchmark } from './environment.ts';
 
 /** A part of a trace: https://docs.google.com/document/d/1CvAClvFfyA5R-PhYUmn5OOQtYMH4h6I0nSsKchNAySU */
 interface TraceEvent {
@@ -16,7 +17,7 @@ interface TraceEvent {
 }
 
 /** No frame of a list may take longer, on a machine that does `aPiece` of work within `PIECE_MS`. */
-export const FRAME_MS = 50;
+const FRAME_MS = 50;
 /**
  * Estimated, not measured: the limits were found on a machine on which frames took a little more than half as long as on one that
  * needs 13 ms for a piece.
@@ -62,7 +63,7 @@ export async function slowness(page: Page): Promise<number> {
  * `FRAME_MS` is for: of the best of some rounds, since whatever else the machine does only makes frames longer. Goes on until one is
  * below `goal`.
  */
-export async function longestFrame(page: Page, selector: string, goal: number): Promise<number> {
+async function longestFrame(page: Page, selector: string, goal: number): Promise<number> {
   let slower = Number.POSITIVE_INFINITY;
   let best = Number.POSITIVE_INFINITY;
   for (let round = 0; round < ROUNDS_MAX && !(best / slower < goal); round += 1) {
@@ -70,6 +71,12 @@ export async function longestFrame(page: Page, selector: string, goal: number): 
     best = Math.min(best, Math.max(...(await scroll(page, selector, SCROLLS))));
   }
   return best / slower;
+}
+
+/** Scrolls an element. The benchmark also requires that no frame takes longer than `FRAME_MS`. */
+export async function scrollThrough(page: Page, selector: string): Promise<void> {
+  if (isBenchmark) expect(await longestFrame(page, selector, FRAME_MS)).toBeLessThan(FRAME_MS);
+  else await scroll(page, selector, SCROLLS);
 }
 
 /** How much the page has worked for each frame, by the processor's time, while an element was scrolled by `pixels` in each. */

@@ -25,7 +25,7 @@ test('the page that comes from a node has a strict policy', async ({ page }) => 
   expect(await page.locator('meta[name="yunbase-nodes"]').getAttribute('content')).not.toContain('%');
 });
 
-test('a slow machine has the page within a second', async ({ page }) => {
+test('a slow machine has the page within a second @speed @benchmark', async ({ page }) => {
   await signIn(page);
   const devtools = await page.context().newCDPSession(page);
   await noteWhenPainted(page, 'h1');

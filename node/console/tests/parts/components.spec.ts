@@ -1,7 +1,7 @@
 import type { Page } from '@playwright/test';
 import { expect, expectAccessible, expectFits, prefer, test } from '../console.ts';
 import { fake } from '../fake.ts';
-import { FRAME_MS, longestFrame } from '../work.ts';
+import { scrollThrough } from '../work.ts';
 
 async function gallery(page: Page): Promise<void> {
   await fake(page);
@@ -34,12 +34,12 @@ test('text from data is text', async ({ page }) => {
   await expect(page.locator('img[src]')).toHaveCount(0);
 });
 
-test('a million rows scroll without a long frame', async ({ page }) => {
+test('a million rows scroll @speed', async ({ page }) => {
   await gallery(page);
   const grid = page.getByRole('grid', { name: 'A million rows' });
   await grid.scrollIntoViewIfNeeded();
   await expect(grid.getByText('Task 3', { exact: true })).toBeVisible();
-  expect(await longestFrame(page, '[role=grid][aria-label="A million rows"]', FRAME_MS)).toBeLessThan(FRAME_MS);
+  await scrollThrough(page, '[role=grid][aria-label="A million rows"]');
   await grid.focus();
   await page.keyboard.press('Control+End');
   await page.keyboard.press('Home');

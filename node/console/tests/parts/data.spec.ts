@@ -4,7 +4,7 @@ import type { Request, Response } from '../../src/api/types.ts';
 import { expect, expectAccessible, expectFits, prefer, test } from '../console.ts';
 import { documentAnswers, HOSTILE, todo } from '../documents.ts';
 import { asOperator, fake } from '../fake.ts';
-import { FRAME_MS, longestFrame } from '../work.ts';
+import { scrollThrough } from '../work.ts';
 
 /** Opens the data page; tells of every request to the database. */
 async function open(
@@ -48,10 +48,10 @@ test('documents fit on a phone', async ({ page }) => {
   await expectFits(page);
 });
 
-test('a million documents scroll without a long frame', async ({ page }) => {
+test('a million documents scroll @speed', async ({ page }) => {
   const asked = await open(page);
   await expect(cell(page, 'Call the bank')).toBeVisible();
-  expect(await longestFrame(page, '[role=grid]', FRAME_MS)).toBeLessThan(FRAME_MS);
+  await scrollThrough(page, '[role=grid]');
   await expect(grid(page).locator('[aria-busy]')).toHaveCount(0);
 
   await grid(page).focus();

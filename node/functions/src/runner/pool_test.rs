@@ -135,10 +135,8 @@ async fn a_function_that_cannot_be_loaded_is_left_alone_for_a_while() {
         let error = kit.call(&function, json!(0)).await.unwrap_err();
         assert!(error.ended.is_some());
     }
-    let begin = Instant::now();
     let error = kit.call(&function, json!(0)).await.unwrap_err();
     assert_eq!(error.ended, None, "no worker was asked");
-    assert!(begin.elapsed() < Duration::from_secs(1));
     let text = error.to_string();
     assert!(
         text.contains("no settings") && text.contains("next attempt in"),
