@@ -42,7 +42,7 @@ pub(crate) type HasReplica = Arc<dyn Fn(&str) -> bool + Send + Sync>;
 
 /// Finds what calls run.
 #[derive(Clone)]
-pub struct Registry {
+pub(crate) struct Registry {
     store: SystemStore,
     secrets: Secrets,
     has_replica: HasReplica,

@@ -48,7 +48,6 @@ impl Gateway for Nobody {
 pub struct Kit {
     pub documents: Arc<Documents>,
     pub store: SystemStore,
-    pub registry: Registry,
     pub deployer: Deployer,
     pub stage: Stage,
     pub folder: TempDir,
@@ -101,7 +100,7 @@ impl Kit {
             node: 1,
         });
         let deployer = Deployer::new(deploy::Parts {
-            registry: registry.clone(),
+            registry,
             store: store.clone(),
             packages,
             engine,
@@ -113,12 +112,16 @@ impl Kit {
         Self {
             documents,
             store,
-            registry,
             deployer,
             stage,
             folder,
             calls,
         }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn registry(&self) -> &Registry {
+        &self.calls.parts().registry
     }
 
     /// Its door, which knows these operators.

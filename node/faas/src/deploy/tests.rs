@@ -69,13 +69,13 @@ impl Kit {
 
     /// What the worker is called that a deploy has loaded.
     fn loaded(&self, live: &Live) -> String {
-        let registry = &self.registry;
+        let registry = self.registry();
         let made = registry.make(ENV, &live.function, live.version.clone());
         made.unwrap().worker.id.clone()
     }
 
     async fn called(&self) -> Arc<Runnable> {
-        let registry = &self.registry;
+        let registry = self.registry();
         registry.find(&scope(), NAME, None).await.unwrap()
     }
 }
