@@ -1,4 +1,4 @@
-//! Many runs in one table: Markdown for a README, by workload and by nemesis, and `index.html` by both, with links to the
+//! Many runs in one table: Markdown for the docs, by workload and by nemesis, and `index.html` by both, with links to the
 //! pages of the runs.
 
 use std::collections::BTreeMap;

@@ -1,9 +1,10 @@
 // Takes a picture of every view, light and dark, English and Chinese, wide and narrow:
 //
-//     ./run screenshots FOLDER [--few] [part of a view's name ...]
+//     ./run screenshots FOLDER [--few | --readme] [part of a view's name ...]
 //
 // Of the cluster of YUNBASE_DEV_JSON, else with made-up answers. `--few` takes two pictures of a view instead of eight, in
-// which each theme, language and width is seen once.
+// which each theme, language and width is seen once. `--readme` takes the four pictures of the README; it needs the
+// cluster of `deploy/quickstart` with the `cities` collection of docs/database.md.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -25,10 +26,24 @@ const ALL = (['wide', 'narrow'] as const).flatMap((size) =>
   (['light', 'dark'] as const).flatMap((theme) => (['en', 'zh'] as const).map((language): Look => [size, theme, language])),
 );
 
-const { values: options, positionals } = parseArgs({ options: { few: { type: 'boolean' } }, allowPositionals: true });
+const README: View[] = [
+  { name: 'home', path: '{env}/home' },
+  { name: 'documents', path: '{env}/data/cities' },
+  { name: 'function', path: '{env}/functions/certificate/code' },
+  { name: 'cluster', path: '{env}/cluster' },
+];
+
+const { values: options, positionals } = parseArgs({
+  options: { few: { type: 'boolean' }, readme: { type: 'boolean' } },
+  allowPositionals: true,
+});
 const [folder, ...parts] = positionals;
 if (!folder) {
   console.error('specify an output directory for the screenshots');
+  process.exit(2);
+}
+if (options.readme && !cluster) {
+  console.error('--readme needs a running cluster; set YUNBASE_DEV_JSON to its dev.json');
   process.exit(2);
 }
 mkdirSync(folder, { recursive: true });
@@ -61,13 +76,16 @@ async function picture(view: View, [size, theme, language]: Look): Promise<void>
   // On a busy machine answers do so, too. Some views are about nothing but waiting.
   const waiting = page.locator('[class*=skeleton]').first();
   await waiting.waitFor({ state: 'detached', timeout: 10_000 }).catch(() => undefined);
-  await page.screenshot({ path: join(folder ?? '', `${view.name}-${size}-${theme}-${language}.png`) });
+  const name = options.readme ? view.name : `${view.name}-${size}-${theme}-${language}`;
+  await page.screenshot({ path: join(folder ?? '', `${name}.png`) });
   await context.close();
 }
 
-const views = (await allViews()).filter(({ name }) => !parts.length || parts.some((part) => name.includes(part)));
+const known = options.readme ? README : await allViews();
+const looks = options.readme ? FEW.slice(0, 1) : options.few ? FEW : ALL;
+const views = known.filter(({ name }) => !parts.length || parts.some((part) => name.includes(part)));
 for (const view of views) {
-  for (const look of options.few ? FEW : ALL) {
+  for (const look of looks) {
     await picture(view, look).catch((error: unknown) => {
       console.error(`${view.name} ${look.join(' ')}: ${String(error)}`);
       process.exitCode = 1;
