@@ -1,7 +1,7 @@
-//! Access tokens: what they say, and checking one without leaving the process.
+//! Access tokens: their claims, and verification within the process.
 //!
-//! A token proves who signed in and when; whether that sign-in is still in force is asked of its session
-//! ([`Auth::check_session`]), because a revocation must hold at its commit and not when a token runs out.
+//! A token proves who signed in and when. Whether that sign-in is still valid is checked against its session
+//! ([`Auth::check_session`]), because a revocation must take effect at its commit, not when the token expires.
 
 use std::sync::Arc;
 
@@ -67,7 +67,7 @@ impl Auth {
         Ok(token)
     }
 
-    /// Who holds `token`, with a session in force. What a door does before it serves an end user.
+    /// The user that holds `token`, if its session is valid. Handlers call this before they serve an end user.
     pub async fn end_user(&self, scope: &Scope, token: &str) -> AuthResult<Arc<EndUser>> {
         let user = self.verifier().verify(&scope.env, token, scope.now_ms)?;
         self.check_session(scope, &user).await?;

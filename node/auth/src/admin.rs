@@ -1,4 +1,4 @@
-//! What an administrator does to users: shared by the gRPC service, the action protocol and the command line.
+//! User administration, shared by the gRPC service, the action protocol and the command line.
 
 use bson::doc;
 use serde_json::{Value, json};
@@ -74,7 +74,7 @@ impl Auth {
         self.set_password(scope, &user.uid, password, None).await
     }
 
-    /// The sessions of a user that are in force, the newest first.
+    /// The sessions of a user that are valid, newest first.
     pub async fn sessions(&self, scope: &Scope, uid: &str) -> AuthResult<Vec<SessionRecord>> {
         let search = Search {
             filter: doc! { "uid": uid, "expires_at_ms": { "$gt": scope.now_ms } },

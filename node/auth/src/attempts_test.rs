@@ -1,4 +1,4 @@
-//! Attempts to get in without the right to: each must fail, on whichever node it is made.
+//! Unauthorized sign-in attempts. Each must fail on every node.
 
 use std::sync::Arc;
 

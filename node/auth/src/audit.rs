@@ -1,22 +1,22 @@
-//! The audit log: who did what to the cluster and to environments, when, from where, and what came of it.
+//! The audit log: records each action on the cluster or an environment, with its actor, time, origin and outcome.
 //!
-//! Two kinds of logs, replicated like everything else: the cluster's (`audit` in environment `_cluster`) for operators,
-//! keys, environments, membership and sign-ins of operators, and one in each environment (`_sys.audit`) for what
-//! administrators do in it: collections, indexes, rules, end users, documents in bulk. What single requests do to
-//! documents is not written down.
+//! There are two kinds of log, both replicated like other data. The cluster's log (`audit` in environment `_cluster`)
+//! covers operators, keys, environments, membership and operator sign-ins. Each environment's log (`_sys.audit`) covers
+//! administrative actions in it: collections, indexes, rules, end users and bulk document operations. Individual
+//! document requests are not recorded.
 //!
-//! Promises: entries are never changed, and only removed by age ([`append_only`]). An act that is one change of the
-//! cluster's documents is written down in the same commit, so there is neither the one without the other; every other
-//! act is written down right after it, with what came of it. No entry holds a secret, and all texts have bounds.
+//! Entries are never modified and are removed only by age ([`yunbase_base::audit::append_only`]). An action that is a
+//! single change to the cluster's documents is recorded in the same commit, so the action and its entry are atomic. Any
+//! other action is recorded immediately afterwards, with its outcome. No entry contains a secret, and every text has a
+//! length limit.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `record` | an entry, and where it goes |
-//! | `append_only` | what may be done to a log |
-//! | `read` | pages of a log |
-//! | `service` | the gRPC service `Audit` |
-//! | `sweep` | removes what is older than the retention |
-//! | `limits` | every bound, with its default |
+//! | `read` | paginated reads of a log |
+//! | `service` | the `Audit` gRPC service |
+//! | `sweep` | removes entries older than the retention period |
+//!
+//! The entry format, the append-only check and the limits are in [`yunbase_base::audit`].
 
 pub mod read;
 pub mod service;

@@ -1,4 +1,4 @@
-//! Why login refuses: one name for each reason, as the clients know it, and how each surface spells it.
+//! Authentication errors: one name per reason, as clients know it, and its representation in each protocol.
 
 use axum::http::StatusCode;
 use yunbase_base::call::{Failure, Retry};
@@ -15,7 +15,7 @@ pub enum Reason {
     InvalidGrant,
     /// The ticket of custom login is not valid.
     InvalidTicket,
-    /// Unknown user or wrong password; which of them is not told.
+    /// Unknown user or wrong password; the error does not reveal which.
     InvalidUsernameOrPassword,
     /// The present password is wrong.
     InvalidPassword,
@@ -110,7 +110,7 @@ impl Reason {
         }
     }
 
-    /// The code of the action protocol (`/web`, `/admin`) and behind the doors.
+    /// The code of the action protocol (`/web`, `/admin`) and of internal failures.
     pub fn action_code(self) -> &'static str {
         match self {
             Self::TokenExpired => ErrorCode::AccessTokenExpired.as_str(),

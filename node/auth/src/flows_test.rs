@@ -1,4 +1,4 @@
-//! The ways in and out, each through two nodes that share nothing but documents.
+//! Sign-in and sign-out flows, each tested across two nodes that share only documents.
 
 use serde_json::json;
 use yunbase_base::call::LoginType;

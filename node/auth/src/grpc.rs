@@ -78,7 +78,7 @@ pub struct Authenticator {
 }
 
 impl Authenticator {
-    /// A door that knows `keys` and `operators`.
+    /// An authenticator for `keys` and `operators`.
     pub fn new(keys: Arc<dyn KeyDirectory>, operators: Arc<Operators>) -> Self {
         Self { keys, operators }
     }
@@ -109,7 +109,7 @@ impl Authenticator {
                 .await
                 .map_err(|error| not_admitted(&error))?;
             return Ok(Admitted {
-                // Behind the doors an operator is an administrator that its gate has let through.
+                // Behind the endpoints, an operator acts as an administrator whose operations the gate has checked.
                 caller: Caller::Administrator {
                     key_id: Access::Operator(operator.clone()).by(),
                 },

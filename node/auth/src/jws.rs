@@ -1,7 +1,8 @@
-//! The two signatures of login, through jsonwebtoken and ring: ES256 on access tokens, RS256 on custom login tickets.
+//! The two signature algorithms of login, implemented with jsonwebtoken and ring: ES256 for access tokens and RS256 for
+//! custom login tickets.
 //!
-//! Each kind of token is checked against exactly one algorithm; `none`, HMAC and everything else a token may name in
-//! its own head is refused before a key is looked at. Times and audience are for the callers, who have the clock.
+//! Each kind of token is verified with exactly one algorithm. Any other algorithm in the token header, including `none`
+//! and HMAC, is rejected before a key is used. Callers check the times and the audience, because they have the clock.
 
 use std::sync::Once;
 

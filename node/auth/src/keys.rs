@@ -1,7 +1,7 @@
-//! New keys: permanent ones for people and servers, temporary ones for what runs for hours.
+//! Creates keys: permanent keys for people and servers, and temporary keys for jobs that run for hours.
 //!
-//! A temporary key counts only with its session token and until its end. Whoever makes one also clears away those
-//! that have ended, so their number stays in proportion to how many are in force.
+//! A temporary key is valid only with its session token and until it expires. Creating one also removes expired keys,
+//! so the number of stored keys stays proportional to the number of valid ones.
 
 use std::time::Duration;
 

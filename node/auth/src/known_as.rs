@@ -1,4 +1,4 @@
-//! What a user is known as elsewhere: for the functions that run for it.
+//! A user's external identities, for the functions that run on the user's behalf.
 
 use bson::doc;
 use yunbase_base::call::EndUser;

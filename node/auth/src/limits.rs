@@ -1,4 +1,4 @@
-//! Every lifetime and bound of login, in one place.
+//! Lifetimes and limits of end-user login.
 
 use std::time::Duration;
 
@@ -58,7 +58,7 @@ pub struct AuthLimits {
     pub wechat_answer_bytes_max: usize,
     /// Questions to WeChat at one time.
     pub wechat_requests_max: usize,
-    /// Counter documents of each kind of throttle. Two names or addresses may share one; which, nobody outside can tell.
+    /// Counter documents of each kind of throttle. Two names or addresses may share one; clients cannot determine which.
     pub throttle_buckets: u64,
     /// Failures of one user name before it has to wait.
     pub throttle_name_free: i64,
@@ -70,7 +70,7 @@ pub struct AuthLimits {
     pub throttle_delay_ms: i64,
     /// Longest wait. Also bounds how long a stranger can keep a user out.
     pub throttle_delay_ms_max: i64,
-    /// A counter that was not touched for this long starts anew.
+    /// A counter that was not touched for this long is reset.
     pub throttle_memory_ms: i64,
     /// Private keys and settings kept in memory.
     pub cache_entries_max: u64,

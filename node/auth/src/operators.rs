@@ -1,22 +1,23 @@
-//! Operators: the people who run the cluster or build on it, by the command line or the console.
+//! Operators: the people who administer the cluster or develop on it, through the command line or the console.
 //!
-//! They are documents in the cluster's own environment, so every node agrees at each commit on who they are, what they
-//! may do and which of their sign-ins are in force: each request of an operator reads both anew. Passwords are argon2id,
-//! tokens are random and kept as hashes; neither reaches a log.
+//! Operators are documents in the cluster's own environment, so at each commit all nodes agree on the operators, their
+//! permissions and their valid sessions. Every operator request reads both the operator and the session. Passwords are
+//! hashed with argon2id; tokens are random and stored as hashes. Neither is ever logged.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `roles` | what each role may do: the one table |
-//! | `access` | who asks, and the one question whether it may |
-//! | `gate` | holds operations on environments to that, and writes down what the audit log wants |
-//! | `door` | from the metadata of a call to who asks |
-//! | `records`, `limits` | the documents; every lifetime and bound |
-//! | `sessions` | sign-in, tokens that are used once, revocation in force at its commit |
-//! | `manage` | adding, changing and removing operators; the last owner stays |
-//! | `first_run` | the first of them, by a set-up code |
-//! | `scans` | sign-in of a browser by a phone that is signed in |
-//! | `service`, `http` | the gRPC service `Operators`; sign-in over HTTP for scripts |
-//! | `sweep` | removes what has ended |
+//! | `access` | the authenticated caller and its permission check |
+//! | `gate` | applies that check to operations on environments and writes audit entries |
+//! | `records`, `limits` | the documents; lifetimes and limits |
+//! | `sessions` | sign-in, single-use refresh tokens, revocation that takes effect at its commit |
+//! | `manage` | adding, changing and removing operators; the last owner cannot be removed |
+//! | `first_run` | creating the first operator with a setup code |
+//! | `qr_login` | signing in a browser from a phone that is already signed in |
+//! | `service`, `http` | the `Operators` gRPC service; HTTP sign-in for scripts |
+//! | `sweep` | removes expired records |
+//!
+//! The permissions of each role are in [`yunbase_base::roles`]. [`crate::grpc`] identifies the caller from the metadata
+//! of a call.
 
 pub mod access;
 pub mod first_run;

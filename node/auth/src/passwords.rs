@@ -1,7 +1,7 @@
-//! Passwords: argon2id, on the blocking pool, a bounded number at one time.
+//! Password hashing with argon2id, on the blocking pool and with limited concurrency.
 //!
-//! A hash takes some 30 ms of one processor and 19 MiB, so strangers must not be able to ask for many at once.
-//! Checking the password of a user that does not exist takes the same time as of one that does.
+//! A hash takes about 30 ms of CPU time and 19 MiB, so unauthenticated clients must not be able to start many at once.
+//! Checking a password takes the same time whether or not the user exists.
 
 use std::sync::Arc;
 use std::thread::available_parallelism;

@@ -1,4 +1,4 @@
-//! Where unguessable values come from: a seam, so that tests can say what is drawn.
+//! The source of unguessable values. Tests can replace it to control the values.
 
 use rand::RngCore;
 

@@ -1,7 +1,7 @@
-//! The documents of login: system collections of each environment, and their records.
+//! The system collections that login uses in each environment, and their records.
 //!
-//! Nothing that has to hold on every node lives anywhere else. Secrets that only have to be recognised are kept as
-//! hashes; those that are needed themselves (signing keys, appid secrets) are in the clear, as secret keys are.
+//! All state that must be consistent across nodes is stored here. Secrets that only need to be verified are stored as
+//! hashes. Secrets whose value is needed (signing keys, appid secrets) are stored in plain text, as secret keys are.
 
 use serde::{Deserialize, Serialize};
 
@@ -45,7 +45,7 @@ pub struct UserRecord {
     /// May not sign in.
     #[serde(default)]
     pub disabled: bool,
-    /// How the user came to be, as [`LoginType::as_str`] spells it.
+    /// How the user came to be, as [`LoginType::as_str`](yunbase_base::call::LoginType::as_str) spells it.
     pub created_from: String,
     /// The id that the developer's own server knows the user by.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -133,7 +133,7 @@ pub struct SessionRecord {
     pub id: String,
     /// Whose it is.
     pub uid: String,
-    /// How the user signed in, as [`LoginType::as_str`] spells it.
+    /// How the user signed in, as [`LoginType::as_str`](yunbase_base::call::LoginType::as_str) spells it.
     pub login_type: String,
     /// `_openid` of documents that are written under it.
     pub openid: String,
@@ -249,7 +249,7 @@ pub struct AuthSettings {
     /// [`SETTINGS_ID`].
     #[serde(rename = "_id")]
     pub id: String,
-    /// Keys the hashes of names, addresses and devices, so that nobody outside can tell which share a counter.
+    /// Keys the hashes of names, addresses and devices, so that clients cannot determine which share a counter.
     #[serde(with = "serde_bytes")]
     pub secret: Vec<u8>,
 }

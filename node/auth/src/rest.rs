@@ -1,8 +1,8 @@
-//! The door `/auth/v1/*` and `/auth/v2/*`: login of js-sdk 2 and 3 and of Mini Programs.
+//! The `/auth/v1/*` and `/auth/v2/*` endpoints: login for js-sdk 2 and 3 and for Mini Programs.
 //!
-//! Real HTTP statuses, errors as `{error, error_code, error_description}`. Bodies are read by what they contain, because
-//! browsers label them `text/plain`. Whatever happens inside, there is an answer by the deadline, and no answer of
-//! this door may be kept by a cache.
+//! Responses use real HTTP statuses, and errors are `{error, error_code, error_description}`. The format of a body is
+//! detected from its content, because browsers label it `text/plain`. Every request receives a response by its
+//! deadline, and responses must not be cached.
 
 mod account;
 mod providers;

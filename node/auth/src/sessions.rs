@@ -1,8 +1,9 @@
-//! Sign-in sessions: begun, refreshed, checked, ended. One document each, so that all nodes agree at each commit.
+//! End-user sessions: creation, refresh, validation and termination. Each session is one document, so all nodes agree
+//! on it at each commit.
 //!
-//! A refresh token is used once: using it gives out the next and ends it. One that comes again much later was stolen
-//! from somebody, so the whole session ends. One that comes again at once is a repeated request (a lost answer, two
-//! tabs), and gets the same next token: each secret follows from the one before it.
+//! Refresh tokens are single-use: using one issues the next and invalidates it. A token that is reused much later has
+//! been stolen, so the whole session ends. A token that is reused immediately is treated as a repeated request (a lost
+//! response, or two tabs) and returns the same next token, because each secret is derived from the previous one.
 
 use bson::doc;
 use hmac::{Hmac, Mac};
@@ -88,7 +89,7 @@ pub(crate) fn hash(bytes: &[u8]) -> Vec<u8> {
     Sha256::digest(bytes).to_vec()
 }
 
-/// The secret after `secret`: whoever has only the stored hash and seed cannot make it.
+/// The secret after `secret`. It cannot be computed from the stored hash and seed alone.
 fn next_secret(seed: &[u8], secret: &[u8; 32]) -> [u8; 32] {
     keyed(seed, &[secret])
 }
@@ -142,8 +143,8 @@ impl Auth {
             sudo_until_ms: 0,
         };
         self.store.insert(scope, SESSIONS, &session).await?;
-        // Whoever disables or deletes the user first changes the user's document and then removes sessions: either
-        // they see this session, or this read sees their change.
+        // A request that disables or deletes the user first changes the user's document and then removes sessions:
+        // either it sees this session, or this read sees its change.
         let user = match self.user_in_force(scope, &session).await {
             Ok(user) => user,
             Err(error) => {
@@ -297,8 +298,8 @@ impl Auth {
         Ok(user)
     }
 
-    /// Whether the session of `user` is in force at this moment, on whatever node it may have been ended: one
-    /// linearizable read by `_id`. Refuses with `INVALID_ACCESS_TOKEN`.
+    /// Whether the session of `user` is valid at this moment, on whatever node it may have been ended: one linearizable
+    /// read by `_id`. Refuses with `INVALID_ACCESS_TOKEN`.
     pub async fn check_session(&self, scope: &Scope, user: &EndUser) -> AuthResult<()> {
         self.session_of(scope, user).await.map(drop)
     }

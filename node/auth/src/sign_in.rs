@@ -1,6 +1,6 @@
-//! The ways in: anonymously, with a user name and password, with WeChat.
+//! Sign-in methods: anonymous, user name and password, and WeChat.
 //!
-//! None of them tells a stranger whether a user exists or which half of the proof was wrong, by words or by time.
+//! None of them reveals, through its response or its timing, whether a user exists or which credential was wrong.
 
 use std::net::IpAddr;
 

@@ -1,8 +1,8 @@
-//! The keys that sign access tokens: made, published, succeeded, withdrawn.
+//! Access token signing keys: creation, publication, rotation and withdrawal.
 //!
-//! The private half is a document of the environment; the public half stands in the cluster map, which every node
-//! follows, so a token is checked without asking anybody and a withdrawn key is gone with the commit. A private key is
-//! cached by its id, but used only while the map lists it. A successor is published some minutes before it signs.
+//! The private key is a document in the environment. The public key is in the cluster map, which every node follows, so
+//! tokens are verified locally and a withdrawal takes effect at its commit. A private key is cached by its id, but used
+//! only while the map lists it. A successor is published some minutes before it starts signing.
 
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ impl Auth {
             newest.active_from_ms + self.limits.signing_key_ms - self.limits.signing_key_lead_ms;
         if scope.now_ms >= due {
             let from = scope.now_ms + self.limits.signing_key_lead_ms;
-            // The present key goes on signing, so a sign-in does not fail for this.
+            // The present key continues to sign, so a sign-in does not fail for this.
             if let Err(error) = self.succeed(scope, current, from).await {
                 tracing::warn!(env = scope.env, %error, "failed to create a new signing key");
             }
@@ -76,7 +76,7 @@ impl Auth {
             .unwrap_or_else(|| Arc::from([]))
     }
 
-    /// Adds a successor and takes away what no token in force is signed with any more.
+    /// Adds a successor and removes keys that no valid token is signed with.
     async fn succeed(
         &self,
         scope: &Scope,

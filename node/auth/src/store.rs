@@ -1,4 +1,5 @@
-//! The system collections of an environment as login uses them: within the time of the request, refused in its terms.
+//! Access to an environment's system collections for login, within the request deadline and with failures converted to
+//! login errors.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -185,7 +186,7 @@ pub(super) fn raw<T: Serialize>(record: &T) -> AuthResult<RawDocumentBuf> {
     Ok(system_store::raw(record)?)
 }
 
-/// The reply itself may hold secrets, so only its kind is told.
+/// The reply itself may hold secrets, so only its kind is reported.
 pub(super) fn unexpected(_reply: &OpReply) -> AuthError {
     system_store::unexpected().into()
 }

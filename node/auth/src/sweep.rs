@@ -1,7 +1,7 @@
-//! Removes what has ended: sessions, provider tokens and counters whose time has passed.
+//! Removes expired sessions, provider tokens and counters.
 //!
-//! Everything that is swept is refused by its own time anyway, so a sweep that comes late changes nothing but the room
-//! that is taken. The node that leads an environment's group sweeps it.
+//! Expired records are rejected whether or not they have been removed, so a late sweep only costs disk space. Each
+//! environment is swept by the leader of its group.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -13,7 +13,7 @@ use crate::{Auth, AuthLimits, Credentials, Scope, SystemRandom};
 
 pub(crate) const PASSWORD: &str = "correct-horse-1";
 
-/// A node. All nodes of a bed see the same documents at each commit.
+/// A node. All nodes of a fixture see the same documents at each commit.
 pub(crate) fn auth_node(bed: &Arc<Fixture>) -> Auth {
     let limits = AuthLimits {
         argon2_memory_kib: 64,

@@ -1,8 +1,7 @@
-//! Slows down whoever guesses: failed tries are counted in documents, so changing the node does not help.
+//! Throttles guessing. Failed attempts are counted in documents, so switching nodes does not avoid the limit.
 //!
-//! Each try is charged before it is carried out and given back when it succeeds, and one try takes one turn of its
-//! counter, so a thousand tries at once are not a way around it. Names and addresses are mapped to a bounded number of
-//! counters by a keyed hash.
+//! Each attempt is charged before it runs and refunded if it succeeds. Each attempt takes its own turn on the counter, so
+//! concurrent attempts cannot bypass the limit. A keyed hash maps names and addresses to a bounded number of counters.
 
 use std::net::IpAddr;
 
@@ -91,8 +90,8 @@ impl Auth {
         Ok(Charged { ids })
     }
 
-    /// The try succeeded. The name starts anew; an address only gets this try back, or its owner could guess between
-    /// sign-ins of its own.
+    /// The try succeeded. The counter of the name is reset; an address only gets this try back, or its owner could
+    /// guess between sign-ins of its own.
     pub(crate) async fn give_back(&self, scope: &Scope, charged: Charged) {
         for (id, starts_anew) in charged.ids {
             if starts_anew {
@@ -105,8 +104,8 @@ impl Auth {
         }
     }
 
-    /// Nobody has looked whether the try was right. Each counter gets back this one alone: whoever had a name start anew by
-    /// tries that are refused could guess for ever.
+    /// The attempt was not verified. Each counter is refunded only this attempt: if rejected attempts reset the counter
+    /// of a name, an attacker could guess forever.
     pub(crate) async fn take_back(&self, scope: &Scope, charged: Charged) {
         for (id, _) in charged.ids {
             self.lower(scope, &id).await;
@@ -140,7 +139,7 @@ impl Auth {
         }
     }
 
-    /// The one of `buckets` that something counted falls into: which others share it, nobody outside can tell.
+    /// The one of `buckets` that a counted value maps to. Clients cannot determine which other values share it.
     pub(crate) async fn bucket(
         &self,
         scope: &Scope,

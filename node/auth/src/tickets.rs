@@ -1,7 +1,7 @@
-//! Custom login: tickets that a developer's own server signs for its users, and the keys for them.
+//! Custom login: tickets that a developer's server signs for its users, and their keys.
 //!
-//! A ticket is `<private_key_id>/@@/<JWT>`, RS256, and all its times are in milliseconds. The cluster makes the key
-//! pair, tells the private half once and keeps the public one.
+//! A ticket is `<private_key_id>/@@/<JWT>`, signed with RS256, with all times in milliseconds. The cluster generates
+//! the key pair, returns the private key once and stores the public key.
 
 use bson::doc;
 use rsa::pkcs8::{EncodePrivateKey as _, EncodePublicKey as _, LineEnding};
@@ -38,7 +38,7 @@ struct Ticket {
 pub struct TicketKey {
     /// `private_key_id`.
     pub id: String,
-    /// PKCS#8 in PEM. Told once.
+    /// PKCS#8 in PEM. Returned only once.
     pub private_key: String,
 }
 

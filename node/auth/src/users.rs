@@ -1,8 +1,8 @@
-//! Users and what they sign in with.
+//! Users and their sign-in identities.
 //!
-//! Each way to sign in is an identity: a document whose `_id` is the name, device, ticket id or openid itself, so that
-//! the database keeps it unique. The user's document comes first and the identity second: after a crash in between
-//! there is a user nobody can reach, never a name nobody can use.
+//! Each sign-in method of a user is an identity: a document whose `_id` is the name, device, ticket id or openid, so
+//! the database enforces uniqueness. The user document is written before the identity. A crash in between leaves an
+//! unreachable user, never an unusable name.
 
 use bson::doc;
 use yunbase_base::call::LoginType;

@@ -1,7 +1,7 @@
-//! The login actions of js-sdk 1, for the door `/web`: each from its parameters to the members of its answer.
+//! The login actions of js-sdk 1 on the `/web` endpoint. Each maps its parameters to the fields of its response.
 //!
-//! js-sdk 1 keeps the refresh token of its sign-in, so its sessions do not rotate. The `uuid` of an anonymous user is
-//! the secret that brings the user back, and has nothing to do with the user's id.
+//! js-sdk 1 keeps the refresh token from its sign-in, so its sessions do not rotate tokens. The `uuid` of an anonymous
+//! user is the secret that restores that user; it is unrelated to the user id.
 
 use serde_json::{Map, Value, json};
 use yunbase_base::call::{EndUser, Failure};
@@ -16,13 +16,14 @@ use crate::{Auth, Credentials};
 /// The members of an answer beside `requestId`.
 pub(super) type Members = Map<String, Value>;
 
-/// Whether an action belongs here. `auth.wsWebSign` is the realtime door's, `auth.getUserInfoForAdmin` the administrator's.
+/// Whether an action belongs here. `auth.wsWebSign` belongs to the realtime endpoint, and `auth.getUserInfoForAdmin` to
+/// the administrator endpoint.
 pub fn is_login_action(action: &str) -> bool {
     action.starts_with("auth.") && !matches!(action, "auth.wsWebSign" | "auth.getUserInfoForAdmin")
 }
 
 /// Carries out a login action. `params` is the whole body; `caller` is the user whose access token came along, if the
-/// door has found one to be valid and its session in force ([`Auth::end_user`]).
+/// handler has verified the token and its session ([`Auth::end_user`]).
 pub async fn web_login_action(
     auth: &Auth,
     scope: &Scope,

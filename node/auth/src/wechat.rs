@@ -1,7 +1,8 @@
-//! WeChat Mini Programs: asks WeChat whose login code this is, and keeps the answer until somebody signs in with it.
+//! WeChat Mini Program login: exchanges a login code for an identity with WeChat, and stores the result until it is
+//! used to sign in.
 //!
-//! The appid's secret goes to WeChat and nowhere else; the `session_key` that comes back is dropped unread. Neither the
-//! URL of a question nor the text of an answer is ever logged, since both hold secrets.
+//! The appid secret is sent only to WeChat, and the returned `session_key` is discarded unread. Request URLs and
+//! response bodies are never logged, because both contain secrets.
 
 use std::time::Duration;
 
@@ -226,7 +227,7 @@ impl Auth {
         let id = grant_id(token);
         let grant: Option<GrantRecord> = self.store.get(scope, GRANTS, &id).await?;
         let grant = grant.ok_or_else(refused)?;
-        // Whoever removes it has it: of two requests with one token only one goes on.
+        // Removing the token claims it: of two requests with the same token, only one continues.
         let removed = self
             .store
             .remove(scope, GRANTS, doc! { "_id": &id }, false)

@@ -1,6 +1,6 @@
-//! One request as everything behind the gateway sees it: who asks, which environment, what, and until when.
+//! A request as the layers behind the gateway see it: the caller, environment, operation and deadline.
 //!
-//! Identity is settled at the door: nothing behind the surfaces parses a token or a signature.
+//! The endpoint authenticates the caller. Code behind the endpoints never parses a token or a signature.
 
 use std::borrow::Cow;
 use std::future::Future;
@@ -16,7 +16,7 @@ use crate::collections::FILES;
 use crate::error_code::ErrorCode;
 use crate::joins::joined_by;
 
-/// Who asks, as the door has established.
+/// The caller, as authenticated by the endpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Caller {
     /// Holds a secret key of the environment (or of the whole cluster): collection rules do not apply.
@@ -170,8 +170,8 @@ impl Failure {
 impl From<yunbase_docdb_core::Error> for Failure {
     fn from(error: yunbase_docdb_core::Error) -> Self {
         let retry = match error.code {
-            // The state machine did not know the session, so this attempt did nothing. Whether an earlier one did
-            // is for whoever made it to know.
+            // The state machine did not know the session, so this attempt did nothing. The caller must track whether an
+            // earlier attempt took effect.
             yunbase_docdb_core::ErrorCode::SessionExpired => Retry::Safe,
             // Nothing happened; the router compiles the rules again and tries again.
             yunbase_docdb_core::ErrorCode::AccessChanged => Retry::Safe,
@@ -184,7 +184,7 @@ impl From<yunbase_docdb_core::Error> for Failure {
 /// The future of a running call.
 pub type CallFuture = Pin<Box<dyn Future<Output = Result<OpReply, Failure>> + Send>>;
 
-/// Whoever carries out calls: the router of this node, or a stand-in in a test.
+/// Executes calls. Implemented by this node's router, and by fakes in tests.
 pub trait Execute: Send + Sync + 'static {
     /// Carries out `call`, wherever in the cluster that happens, and answers by its deadline.
     fn execute(&self, call: Call) -> CallFuture;
@@ -262,7 +262,7 @@ pub fn check_environment(caller: &Caller, env: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A secret key as the door needs it.
+/// A secret key in the form that authentication needs.
 #[derive(Clone)]
 pub struct SecretKey {
     /// The public half.
@@ -307,7 +307,7 @@ pub trait KeyDirectory: Send + Sync + 'static {
 
 /// Checks access tokens of end users.
 pub trait TokenVerifier: Send + Sync + 'static {
-    /// Who holds `token`, if it is one of `env`'s, well signed and in force at `now_ms`.
+    /// The user that holds `token`, if it is one of `env`'s, correctly signed and valid at `now_ms`.
     ///
     /// Refuses with `ACCESS_TOKEN_EXPIRED` when only its time has passed (clients then refresh it), and with
     /// `INVALID_ACCESS_TOKEN` otherwise. Says nothing about revocation, which is checked with each call's data.

@@ -1,5 +1,5 @@
-//! Whether files of a folder can be written past the page cache, found out by trying: file systems in memory and some
-//! network ones refuse.
+//! Detects by trial whether a folder supports direct I/O, which bypasses the page cache. In-memory file systems and
+//! some network file systems do not.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::OpenOptionsExt as _;

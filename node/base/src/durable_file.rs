@@ -1,7 +1,7 @@
-//! Small files that must survive a crash whole: written to a partial name, synced, renamed, folder synced.
+//! Atomic, crash-safe writes of small files: write under a temporary name, sync, rename, then sync the folder.
 //!
-//! A reader finds the old or the new content, never a mixture. Content carries a magic word, a format
-//! version and a BLAKE3 checksum, so a damaged file is an error with words and never a wrong value.
+//! A reader sees the old or the new content, never a mixture. The content carries a magic word, a format version and a
+//! BLAKE3 checksum, so a corrupt file produces a descriptive error and never a wrong value.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};

@@ -1,9 +1,8 @@
-//! EJSON (canonical, relaxed, and the JSON dialect of the older clients) to BSON and back.
+//! Converts between BSON and EJSON (canonical, relaxed, and the JSON dialect of the older clients).
 //!
-//! Decoding is one pass from text to BSON bytes: memory stays in proportion to the text, member
-//! order is kept, a name that stands twice in one object is refused. Only an object whose sole
-//! content is the notation of a value (`$date`, `$numberLong`, ...) becomes that value; whatever
-//! could be an operator of a query or update stays an object.
+//! Decoding is a single pass from text to BSON bytes. Memory use is proportional to the text, member order is preserved, and
+//! duplicate names in an object are rejected. An object becomes a typed value only if it consists solely of that value's
+//! notation (`$date`, `$numberLong`, ...). Anything that could be a query or update operator remains an object.
 
 pub mod decode;
 pub mod depth;

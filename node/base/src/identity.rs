@@ -1,8 +1,7 @@
-//! Who this node is: an id that the cluster gave out once, bound to this disk.
+//! Node identity: an id that the cluster assigns once, bound to this disk.
 //!
-//! A node id is never reused and never tied to an address. Cluster id, node id and disk marker must agree
-//! at start: a wiped disk is a new node, and a copied one is refused, because two nodes that answer to
-//! one id can split a Raft group.
+//! A node id is never reused and never tied to an address. The cluster id, node id and disk marker must match at startup. A
+//! wiped disk is a new node, and a copied disk is rejected, because two nodes with the same id can split a Raft group.
 
 use std::fs::{self, File};
 use std::io;
@@ -120,8 +119,8 @@ impl DataDir {
         durable_file::read(&self.0.join(REMOVED_FILE), REMOVED_FILE, VERSION)
     }
 
-    /// The marker of this disk in the folder of its Raft logs, drawn and left there when the disk is first used; whoever
-    /// comes again with the marker must find the logs that belong to it. Call it before the logs are opened.
+    /// The marker of this disk in the folder of its Raft logs, drawn and left there when the disk is first used; a node
+    /// that restarts with the marker must find the logs that belong to it. Call it before the logs are opened.
     ///
     /// A node that has lost its log has forgotten whom it voted for and what it said it had stored. Taken for the one
     /// that it was, it could help to elect a second leader, or to lose what was acknowledged.
@@ -145,7 +144,7 @@ impl DataDir {
         Ok(owner)
     }
 
-    /// The same for a disk on which a cluster is founded: it must not hold a log of any other.
+    /// The same for a disk on which a cluster is bootstrapped: it must not hold a log of any other.
     pub fn claim_new_log(&self) -> Result<String, LogLost> {
         let folder = self.consensus();
         match folder.join(ROCKSDB_POINTER).exists() {

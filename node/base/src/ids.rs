@@ -1,4 +1,4 @@
-//! Ids made at the edge: of documents that come without one, and of requests.
+//! Generates request ids, and ids for documents that arrive without one.
 
 use rand::RngCore;
 

@@ -1,7 +1,7 @@
-//! Deliberate bugs, for the chaos harness to find: it is worth what it catches.
+//! Deliberate bugs, used to verify that the chaos harness detects them.
 //!
-//! They exist only under the feature `mutants`, which no release has; without it each test of one is the constant
-//! `false`. One is chosen by the environment variable `YUNBASE_MUTANT`.
+//! They are compiled only with the `mutants` feature, which no release enables; without it, every check for a mutant is
+//! the constant `false`. The environment variable `YUNBASE_MUTANT` selects one.
 
 /// Whether this process has the bug of that name.
 #[cfg(feature = "mutants")]

@@ -1,9 +1,9 @@
-//! Priorities of single threads, so that what is long or large leaves the cores to what is not.
+//! Per-thread priorities, so that long or large tasks yield the CPU to short ones.
 //!
-//! Linux's policy `SCHED_IDLE`: such a thread runs on cores that nobody else wants, and makes way at once when somebody
-//! does. A nice value would not do: since Linux 6.6 (EEVDF) a running thread may finish its slice, a few milliseconds,
-//! before one that wakes up takes its place, however nice it is (twice the p99 of others, measured).
-//! An ordinary process may not take a thread back from there.
+//! Uses the Linux `SCHED_IDLE` policy: such a thread runs only on otherwise idle cores and is preempted immediately. A
+//! nice value is not sufficient. Since Linux 6.6 (EEVDF), a running thread may finish its time slice of a few
+//! milliseconds before a waking thread replaces it, whatever its nice value (measured: twice the p99 latency for other
+//! work). An unprivileged process cannot move a thread out of this policy again.
 
 #![allow(unsafe_code)]
 
@@ -59,7 +59,7 @@ mod os {
             Self
         }
 
-        /// It goes on as it was.
+        /// Leaves the priority unchanged.
         pub(crate) fn yield_to_others(self) {}
     }
 }

@@ -1,4 +1,4 @@
-//! What each role may do: the one table, and the one question that is put to it.
+//! The permissions of each role, and the check against them.
 //!
 //! | action | where | owner | developer | viewer |
 //! |---|---|---|---|---|
@@ -20,8 +20,8 @@
 //! | change end users and end their sessions | environment | yes | yes | |
 //! | set what sign-in of end users needs | environment | yes | yes | |
 //!
-//! An owner is one for the whole cluster. Developers and viewers are so for all environments, or for one that is named.
-//! Everybody may see and end sessions of its own, and change its own password.
+//! The owner role covers the whole cluster. The developer and viewer roles cover either all environments or one named
+//! environment. Every operator may list and end their own sessions and change their own password.
 
 use serde::{Deserialize, Serialize};
 use yunbase_docdb_core::op::Op;

@@ -1,9 +1,9 @@
-//! Threads for reads that may take long, so that they delay neither each other's end nor what is quick.
+//! Threads for reads that may run long, so that they delay neither each other nor short requests.
 //!
-//! A scan starts at the priority of everything else, so that the many that are quick stay quick. One that is not done
-//! soon goes on below all else: whatever else wants a core gets it at once, and the scan has what is left. That is a
-//! multilevel feedback queue (Corbató et al., "An experimental time-sharing system", 1962) with two levels and the
-//! kernel as its scheduler. An ordinary process may not raise a priority again, so a lowered thread ends with its scan.
+//! A scan starts at normal priority, so the many short scans stay fast. A scan that does not finish soon continues at
+//! the lowest priority and uses only CPU time that nothing else needs. This is a multilevel feedback queue (Corbató et
+//! al., "An experimental time-sharing system", 1962) with two levels and the kernel as its scheduler. An unprivileged
+//! process cannot raise a priority again, so a lowered thread exits when its scan ends.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -79,7 +79,7 @@ impl ScanThreads {
         self.stopping.load(Ordering::Relaxed)
     }
 
-    /// Carries out `scan`. It goes on when the caller stops waiting, below all else.
+    /// Runs `scan`. If the caller stops waiting, the scan continues at the lowest priority.
     pub async fn run<T: Send + 'static>(
         &self,
         scan: impl FnOnce() -> T + Send + 'static,
@@ -89,7 +89,7 @@ impl ScanThreads {
         let lowering = LowerOnDrop(priority.clone());
         self.push(Box::new(move || {
             priority.begin();
-            // The caller learns of a panic by the missing answer; the panic hook has told the log.
+            // The caller learns of a panic by the missing answer; the panic hook has logged it.
             if let Ok(outcome) = catch_unwind(AssertUnwindSafe(scan)) {
                 let _ = answer.send(outcome);
             }

@@ -1,7 +1,7 @@
-//! Texts that clients carry from one node to another without being able to change them.
+//! Signed tokens, which clients can carry from one node to another but cannot modify.
 //!
-//! The key is derived from the cluster's own settings, so every node can check what any other gave out. What is
-//! sealed can be read by whoever holds it; only its origin is protected.
+//! The key is derived from the cluster's settings, so any node can verify a token issued by another. Tokens are
+//! authenticated but not encrypted: the holder can read the payload.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -15,7 +15,7 @@ const KEY_CONTEXT: &str = "yunbase 2026-11 realtime seals v1";
 /// Half of the code: 128 bits cannot be guessed, and texts stay short.
 const CODE_BYTES: usize = 16;
 
-/// What a sealed text is for; one kind never passes for another.
+/// The purpose of a signed token. A token of one kind is never accepted as another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// Proof of identity for a socket.
@@ -26,7 +26,8 @@ pub enum Kind {
     Download = 3,
     /// Right to write one file.
     Upload = 4,
-    /// Key for what one upload of chunks may name. Used for [`TokenSigner::key`] alone: a code would tell half of it.
+    /// Key for what one upload of chunks may name. Used for [`TokenSigner::key`] alone: a signature would reveal half
+    /// of the key.
     Chunks = 5,
     /// Key for what a function asks of its cluster.
     FunctionKey = 6,
@@ -34,7 +35,7 @@ pub enum Kind {
     FunctionSecret = 7,
 }
 
-/// Seals texts and opens them.
+/// Signs and verifies tokens.
 #[derive(Clone)]
 pub struct TokenSigner(Source);
 
@@ -57,8 +58,8 @@ impl TokenSigner {
         Self(Source::Fixed(key))
     }
 
-    /// A key that every node of the cluster derives, and nobody else: for codes that are too many to be sealed one by one.
-    /// `None` until the node knows its cluster.
+    /// A key that every node of the cluster derives, and nobody else: for codes that are too many to be issued as
+    /// individual signed tokens. `None` until the node knows its cluster.
     pub fn key(&self, kind: Kind, env: &str, payload: &[u8]) -> Option<[u8; 32]> {
         let key = match &self.0 {
             Source::Cluster(map) => {
@@ -82,13 +83,13 @@ impl TokenSigner {
         self.key(kind, env, payload)?.first_chunk().copied()
     }
 
-    /// Seals `payload` for `env`.
+    /// Returns a signed token that carries `payload` for `env`.
     pub fn seal(&self, kind: Kind, env: &str, payload: &[u8]) -> Option<String> {
         let code = self.code(kind, env, payload)?;
         Some(URL_SAFE_NO_PAD.encode([code.as_slice(), payload].concat()))
     }
 
-    /// A code for `payload`, in hexadecimal: for whoever sends the payload itself in another form.
+    /// A code for `payload`, in hexadecimal: for callers that send the payload itself in another form.
     pub fn sign(&self, kind: Kind, env: &str, payload: &[u8]) -> Option<String> {
         self.code(kind, env, payload).map(hex::encode)
     }
@@ -101,7 +102,7 @@ impl TokenSigner {
         })
     }
 
-    /// What was sealed in `text`, unless it was not, or for something else.
+    /// The payload of the token `text`, unless its signature is invalid or was made for another purpose.
     pub fn open(&self, kind: Kind, env: &str, text: &str) -> Option<Vec<u8>> {
         let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
         let (code, payload) = bytes.split_at_checked(CODE_BYTES)?;

@@ -1,5 +1,5 @@
-//! Temporary files for queries that need more room than their memory: nameless files in the data folder,
-//! which the operating system removes with their last handle, also when the process dies.
+//! Temporary files for queries that exceed their memory limit. The files are unnamed and in the data folder, so the
+//! operating system removes them when the last handle closes, even if the process crashes.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};

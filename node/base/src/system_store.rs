@@ -1,7 +1,7 @@
-//! Documents of the system, typed: read and written through the same router as everybody's.
+//! Typed access to system documents, through the same router as all other requests.
 //!
-//! Every read is linearizable, so what one node has committed every node sees. Collections come to be when the first document is
-//! written, with the indexes that whoever owns them wants (`layout`); reading one that is not there finds nothing.
+//! Every read is linearizable, so a commit on one node is visible on all nodes. A collection is created on its first
+//! write, with the indexes that its owner specifies (`layout`). Reading a missing collection returns nothing.
 
 mod changes;
 mod layout;
@@ -109,7 +109,8 @@ impl SystemStore {
         }))
     }
 
-    /// The record with `id` as it is stored, as fresh as `level` says: for who can tell from the bytes that nothing is new.
+    /// The record with `id` as it is stored, as fresh as `level` says: for callers that can detect from the bytes that
+    /// nothing is new.
     pub async fn document(
         &self,
         scope: &Scope,

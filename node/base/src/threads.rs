@@ -1,8 +1,8 @@
-//! How a node shares its cores out to its two runtimes: the doors (requests, reads, plans) and Raft (messages between
-//! nodes). The log writer and the apply threads come on top; they mostly wait for the disk or for Raft.
+//! Divides a node's cores between its two runtimes: one for request handlers (requests, reads, plans) and one for Raft
+//! (messages between nodes). The log writer and the apply threads are additional; they mostly wait for the disk or for Raft.
 //!
-//! Fewer threads are better here than many: one that has work wakes another to help, and on a machine with few cores
-//! the waking costs more than the help is worth (two more switches a request, measured).
+//! Fewer threads perform better here. A thread with work wakes another to help, and on a machine with few cores the
+//! wakeup costs more than it saves (measured: two more context switches per request).
 
 /// Cores for each thread of the Raft runtime, whose tasks only pass messages on.
 const CORES_PER_RAFT_THREAD: usize = 4;
@@ -14,7 +14,7 @@ pub fn raft() -> usize {
     raft_of(cores())
 }
 
-/// Threads of the doors' runtime.
+/// Threads of the request runtime.
 pub fn doors() -> usize {
     doors_of(cores())
 }

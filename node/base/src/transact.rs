@@ -33,7 +33,7 @@ pub struct TransactionCall {
     pub id: String,
     /// What to do with it.
     pub step: Step,
-    /// Who asks: whoever began it.
+    /// The caller, which must be the one that began the transaction.
     pub caller: Caller,
     /// The environment.
     pub env: String,

@@ -1,15 +1,15 @@
-//! What end users may do with files: the rules of an environment's storage, put to one file at a time.
+//! End-user access to files: evaluates an environment's storage rules for one file at a time.
 //!
-//! The rules are the access document of [`FILES`], in the form that collections have, and are read afresh for every
-//! question, so that a change is in force everywhere with its commit. Where none was ever set, files are READONLY:
-//! everyone reads, and who stored a file replaces and deletes it. That is what CloudBase gives to a new environment, and
-//! what apps that show each other's pictures count on. It differs from collections, which begin PRIVATE.
+//! The rules are the access document of [`FILES`], in the same format as for collections. They are read for every check, so
+//! a change takes effect on all nodes at its commit. If no rules were ever set, files are READONLY: everyone can read a
+//! file, and the user who stored it can replace and delete it. This is CloudBase's default for a new environment, and apps
+//! whose users see each other's pictures depend on it. Collections, in contrast, default to PRIVATE.
 //!
-//! A rule sees a file as the document `{_id, path, openid, _openid, size, type, modifiedAt, metadata}`, and may call it
-//! `resource` as well as `doc`. A file that an administrator stored belongs to no user.
+//! A rule sees a file as the document `{_id, path, openid, _openid, size, type, modifiedAt, metadata}`, under the name
+//! `resource` or `doc`. A file stored by an administrator belongs to no user.
 //!
-//! The answer holds for the moment of the question. What must still be so when the file changes, callers pass on as a
-//! condition: see [`crate::links::UploadTicket`].
+//! A decision is valid only at the time of the check. Callers pass anything that must still be true when the file
+//! changes as a condition; see [`crate::links::UploadTicket`].
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -137,7 +137,7 @@ impl StorageAccess {
         Ok(rules.permission(Action::Read) == Permission::Everyone)
     }
 
-    /// The rules in force.
+    /// The current rules.
     pub async fn rules(&self, scope: &Scope) -> StorageResult<Arc<Rules>> {
         let (version, access) = self.read(scope).await?;
         if access.is_empty() {
@@ -153,7 +153,7 @@ impl StorageAccess {
         Ok(self.read(scope).await?.1)
     }
 
-    /// Sets the access document: in force on every node when this returns. Empty = as if none had ever been set.
+    /// Sets the access document: effective on every node when this returns. Empty = as if none had ever been set.
     pub async fn set(&self, scope: &Scope, access: RawDocumentBuf) -> StorageResult<()> {
         let op = Op::SetAccess {
             collection: FILES.to_owned(),

@@ -1,8 +1,8 @@
-//! URLs of files: how they are written, and what the path of one may mean.
+//! File URLs: formatting them and interpreting their paths.
 //!
-//! Clients are given addresses to read from with the path as it is, because they escape it themselves. Some escape what
-//! is escaped already. So a path that arrives is read in each way that it may have been meant, and the signature or the
-//! ticket, which is for one exact path, decides. Without either it is what the URL says.
+//! Download URLs are returned with the path unescaped, because clients escape it themselves. Some clients escape a path
+//! twice. An incoming path is therefore decoded in each possible way, and the signature or ticket, which covers one
+//! exact path, selects among them. Without either, the path is taken as the URL states it.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 

@@ -1,21 +1,21 @@
-//! The chunks of the whole cluster: to and from the nodes that hold them.
+//! Cluster-wide chunk storage: transfers chunks to and from their replicas.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `layout` | which nodes those are, from the cluster map |
-//! | `peers`, `server`, `here` | chunks between nodes: the calling side, the answering side, and what both do with the own store |
-//! | `write`, `spread` | a content becomes chunks; chunks to their holders, each durable on two before it is told |
-//! | `lanes` | small puts of many uploads to one holder travel together |
-//! | `content` | contents from their chunks, and back |
-//! | `read` | a range of a content, from the nearest that has it, and from the next where that one fails |
-//! | `uploads` | uploads that go on, by who was known to be leaving when they began |
-//! | `releases` | uploads that have ended |
-//! | `repairs` | copies that are known to be missing |
-//! | `audit` | looks for missing copies of what manifests name |
-//! | `departures` | whether files can do without nodes that are leaving |
-//! | `collect`, `found` | deletes what no manifest names; what the last pass found |
+//! | `layout` | the replicas of each chunk, computed from the cluster map |
+//! | `peers`, `server`, `local` | chunk transfer between nodes: client, server, and the local store operations of both |
+//! | `write`, `spread` | splits content into chunks; makes each chunk durable on two nodes before acknowledging it |
+//! | `lanes` | batches small puts from many uploads to the same node |
+//! | `content` | converts between content and its chunks |
+//! | `read` | reads a range from the nearest replica, with failover to the next |
+//! | `uploads` | uploads in progress, by the nodes known to be leaving when they began |
+//! | `releases` | announces finished uploads |
+//! | `repairs` | restores copies that are known to be missing |
+//! | `replica_check` | finds missing copies of the chunks that manifests reference |
+//! | `departures` | decides whether leaving nodes are still needed for files |
+//! | `collect`, `found` | deletes unreferenced chunks; the candidates from the previous pass |
 //! | `surplus` | removes copies that belong on other nodes |
-//! | `limits` | every bound |
+//! | `limits` | limits and their defaults |
 
 pub mod collect;
 pub mod content;
@@ -56,7 +56,7 @@ use self::uploads::Uploads;
 pub use self::write::{PinnedContent, WriteOptions, Written};
 
 /// How contents are cut. Small chunks, since an edit costs a chunk or two: a file of 100 MiB with 1% of scattered edits
-/// stores some percent anew. Smaller ones would make manifests long.
+/// needs a few percent of new storage. Smaller ones would make manifests long.
 pub const SPLIT: SplitParameters = SplitParameters {
     algorithm: SplitAlgorithm::FastCdc2020,
     chunk_bytes_min: 8 << 10,

@@ -1,5 +1,5 @@
-//! A cluster in one process for the tests of files: nodes with stores of their own on real files, chunks between them over
-//! real connections, one database for the manifests, and a clock that the test turns.
+//! An in-process cluster for file tests: nodes with their own stores on real files, chunk transfers over real
+//! connections, one database for the manifests, and a clock that the test controls.
 
 #![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
 
@@ -163,8 +163,8 @@ impl Fixture {
         });
     }
 
-    /// Starts a node on a disk with what is in `from`, or on an empty one. Whoever is still at work on the disk of an earlier
-    /// process, as no dead process is, has nothing to do with this one's.
+    /// Starts a node on a disk with what is in `from`, or on an empty one. The disk is a separate folder, because tasks
+    /// of an earlier node may still use the old one, unlike those of a dead process.
     async fn start(&self, id: u64, from: Option<&Path>) -> FixtureNode {
         let number = self.disks.fetch_add(1, Ordering::Relaxed);
         let dir = self.folder.path().join(format!("disk-{number}"));
@@ -267,7 +267,7 @@ impl Fixture {
         self.nodes.insert(at, node);
     }
 
-    /// Makes missing copies of everything, and tells what was found.
+    /// Makes missing copies of everything, and returns what was found.
     pub async fn audit(&self) -> crate::blobs::replica_check::VerifyReport {
         let auditor = self.nodes[0].files.auditor();
         auditor

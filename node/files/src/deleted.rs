@@ -1,4 +1,4 @@
-//! Deleted files: kept for a while, listed, and brought back.
+//! Retention, listing and restoration of deleted files.
 
 use yunbase_base::collections::FILES;
 use yunbase_base::system_store::{Changes, Scope};

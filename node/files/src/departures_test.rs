@@ -1,4 +1,4 @@
-//! Nodes that are leaving, on several nodes in one process.
+//! Tests of node removal, on several nodes in one process.
 
 use yunbase_chunkstore::ChunkHash;
 

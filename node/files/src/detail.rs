@@ -35,7 +35,7 @@ pub struct FileDetail {
     pub replicas_wanted: u32,
     /// Copies by node.
     pub holders: BTreeMap<u64, u64>,
-    /// Files of the environment with the same content, this one among them; `None` = that could not be told quickly.
+    /// Files of the environment with the same content, this one among them; `None` = that could not be determined quickly.
     pub files_with_same_content: Option<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! What callers of files are told, by what they can do about it. Each surface spells it in its own way.
+//! File storage errors, classified by how the caller can react. Each protocol maps them to its own format.
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;

@@ -1,4 +1,4 @@
-//! `cloud://{env}.{bucket}/{path}`: how clients name files. The clients take it for opaque.
+//! File ids, by which clients name files: `cloud://{env}.{bucket}/{path}`. Clients treat them as opaque.
 
 use std::fmt;
 

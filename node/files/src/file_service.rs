@@ -1,4 +1,4 @@
-//! What a door needs to serve files.
+//! The components that an endpoint needs to serve files.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub struct FileService {
 }
 
 impl FileService {
-    /// A door.
+    /// Creates the service.
     pub fn new(files: Files, links: Links, access: StorageAccess) -> Arc<Self> {
         Arc::new(Self {
             files,

@@ -1,4 +1,5 @@
-//! What every surface calls. Nothing here knows a protocol, a token or a rule: surfaces ask `access` first.
+//! The file operations that all protocols call. This module is independent of protocols, tokens and rules; handlers
+//! check `access` first.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -233,8 +234,8 @@ impl Files {
         Err(busy(path))
     }
 
-    /// Another name for the content of `from`, a file of `env`; no content moves. Onto itself a file is copied only as the version
-    /// that it was read as, else the condition has failed: to go on would undo what others have put there since.
+    /// Another name for the content of `from`, a file of `env`; no content moves. Onto itself a file is copied only as the
+    /// version that it was read as, else the condition has failed: continuing would undo what others have put there since.
     pub async fn copy(
         &self,
         scope: &Scope,
@@ -381,7 +382,7 @@ fn holds(condition: &Condition, record: &FileRecord) -> bool {
     }
 }
 
-/// What is told when [`ATTEMPTS_MAX`] have failed.
+/// The error returned after [`ATTEMPTS_MAX`] attempts have failed.
 pub fn busy(path: &FilePath) -> StorageError {
     StorageError::Unavailable(format!(
         "too many concurrent changes to `{path}`; retry later"

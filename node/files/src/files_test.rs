@@ -1,4 +1,4 @@
-//! Files on several nodes in one process, against what was put; and a model test of collection.
+//! Tests that files read back as written on several nodes in one process, and a model test of garbage collection.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
@@ -385,7 +385,7 @@ async fn parts_become_a_file() {
         known.push((number, part.etag));
     }
     known.sort();
-    // Long after, as long as somebody goes on with it.
+    // Long after, as long as the upload stays active.
     bed.clock.pass(GRACE * 3);
     bed.collect().await;
     let listed = files

@@ -1,4 +1,4 @@
-//! Every bound of files, with its default.
+//! Limits of file storage, with their defaults.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ pub const PROOF_TIME_MAX: Duration = Duration::from_secs(3);
 /// Parts of an upload, as in S3.
 pub const PARTS_MAX: u32 = 10_000;
 
-/// Bounds that a node can be told.
+/// Configurable limits of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StorageLimits {
     /// Largest file. The lists of a manifest allow more.
@@ -40,7 +40,7 @@ pub struct StorageLimits {
     pub idle_timeout: Duration,
     /// Longest an upload may take, pauses or not; well below the grace of chunks that nothing names yet.
     pub upload_timeout: Duration,
-    /// How long an upload in parts that nobody goes on with is kept.
+    /// How long an inactive multipart upload is kept.
     pub parts_life: Duration,
     /// How long one call of the document database may take.
     pub request_timeout: Duration,

@@ -1,4 +1,4 @@
-//! Addresses that open one file for a while, to read or to write it. Any node checks what any other gave out.
+//! Signed URLs that allow reading or writing one file for a limited time. Any node can verify a URL issued by another.
 
 use serde::{Deserialize, Serialize};
 use yunbase_base::cluster::map::SharedMap;

@@ -1,4 +1,4 @@
-//! Files by the beginning of their paths, page by page, with what they have in common up to a delimiter told once.
+//! Paginated listing of files by path prefix. Paths that share a prefix up to a delimiter are returned as one entry.
 
 use yunbase_base::collections::FILES;
 use yunbase_base::system_store::Scope;
@@ -15,7 +15,7 @@ const LIST_PAGE: usize = 256;
 pub struct ListQuery {
     /// Only paths that begin with this.
     pub prefix: String,
-    /// Paths that go on after the prefix with this somewhere are told once, up to and with it.
+    /// Paths that contain this after the prefix are returned as one entry, up to and including the delimiter.
     pub delimiter: Option<String>,
     /// Only what comes after this; the `next` of an earlier page.
     pub after: String,
@@ -75,7 +75,7 @@ impl Files {
                 .await?;
             let is_last = page.next.is_empty();
             for file in page.records {
-                // Below a prefix that has been told.
+                // Below a prefix that has already been returned.
                 if file.path <= after {
                     continue;
                 }
@@ -95,7 +95,7 @@ impl Files {
                     continue;
                 };
                 let prefix = file.path[..query.prefix.len() + cut].to_owned();
-                // Nothing that begins so is told again.
+                // Skip all further paths with this prefix.
                 after = format!("{prefix}{}", char::MAX);
                 listing.prefixes.push(prefix);
             }

@@ -1,4 +1,4 @@
-//! Every content that an environment names, page by page: for those who look after chunks.
+//! Pages through all content that an environment references, for chunk maintenance.
 
 use yunbase_base::collections::{FILES, VERSIONS};
 use yunbase_base::system_store::{Scope, SystemStore};
@@ -54,8 +54,8 @@ impl Manifests {
 }
 
 impl Contents<'_> {
-    /// The next ones, each with what it belongs to; `None` at the end. An error means that something is not known: whoever
-    /// deletes what is not named must stop then.
+    /// The next ones, each with what it belongs to; `None` at the end. An error means that something is not known: a
+    /// caller that deletes unreferenced chunks must stop then.
     pub async fn next(&mut self) -> StorageResult<Option<Vec<(String, Content)>>> {
         while let Some(collection) = NAMING_CHUNKS.get(self.collection) {
             let (page, next) = self.page(collection).await?;

@@ -1,7 +1,7 @@
-//! Upload once: a caller that cuts a file itself asks which chunks are missing and sends only those.
+//! Deduplicated uploads: a caller that splits a file itself asks which chunks are missing and sends only those.
 //!
-//! A file is made only of chunks whose content the caller has shown to have, in this upload; `possession` says why. What
-//! takes long, to hash contents and to check many tickets, is done on threads of its own.
+//! A file may consist only of chunks whose content the caller has proved it has during this upload; `possession`
+//! explains why. Slow work, such as hashing content and verifying many tickets, runs on separate threads.
 
 use futures::stream::{self, StreamExt as _};
 use tokio::time::{Instant, timeout_at};
@@ -97,7 +97,7 @@ impl ChunkUpload {
         Ok(found)
     }
 
-    /// Stores chunks that were missing; tells the ticket of each.
+    /// Stores chunks that were missing; returns the ticket of each.
     pub async fn put(&self, chunks: Vec<Chunk>) -> StorageResult<Vec<Ticket>> {
         let tickets = chunks
             .iter()
@@ -172,7 +172,7 @@ impl ChunkUpload {
     }
 }
 
-/// What the caller of an upload is told when no node has a chunk that it names.
+/// The error returned when no node has a chunk that an upload references.
 fn gone(error: StorageError) -> StorageError {
     match error {
         StorageError::Damaged(why) => StorageError::BadContent(format!(

@@ -1,9 +1,9 @@
-//! Uploads in parts: each part is stored by itself, in any order and by any node; completing the upload makes a file of them
-//! without moving a byte.
+//! Multipart uploads. Parts are stored independently, in any order and through any node. Completing the upload turns
+//! them into a file without copying data.
 //!
-//! An upload ends once: the file comes to be in the same change that removes the upload, so that of completing and giving up,
-//! or of completing twice, only one takes place, whatever dies in between. The file has the id of the upload for its
-//! version, which tells those who ask again that it was they who made it.
+//! An upload ends exactly once. The file is created in the same change that removes the upload, so of a completion and
+//! an abort, or of two completions, only one takes effect, even if a node crashes. The file's version is the upload id,
+//! which lets a retrying caller recognize that its own request created the file.
 
 use std::ops::Range;
 
@@ -41,7 +41,7 @@ impl Files {
         Ok(upload)
     }
 
-    /// An upload that goes on.
+    /// An upload in progress.
     pub async fn upload(&self, scope: &Scope, upload: &str) -> StorageResult<UploadRecord> {
         let found = self.inner().store.get(scope, UPLOADS, upload).await?;
         found
@@ -95,7 +95,7 @@ impl Files {
         Ok(part)
     }
 
-    /// Stores a range of a file as a part. Its bytes are read and cut anew: only whole chunks could be named.
+    /// Stores a range of a file as a part. Its bytes are read and split again: only whole chunks could be named.
     pub async fn copy_part(
         &self,
         scope: &Scope,
@@ -141,7 +141,7 @@ impl Files {
         }
     }
 
-    /// Uploads that go on, by id.
+    /// Uploads in progress, by id.
     pub async fn uploads(
         &self,
         scope: &Scope,

@@ -1,4 +1,4 @@
-//! Names of files: `/`-separated paths without any trick in them.
+//! File names: validated, unambiguous `/`-separated paths.
 
 use std::fmt;
 
@@ -8,8 +8,8 @@ use crate::limits::PATH_BYTES_MAX;
 /// The name of a file within its environment.
 ///
 /// What could mean another place on some system is refused: empty segments, `.` and `..`, a `/` in front, control
-/// characters. All other characters are allowed, however they look: whoever shows a name shows it as text. A `/` at the
-/// end is allowed too: tools make empty files of such names to stand for folders.
+/// characters. All other characters are allowed, however they look: code that displays a name must display it as text.
+/// A `/` at the end is allowed too: tools make empty files of such names to stand for folders.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FilePath(String);
 

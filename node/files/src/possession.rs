@@ -1,14 +1,15 @@
-//! Who may name a chunk that is there already: whoever has shown to have its content.
+//! Proof of possession: a caller may reference an existing chunk only after proving that it has the content.
 //!
-//! The chunks of all environments are stored once, and a file is made of chunks by their names alone. Names get about, and were
-//! they enough, whoever learned one could make a file of it and read what another environment has stored (the "Dropship"
-//! attack on stores that keep equal contents once). So a caller shows with a [`Claim`] that it has the content, or sends it,
-//! and gets a ticket for the chunk, without which no commit names it. A ticket is good for one chunk in one upload of one
-//! environment; any node checks what any other gave out, and none keeps anything.
+//! Chunks are deduplicated across all environments, and a file references chunks only by hash. Hashes can leak. If a
+//! hash were sufficient, anyone who learned one could build a file from it and read another environment's data (the
+//! "Dropship" attack on deduplicating stores). A caller therefore proves with a [`Claim`] that it has the content, or
+//! sends the content, and receives a ticket for the chunk. A commit cannot reference the chunk without that ticket. A
+//! ticket is valid for one chunk in one upload of one environment. Any node can verify a ticket issued by another, and
+//! no node stores tickets.
 //!
-//! What this does not hide is that a content is there: whoever has it is told that it need not be sent, so who can guess all of
-//! a chunk finds out whether anybody has stored it. The time that an answer takes may tell the same of a name. And a proof is
-//! as good as the content that it was made of, for as long as that is stored.
+//! This does not hide whether content exists. A caller that has the content learns that it need not be sent, so a caller
+//! that can guess a whole chunk can find out whether anyone has stored it. Response times may reveal the same for a hash. A
+//! proof is also equivalent to the content that it was computed from, for as long as that content is stored.
 
 use subtle::ConstantTimeEq as _;
 use yunbase_base::signed_token::{Kind, TokenSigner};
@@ -26,7 +27,7 @@ pub type Ticket = [u8; TICKET_BYTES];
 pub struct Claim {
     /// Its name.
     pub hash: ChunkHash,
-    /// What only its content tells.
+    /// A value that can be computed only from its content.
     pub proof: [u8; PROOF_BYTES],
 }
 

@@ -1,4 +1,4 @@
-//! How the chunks of this node are, looked at from time to time so that whoever asks need not wait for disks.
+//! The status of this node's chunks, sampled periodically so that status requests do not wait for disks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,7 +33,7 @@ impl StatusBoard {
                 let mut audits = files.auditor().watch();
                 loop {
                     self.last.store(Arc::new(look(&files).await));
-                    // Whoever takes a node out waits for what audits find.
+                    // Node removal waits for the results of replica checks, so refresh as soon as they change.
                     let _ = tokio::time::timeout(INTERVAL, audits.changed()).await;
                 }
             };

@@ -1,4 +1,4 @@
-//! The collections of files: what they are made with, and which of them name chunks.
+//! The collections of file storage: their layouts, and which of them reference chunks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::record::{DELETED_FILES, PARTS, UPLOADS};
 /// Collections whose records name chunks. Read in this order: what leaves one for another is found in the second.
 pub(super) const NAMING_CHUNKS: [&str; 4] = [PARTS, FILES, DELETED_FILES, VERSIONS];
 
-/// The store of files: deleted ones can be restored for `retention`, uploads in parts go on for `parts_life`.
+/// The store of files: deleted ones can be restored for `retention`, uploads in parts are kept for `parts_life`.
 pub(super) fn open(
     execute: Arc<dyn Execute>,
     timeout: Duration,
@@ -79,7 +79,7 @@ mod tests {
             request_id: "r".to_owned(),
         };
         let files = || FILES.to_owned();
-        // As the router does for whoever sets rules.
+        // As the router does when a caller sets rules.
         for op in [
             Op::CreateCollection {
                 collection: files(),

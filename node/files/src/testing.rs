@@ -1,4 +1,4 @@
-//! For the tests of surfaces: the files of one node in this process behind a door, and a clock that the test turns.
+//! Fixtures for protocol tests: a file service over one in-process node, and a clock that the test controls.
 
 #![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
 
@@ -21,7 +21,7 @@ use crate::{FileService, StorageAccess};
 pub struct Stage {
     pub door: Arc<FileService>,
     bed: Fixture,
-    /// Holds the rules of files, beside the documents of the bed.
+    /// Holds the rules of files, beside the documents of the fixture.
     rules: Arc<Documents>,
 }
 

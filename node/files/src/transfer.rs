@@ -1,22 +1,23 @@
-//! `/storage/{env}/{path}`: the bytes of files, in and out, over HTTP.
+//! HTTP uploads and downloads at `/storage/{env}/{path}`.
 //!
-//! Who comes with an address or a ticket of [`Links`](crate::links::Links) is served without any other question; where
-//! everyone may read, who comes without is served too. Nothing here knows keys or tokens.
+//! A request with a signed URL or a ticket from [`Links`](crate::links::Links) is served without further checks. If
+//! everyone may read, downloads without one are served too. This module does not handle keys or tokens.
 //!
-//! | file | owns |
+//! | module | purpose |
 //! |---|---|
-//! | `upload` | `PUT` and `POST`: three forms of upload with three ways to say that all went well |
-//! | `form`, `part_head` | forms of `POST`, read piece by piece within bounds |
-//! | `arrival` | a body that arrives: how slow it may be, and what it was refused for |
+//! | `upload` | `PUT` and `POST`: three forms of upload, each with its own success response |
+//! | `form`, `part_head` | streaming parser for `POST` forms, with limits |
+//! | `arrival` | incoming bodies: how slow they may be, and why one was rejected |
 //! | `download` | `GET` and `HEAD` |
-//! | `known` | the same for doors that have found out themselves who asks |
-//! | `conditions`, `range` | which answer a reader's headers ask for |
-//! | `answer` | errors as XML, with the four members that clients read |
+//! | `known` | the same transfers for handlers that have already authenticated the caller |
+//! | `conditions`, `range` | conditional and range requests |
+//! | `answer` | XML errors with the four fields that clients read |
 //!
-//! # What it promises
-//! * An upload that breaks off, is too slow, too large or not what was announced leaves no file and no change of one.
-//! * What is held of a body is bounded, whatever its size; so are uploads and downloads under way.
-//! * Files never act on the origin that they come from: browsers are told not to guess their type nor run them.
+//! # Guarantees
+//! * An upload that is interrupted, too slow, too large or different from what was declared neither creates nor changes
+//!   a file.
+//! * The memory used for a body is bounded regardless of its size, and so is the number of concurrent uploads and downloads.
+//! * Files never act on the origin that serves them: response headers forbid browsers to sniff their type or execute them.
 
 mod answer;
 mod arrival;
@@ -67,7 +68,7 @@ pub struct TransferState {
 }
 
 impl TransferState {
-    /// Transfers of the files behind `door`, in the environments that `keys` knows.
+    /// Transfers of the files of the given [`FileService`], in the environments that `keys` knows.
     pub fn new(door: Arc<FileService>, keys: Arc<dyn KeyDirectory>, clock: Arc<dyn Clock>) -> Self {
         let limits = door.files.limits();
         Self {

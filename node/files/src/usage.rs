@@ -1,6 +1,6 @@
-//! How many files an environment has, and how large they are together. The database keeps both with every write, so
-//! asking costs the same for one file and for millions. Only where files are from before it did so, the first who asks has
-//! them counted, and is told to come again while that lasts.
+//! The number and total size of an environment's files. The database updates both on every write, so the cost of a
+//! query does not depend on the number of files. If the files predate these totals, the first query starts a count, and
+//! callers are asked to retry until it finishes.
 
 use bson::Document;
 use yunbase_base::call::Failure;

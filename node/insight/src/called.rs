@@ -1,5 +1,5 @@
-//! Functions that this node has run, each with its figures over the last day. A call of a function costs some 80 µs, so one short lock
-//! with each is no matter.
+//! Per-function statistics for the calls that this node ran in the last day. A function call takes about 80 µs, so one
+//! short lock per call is negligible.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -71,7 +71,7 @@ impl CalledFunctions {
             since_ms => since_ms.clamp(oldest_ms, now_ms),
         };
         let step_ms = reaching(FUNCTION_TIERS, now_ms - since_ms).step_ms;
-        // The step in which the time begins is told as a whole.
+        // The step in which the time begins is reported as a whole.
         let span = since_ms - since_ms.rem_euclid(step_ms)..i64::MAX;
         let all = self.0.lock();
         let functions = all.get(env).into_iter().flatten().map(|(name, called)| {
@@ -131,7 +131,7 @@ fn make_room(all: &mut HashMap<String, HashMap<String, Called>>) {
     }
 }
 
-/// What several nodes have told: each function once, the most often called first.
+/// Merges the reports of several nodes: each function once, the most often called first.
 pub fn together(told: impl IntoIterator<Item = CalledFunction>) -> Vec<FunctionFigures> {
     let mut functions: BTreeMap<String, CalledFunction> = BTreeMap::new();
     for function in told {

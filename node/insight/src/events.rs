@@ -1,5 +1,5 @@
-//! What nodes have noticed of their cluster: each remembers the last events that it has seen, and whoever is asked tells what all have,
-//! each once.
+//! Cluster events. Each node keeps the most recent events that it has seen, and a queried node returns the events of
+//! all nodes without duplicates.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -64,9 +64,10 @@ pub fn together(mut events: Vec<ClusterEvent>, since_ms: i64, limit: usize) -> V
         // Every node of a group sees its elections, and every node sees who leaves.
         kind::ELECTION => told.insert((event.group, event.detail.clone())),
         kind::NODE_LEFT => told.insert((None, event.about.to_string())),
-        // Whoever leads next finds out again.
+        // The next leader detects it again.
         kind::NODE_UNREACHABLE => unreachable.insert(event.about),
-        // Whoever led when a node fell silent may not lead any more when it is back: then only the node itself tells of that.
+        // The node that led when another became unreachable may no longer lead when it returns. In that case only the
+        // returning node reports the event.
         kind::NODE_BACK | kind::STARTED => {
             unreachable.remove(&event.about);
             true

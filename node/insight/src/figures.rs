@@ -1,4 +1,4 @@
-//! What a node has done in a span of time: one value for what is kept, what travels between nodes, and what is added up.
+//! A node's metrics for one time interval. The same type is used for retention, transfer between nodes and aggregation.
 
 use yunbase_net::peer_proto::{Figures, Levels};
 

@@ -1,5 +1,5 @@
-//! The form of a query: what it asks about, without what it asks for. Field names and operators stay, each value becomes `?`, so that
-//! queries that differ in values only are of one form, and nothing of anybody's data is in it.
+//! Normalizes a query to its form. Field names and operators are kept and each value becomes `?`, so queries that
+//! differ only in values have the same form, and the form contains no user data.
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use serde_json::{Map, Value, json};

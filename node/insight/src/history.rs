@@ -1,5 +1,5 @@
-//! Figures over time: steps of several lengths, aligned to the clock, so that those of all nodes fit together. Short steps are kept for
-//! a short time and long ones for a long time.
+//! Metrics history at several resolutions. Steps are aligned to the clock, so that the steps of all nodes match. Short
+//! steps are retained briefly and long steps for longer.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -35,7 +35,7 @@ struct Steps {
     tier: &'static Tier,
     /// Each with its number since 1970, ascending. Encoded: most figures of most steps are small or zero.
     ended: VecDeque<(i64, Box<[u8]>)>,
-    /// The one that goes on.
+    /// The current step.
     open: Option<(i64, Figures)>,
 }
 

@@ -1,12 +1,12 @@
-//! Every bound of what a node remembers of its doings, with its reason.
+//! Limits of the metrics that a node retains, with their reasons.
 
 use std::time::Duration;
 
 use crate::history::Tier;
 
-/// The figures that are kept of the node, and of each environment that is measured: an hour, a day and a week, and some more of
-/// each, since whoever asks for an hour does so a moment later and by another clock. Of an environment that is never idle all of
-/// it takes some 300 KiB.
+/// The figures that are kept of the node, and of each environment that is measured: an hour, a day and a week, and some
+/// more of each, since a client that asks for an hour does so a moment later and by another clock. Of an environment
+/// that is never idle all of it takes some 300 KiB.
 pub const TIERS: &[Tier] = &[
     Tier {
         step_ms: 5_000,
@@ -32,7 +32,7 @@ pub(crate) const FUNCTION_TIERS: &[Tier] = &[
         steps: 25,
     },
 ];
-/// How long after its end a step is told of: by then all nodes have counted it, as far as their clocks agree.
+/// How long after its end a step is reported: by then all nodes have counted it, as far as their clocks agree.
 pub(crate) const SETTLING_MS: i64 = 2_000;
 /// Environments with figures of their own.
 pub(crate) const ENVIRONMENTS_MAX: usize = 16;
@@ -43,7 +43,7 @@ pub(crate) const POINTS: u32 = 120;
 /// Most points of a series: more than a screen shows.
 pub(crate) const POINTS_MAX: u32 = 720;
 
-/// A query that takes so long is told of. By an index most take less than a millisecond.
+/// A query that takes this long is reported. By an index most take less than a millisecond.
 pub(crate) const SLOW_QUERY: Duration = Duration::from_millis(50);
 /// So is one that looks at so many documents, or entries of an index, and at [`WASTE_FACTOR`] times as many as it finds: it lacks an
 /// index, and will be slow once there is more.
@@ -54,7 +54,7 @@ pub(crate) const WASTE_FACTOR: u64 = 100;
 pub const QUERIES_MAX: usize = 200;
 /// How long a form is remembered that did not come again.
 pub(crate) const QUERY_LIFE_MS: i64 = 86_400_000;
-/// Bytes of a form: a longer one is told with less detail.
+/// Bytes of a form: a longer one is reported with less detail.
 pub(crate) const FORM_BYTES_MAX: usize = 1_024;
 /// How deep a form goes into a query.
 pub(crate) const FORM_DEPTH_MAX: usize = 12;
@@ -71,10 +71,10 @@ pub(crate) const DETAIL_BYTES_MAX: usize = 256;
 pub const EVENTS: usize = 100;
 /// Most events of an answer.
 pub const EVENTS_MAX: usize = 1_000;
-/// A node that has been silent for so long counts as unreachable. One that is started anew is back sooner.
+/// A node that has been silent for so long counts as unreachable. One that is restarted is back sooner.
 pub const SILENCE_MAX: Duration = Duration::from_secs(5);
 
-/// How long another node may take to tell what it has.
+/// Timeout for another node to return its metrics.
 pub(crate) const ASK_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Largest answer of another node: that of all costly queries.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 4 << 20;

@@ -1,5 +1,5 @@
-//! Where requests, operations and calls are counted as they end, on whatever thread that is: some additions without any lock. Whoever
-//! keeps the figures takes the counts from time to time.
+//! Lock-free counters that record requests, operations and calls on the thread where they finish. The recorder collects
+//! the counts periodically.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

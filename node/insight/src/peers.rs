@@ -1,4 +1,5 @@
-//! What other nodes remember: asked of all at once, and put together with what this one does. Who does not answer in time is left out.
+//! Queries all other nodes concurrently and merges their metrics with this node's. Nodes that do not respond in time
+//! are omitted.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,7 +76,7 @@ impl InsightPeers {
     }
 }
 
-/// What this node tells the others.
+/// Serves this node's metrics to other nodes.
 pub struct PeerInsight(pub Arc<Recorder>);
 
 impl PeerInsight {

@@ -1,5 +1,4 @@
-//! Queries that were costly, those of one form together. What is not costly is looked at for some nanoseconds, and nothing that a query
-//! asked for is remembered.
+//! Expensive queries, grouped by form. Checking a cheap query takes a few nanoseconds. Query values are never retained.
 
 use std::time::Duration;
 
@@ -194,7 +193,7 @@ fn add(queries: &mut Vec<SlowQuery>, query: SlowQuery) {
     }
 }
 
-/// What several nodes have told: those of one form together, the costliest first.
+/// Merges the reports of several nodes: queries grouped by form, the costliest first.
 pub fn together(told: impl IntoIterator<Item = SlowQuery>, limit: usize) -> Vec<SlowQuery> {
     let mut queries = Vec::new();
     for query in told {

@@ -1,4 +1,4 @@
-//! What a node remembers of its doings: everybody who ends something tells it here, and it answers for this node.
+//! Per-node metrics. Handlers record each finished request here, and queries for this node's metrics read from here.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! From the figures that nodes have kept to the series of a chart: which steps of time are told, and what is told of them. Pure: what
-//! time it is comes from outside.
+//! Converts the metrics retained by nodes into chart series: selects the time steps and computes their values. The
+//! functions are pure; the caller supplies the current time.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -97,10 +97,10 @@ impl Grid {
     }
 }
 
-/// What is told of one step: of each node that knows anything of it its figures.
+/// Computes the value of one step from the figures of each node that has data for it.
 type Value = fn(&[&Figures]) -> f64;
 
-/// What is told of requests and functions.
+/// The series reported for requests and functions.
 const OF_REQUESTS: [(&str, Value); 11] = [
     ("requests", |nodes| rate(nodes, Figures::requests)),
     ("errors", |nodes| rate(nodes, |node| node.errors)),
@@ -129,7 +129,7 @@ const OF_REQUESTS: [(&str, Value); 11] = [
     }),
 ];
 
-/// What is told of nodes.
+/// The series reported for nodes.
 const OF_NODES: [(&str, Value); 4] = [
     ("watches", |nodes| {
         level(nodes, |node| node.watches, u64::saturating_add)
@@ -169,7 +169,7 @@ fn level(nodes: &[&Figures], of: fn(&Levels) -> u64, together: fn(u64, u64) -> u
     level.map_or(f64::NAN, |level| level as f64)
 }
 
-/// The series of what `nodes` have told, each of the same steps: of all together, and with `by_node` of each too.
+/// Builds series from the reports of `nodes`, which cover the same steps: the total, and with `by_node` also one per node.
 pub fn series(
     grid: Grid,
     nodes: &BTreeMap<u64, Vec<Figures>>,

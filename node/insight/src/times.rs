@@ -1,5 +1,5 @@
-//! How long things took, counted in buckets that grow with the time: those of many steps and nodes are added up, and percentiles are
-//! told of the whole. A bucket is a quarter of an octave, so what is told is right to an eighth.
+//! Latency histograms with logarithmic buckets. Histograms of many steps and nodes are added, and percentiles are
+//! computed from the sum. A bucket spans a quarter of an octave, so results are accurate to an eighth.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

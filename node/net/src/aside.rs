@@ -1,7 +1,7 @@
-//! Work on many bytes, without the requests of others behind it.
+//! Runs work on large buffers without blocking other requests.
 //!
-//! The threads of the doors are few, and whatever writes a large answer holds one for many times as long as a small request
-//! takes in all. The runtime moves the other tasks of such a thread to another meanwhile.
+//! The request runtime has few threads, and writing a large response occupies one for many times the duration of a
+//! whole small request. Meanwhile, the runtime moves that thread's other tasks to another thread.
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 

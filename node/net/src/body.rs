@@ -1,7 +1,7 @@
-//! The body of a request: read within bounds, checked for depth, opened only one level deep.
+//! Request bodies: read within limits, checked for nesting depth, and parsed only one level deep.
 //!
-//! The top-level members stay slices of the text as it was sent, because the signature covers exactly
-//! those bytes. Nothing here interprets a member.
+//! Top-level members remain slices of the original text, because the signature covers exactly those bytes. This module
+//! does not interpret members.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -1,7 +1,7 @@
-//! Where a request really came from: the connection's other end, or what a trusted proxy says of it.
+//! Determines the client address of a request: the connection's peer, or the address that a trusted proxy reports.
 //!
-//! `X-Forwarded-For` is believed only of proxies that the configuration names, from the right, one hop each: anything
-//! further left was written by a stranger.
+//! `X-Forwarded-For` is accepted only from configured proxies. It is read from the right, one hop per proxy; entries
+//! further left are untrusted.
 
 use std::net::IpAddr;
 use std::str::FromStr;

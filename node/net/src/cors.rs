@@ -1,9 +1,9 @@
-//! Cross-origin requests: which web pages may call the doors from a browser.
+//! Cross-origin requests (CORS): which web pages may call the endpoints from a browser.
 //!
-//! Two layers: one for the doors of apps, which lets in the pages that the configuration names, and one for the doors of
-//! operators, which lets in the console of other nodes only. Each answers each preflight (OPTIONS on any path) itself, allows
-//! whatever headers a page asks for, and lets pages read the headers that the official clients look at. Cookies are never
-//! allowed across origins: all credentials of the protocol travel in headers and bodies.
+//! There are two layers. The layer for app endpoints allows the configured origins. The layer for operator endpoints
+//! allows only the console of other nodes. Each layer answers every preflight (OPTIONS on any path) itself, allows any
+//! requested headers, and exposes the headers that the official clients read. Cookies are never allowed across origins,
+//! because the protocol sends all credentials in headers and bodies.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ pub const ANY: &str = "*";
 /// How long a browser may remember a preflight; no browser keeps one for longer.
 const PREFLIGHT_LIFE: Duration = Duration::from_secs(7200);
 
-/// The layer of the doors of apps: lets pages of `origins` in, [`ANY`] among them all, and the console of `members`.
+/// The layer for app endpoints. Allows pages from `origins` (all pages if it contains [`ANY`]) and the console of `members`.
 pub fn for_apps(origins: &[String], members: MemberOrigins) -> CorsLayer {
     let origins: Vec<HeaderValue> = origins
         .iter()
@@ -27,7 +27,7 @@ pub fn for_apps(origins: &[String], members: MemberOrigins) -> CorsLayer {
     layer(move |origin| any || origins.contains(origin) || members.contains(origin))
 }
 
-/// The layer of the doors of operators: lets in the console of `members`, whichever of them served it.
+/// The layer for operator endpoints. Allows the console of `members`, whichever of them served it.
 pub fn for_operators(members: MemberOrigins) -> CorsLayer {
     layer(move |origin| members.contains(origin))
 }

@@ -1,4 +1,4 @@
-//! What all doors read from the head of a request: its id, its host, its query, the bounds of its headers.
+//! Request head parsing shared by all endpoints: the request id, host, query string and header limits.
 
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, header};

@@ -1,4 +1,4 @@
-//! `/healthz`, `/readyz` and `/metrics`: what probes, load balancers and Prometheus ask.
+//! `/healthz`, `/readyz` and `/metrics`, for probes, load balancers and Prometheus.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! The HTTP port: CloudBase protocol, public gRPC and health on one listener, HTTP/1.1 and HTTP/2.
+//! The HTTP port: the CloudBase protocol, public gRPC and health checks on one listener, over HTTP/1.1 and HTTP/2.
 //!
-//! Everything a stranger can make grow has a bound here: connections, header bytes, the time that headers
-//! may take, streams of one connection. Bodies and requests in progress are bounded where they are read.
+//! Every resource that an unauthenticated client can consume is limited here: connections, header bytes, the time to
+//! send headers, and streams per connection. Bodies and requests in progress are limited where they are read.
 
 use std::sync::Arc;
 use std::time::Duration;

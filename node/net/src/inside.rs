@@ -1,5 +1,5 @@
-//! Connections that the functions of this node open to their cluster. They never leave the machine's memory for a network, and are served
-//! by the doors of the HTTP port, but for the console and the pages of operators.
+//! Connections from this node's functions to their cluster. Their traffic never leaves the machine. They are served
+//! by the endpoints of the HTTP port, except for the console and the operator endpoints.
 
 use std::fmt;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ pub struct Inside {
 }
 
 impl Inside {
-    /// For a node that clients reach at `host`, a name or address with its port. It serves once it has its doors.
+    /// For a node that clients reach at `host`, a name or address with its port. It serves once it has its routes.
     pub fn new(host: &str) -> Arc<Self> {
         Arc::new(Self {
             host: PublicHost(host.into()),
@@ -32,12 +32,12 @@ impl Inside {
         })
     }
 
-    /// Opens the doors.
+    /// Starts serving the given routes.
     pub fn open(&self, doors: Router) {
         *self.doors.write() = Some(doors);
     }
 
-    /// Closes them, and lets go of everything behind them.
+    /// Stops serving the routes and drops them.
     pub fn close(&self) {
         *self.doors.write() = None;
     }

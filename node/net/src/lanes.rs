@@ -1,8 +1,8 @@
-//! Two lanes on the peer port: Raft and forwarding on one, bulk on the other, each served by a runtime of its own.
+//! Splits the peer port into two lanes, each with its own runtime: one for Raft and forwarding, and one for bulk transfers.
 //!
-//! Raft's runtime has few threads, which must not be busy with the encryption of files when a heartbeat is due. Which lane a
-//! connection is for it says with its first byte: TLS begins with 0x16, and a bulk connection puts [`BULK`] before that. The
-//! byte proves nothing and opens nothing; both lanes are behind the same mutual TLS.
+//! The Raft runtime has few threads, which must not be busy encrypting files when a heartbeat is due. The first byte of
+//! a connection selects its lane: TLS begins with 0x16, and a bulk connection sends [`BULK`] before it. This byte
+//! neither authenticates nor authorizes; both lanes use the same mutual TLS.
 
 use std::io;
 use std::time::Duration;

@@ -1,6 +1,6 @@
-//! Requests with a large body: on threads of their own that make way for others, so that small requests do not wait behind them.
+//! Runs requests with large bodies on separate low-priority threads, so that small requests do not wait behind them.
 //!
-//! Reading a megabyte of JSON takes ten times as long as a small request takes in all.
+//! Parsing a megabyte of JSON takes ten times as long as a whole small request.
 
 use std::future::Future;
 use std::io;

@@ -1,4 +1,4 @@
-//! Every bound of the gateway, in one place.
+//! Limits of the gateway.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! The members of the cluster as browsers name them. The console goes on with another node when the one that served it dies,
-//! so its pages may call every member.
+//! The browser origins of the cluster's members. The console fails over to another node when the node that served it
+//! dies, so its pages may call every member.
 
 use axum::http::HeaderValue;
 use yunbase_base::cluster::map::SharedMap;
@@ -23,7 +23,7 @@ impl MemberOrigins {
 
     /// Whether a page of `origin` was served by a member.
     pub fn contains(&self, origin: &HeaderValue) -> bool {
-        // Nodes of one machine are 127.0.0.1 to each other, and `localhost` to whoever sits at it.
+        // Nodes of one machine are 127.0.0.1 to each other, and `localhost` to a local browser.
         let by_number = |origin: &str| origin.replacen("//localhost:", "//127.0.0.1:", 1);
         let Ok(origin) = origin.to_str().map(by_number) else {
             return false;

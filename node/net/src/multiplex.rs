@@ -1,7 +1,7 @@
-//! Many requests on one stream: the part that the public `Call` stream and the peers' `Open` stream share.
+//! Multiplexes many requests on one stream. Shared by the public `Call` stream and the peers' `Open` stream.
 //!
-//! Answers leave in the order in which they are ready. Whatever is waiting when the transport can take a
-//! frame goes into that frame, so batches grow by themselves exactly when the system is busy.
+//! Responses are sent in order of completion. When the transport can accept a frame, all waiting items go into it, so
+//! batches grow automatically under load.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -78,7 +78,7 @@ where
                 let running = handle(item);
                 let answers = answers.clone();
                 let answering = async move {
-                    // A closed channel means that the caller has gone: nobody to tell.
+                    // A closed channel means that the caller has gone: the response is dropped.
                     let _ = answers.send(running.await).await;
                     drop(permit);
                 };

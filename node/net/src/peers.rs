@@ -24,7 +24,7 @@ pub struct PeerAuth {
 }
 
 impl PeerAuth {
-    /// A door that knows who was removed by `map`.
+    /// Creates an authenticator that uses `map` to recognize removed nodes.
     pub fn new(map: SharedMap) -> Self {
         Self { map }
     }

@@ -1,4 +1,4 @@
-//! Failures behind the doors as gRPC statuses.
+//! Converts internal failures to gRPC statuses.
 
 use tonic::{Code, Status};
 use yunbase_base::call::{Failure, Retry};

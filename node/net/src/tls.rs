@@ -1,10 +1,10 @@
-//! The cluster's own certificate authority and the mutual TLS of the peer port.
+//! The cluster's certificate authority, and mutual TLS on the peer port.
 //!
-//! The first node creates the CA; a node that joins proves the right to do so by the join token, which
-//! also carries the CA certificate, so even the first connection is authenticated. Each node's certificate
-//! names its id and cluster; a client names the node it means, so a certificate of node 3 never
-//! passes for node 2. Certificates do not expire by themselves: a cluster that stops one night years from
-//! now because of a date helps nobody; a node is shut out by removing it from the cluster.
+//! The first node creates the CA. A joining node authenticates with the join token, which also carries the CA
+//! certificate, so even the first connection is authenticated. Each node's certificate contains its id and cluster, and
+//! a client specifies the node that it expects, so the certificate of node 3 is never accepted for node 2. Certificates
+//! do not expire, because an expiry would cause an unexpected outage years later. To revoke a node's access, remove it
+//! from the cluster.
 
 use std::io;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The seam to whoever decides what a caller may watch.
+//! The interface that authorizes watches.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ pub struct Grant {
     pub version: u64,
 }
 
-/// Whether a caller may go on.
+/// Whether a caller may continue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
     /// As before.
@@ -31,7 +31,7 @@ pub enum Standing {
 }
 
 /// Decides what callers may watch. Asked when a watch opens or resumes, and once more when its first answer has been
-/// read; from then on the change log tells what ends it.
+/// read; from then on the change log supplies the changes that end it.
 pub trait Access: Send + Sync + 'static {
     /// What `caller` may read of `collection` by `query`, or a refusal with `COLLECTION_PERMISSION_DENIED`.
     fn admit<'a>(
@@ -53,7 +53,7 @@ pub trait Access: Send + Sync + 'static {
     fn standing<'a>(&'a self, caller: &'a Caller, env: &'a str) -> BoxFuture<'a, Standing>;
 }
 
-/// Administrators see everything as long as their key is in force; end users nothing.
+/// Administrators see everything as long as their key is valid; end users nothing.
 pub struct KeysOnly(pub Arc<dyn KeyDirectory>);
 
 impl Access for KeysOnly {

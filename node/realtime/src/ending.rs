@@ -1,5 +1,5 @@
-//! What ends the watches of end users: the change log tells of new access rules and of sign-ins that were ended, and a
-//! watch gets nothing from there on.
+//! Changes that end the watches of end users: new access rules and ended sessions, as read from the change log. A watch
+//! receives no events after such a change.
 
 use yunbase_base::call::{EndUser, Failure, Retry};
 use yunbase_base::collections::SESSIONS;

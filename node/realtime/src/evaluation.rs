@@ -1,8 +1,8 @@
-//! One query followed through the change log: `(state, change) -> events`, without clock, disk or socket.
+//! Evaluates one query against the change log: `(state, change) -> events`, without a clock, disk or socket.
 //!
-//! A query without limit needs no documents in memory: the images of a change tell whether its document entered,
-//! stayed or left. Its events are therefore the same on every replica, and the number of an event is a function of
-//! where in the log the watch began. That is what makes a watch resumable anywhere.
+//! A query without a limit needs no documents in memory, because the images of a change show whether the document
+//! entered, stayed in or left the result. Its events are therefore identical on every replica, and event numbers are a
+//! function of the log position at which the watch began. This allows a watch to resume on any node.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::window::Window;
 pub(crate) enum Outcome {
     /// The events are all there is to say.
     Done,
-    /// The result must be read anew, see [`Evaluation::refill`]. The step has changed nothing.
+    /// The result must be read again, see [`Evaluation::refill`]. The step has changed nothing.
     Refill,
 }
 
@@ -137,8 +137,8 @@ impl Evaluation {
         Ok(outcome)
     }
 
-    /// Goes on from the result as it is at a later `position`, with the events that lead there. `cause` is the
-    /// change that asked for it.
+    /// Continues from the result as it is at a later `position`, with the events that lead there. `cause` is the change
+    /// that asked for it.
     pub(crate) fn refill(
         &mut self,
         position: Position,

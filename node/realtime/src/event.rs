@@ -1,7 +1,7 @@
-//! Events as clients read them, and one change of the log as what it makes of a document.
+//! Events in the format that clients read, and the effect of one logged change on a document.
 //!
-//! Most of an event's text is the same for everybody who gets it; it is written once and shared. Only the event's
-//! number is each watch's own.
+//! Most of an event's text is the same for all recipients, so it is serialized once and shared. Only the event number
+//! differs between watches.
 
 use std::cell::{OnceCell, RefCell};
 use std::fmt::Write as _;

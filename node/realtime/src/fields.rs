@@ -1,15 +1,15 @@
-//! What an update changed, as paths: `UpdatedFields` and `removedFields` of an event.
+//! Computes the paths that an update changed: an event's `UpdatedFields` and `removedFields`.
 //!
-//! Apps read them to learn what happened; the document itself comes beside them, since names with dots make paths
-//! ambiguous and not every client can apply them. Objects are entered, everything else, arrays included, is set as a
-//! whole.
+//! Apps read them to learn what changed. The full document is sent as well, because field names with dots make paths
+//! ambiguous and not every client can apply them. Objects are compared recursively; all other values, including arrays,
+//! are set as a whole.
 
 use std::collections::HashMap;
 
 use bson::{RawBsonRef, RawDocument};
 use yunbase_base::ejson::{self, Dialect, write_json_string, write_value};
 
-/// More changed paths than this are told as changes of the top-level fields.
+/// More changed paths than this are reported as changes of the top-level fields.
 const PATHS_MAX: usize = 256;
 /// How deep objects are entered; deeper ones are set as a whole.
 const DEPTH_MAX: usize = 32;

@@ -1,7 +1,7 @@
-//! One reader of a group's change log for all watches of the group on this node.
+//! A single reader of a group's change log, shared by all watches of the group on this node.
 //!
-//! Each change is read once, matched once for each different query that it may concern, and told to all watches of
-//! that query. Everything here is blocking work on plain values; [`tasks`](crate::tasks) runs it.
+//! Each change is read once, matched once against each distinct query that it may affect, and delivered to all watches
+//! of that query. This module does only blocking work on plain values; [`tasks`](crate::tasks) runs it.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::query::{QueryKey, WatchQuery};
 use crate::registry::Registry;
 use crate::source::ChangeSource;
 
-/// Longest that a limited result may take to be read anew: all other watches of the group wait meanwhile.
+/// Longest that a limited result may take to be read again: all other watches of the group wait meanwhile.
 const REFILL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Reads of the change log after which other work gets its turn.
 const READS_MAX: usize = 16;
@@ -37,7 +37,7 @@ struct Shared {
     evaluation: Evaluation,
     key: QueryKey,
     subscribers: Vec<Subscriber>,
-    /// Events of the changes just read, not told yet.
+    /// Events of the changes just read, not delivered yet.
     untold: Vec<Arc<Event>>,
 }
 
@@ -90,7 +90,7 @@ impl Follower {
         }
     }
 
-    /// A watch whose way here fails is told to resume when its subscriber drops.
+    /// If joining fails, dropping the subscriber asks the watch to resume.
     fn join(&mut self, join: Join) {
         let Join {
             mut evaluation,
@@ -191,7 +191,7 @@ impl Follower {
                         tracing::warn!(%error, "failed to read the change log")
                     }
                 }
-                // Their subscribers drop, so all are told to resume.
+                // Their subscribers drop, so all are asked to resume.
                 self.registry = Registry::default();
                 self.by_key.clear();
                 return false;
@@ -252,8 +252,8 @@ impl Follower {
         }
     }
 
-    /// Ends the watches of end users that any of `endings` concerns, before anything of the same read is told: what
-    /// comes behind an ending is not for them, and what came before it they get when they watch anew.
+    /// Ends the watches of end users that any of `endings` concerns, before anything of the same read is delivered:
+    /// what comes behind an ending is not for them, and what came before it they get when they watch again.
     fn end(&mut self, endings: &[Ending]) {
         if endings.is_empty() {
             return;

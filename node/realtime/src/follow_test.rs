@@ -1,4 +1,4 @@
-//! Random writes, watched: whoever applies the events has the documents that the query has.
+//! Randomized tests: after random writes, a client that applies the events has the same documents as the query returns.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -418,7 +418,7 @@ fn a_long_absence_is_made_up_in_pages() {
 }
 
 /// Of two watches of the same query, the end user's ends at the change that takes its right away and gets nothing
-/// behind it, wherever in its opening that change comes; the administrator's goes on.
+/// behind it, wherever in its opening that change comes; the administrator's continues.
 #[test]
 fn watches_of_end_users_end_where_the_log_says_so() {
     let ann = Arc::new(EndUser {

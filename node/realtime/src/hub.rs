@@ -1,4 +1,4 @@
-//! Opens and resumes watches: from an admitted request to a first answer and a place at the change log.
+//! Opens and resumes watches: turns an authorized request into an initial response and a position in the change log.
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
@@ -70,7 +70,7 @@ pub(super) struct FirstResult<T> {
     pub(super) evaluation: Evaluation,
     began: Position,
     count: usize,
-    /// What the client is told of it.
+    /// The result in the form that is sent to the client.
     pub(super) told: T,
 }
 
@@ -158,7 +158,7 @@ impl Hub {
     /// Resumes a watch that this node or another one opened.
     ///
     /// A query without limit gets exactly the events that it missed. One with a limit, and one whose beginning the
-    /// change log no longer holds, gets its whole result anew as one step, which replaces the client's documents.
+    /// change log no longer holds, gets its whole result again as one step, which replaces the client's documents.
     pub(crate) async fn resume(
         &self,
         opening: Opening,
@@ -337,7 +337,7 @@ impl Hub {
         self.tasks(group, source).join(join).await;
     }
 
-    /// Reads the result of a query as of now; `tell` makes of its documents what the client is told.
+    /// Reads the result of a query as of now; `tell` converts its documents to the form that is sent to the client.
     pub(super) async fn first_result<T: Send + 'static>(
         &self,
         source: &Arc<dyn ChangeSource>,
@@ -389,7 +389,7 @@ fn read_first<T>(
     })
 }
 
-/// The events that tell a first result, all of them under one number.
+/// The events that deliver a first result, all of them under one number.
 fn event_list(documents: &[RawDocumentBuf], number: u64) -> Result<String, Failure> {
     let mut list = String::new();
     for document in documents {

@@ -88,7 +88,7 @@ impl Realtime {
         self.0.counters.clone()
     }
 
-    /// Watches a query for `caller`, an administrator that its door has let in, at the pace of whoever reads.
+    /// Watches a query for `caller`, an administrator that the endpoint has authenticated, at the pace of the reader.
     pub async fn stream(
         &self,
         caller: &Caller,
@@ -113,7 +113,7 @@ pub struct Tickets {
 }
 
 impl Tickets {
-    /// Tickets under `seal`, in force for as long as `limits` say.
+    /// Creates tickets that are signed by the given signer and valid for the time set in `limits`.
     pub fn new(seal: yunbase_base::signed_token::TokenSigner, limits: &limits::Limits) -> Self {
         Self {
             seal,

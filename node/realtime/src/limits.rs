@@ -1,4 +1,4 @@
-//! Every bound of realtime, in one place.
+//! Limits of realtime watches.
 
 use std::time::Duration;
 

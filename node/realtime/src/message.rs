@@ -1,4 +1,4 @@
-//! The messages of the socket: JSON text in, JSON text out.
+//! Incoming and outgoing WebSocket messages, as JSON text.
 
 use bson::{RawDocumentBuf, rawdoc};
 use serde::Deserialize;

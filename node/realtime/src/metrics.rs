@@ -1,4 +1,4 @@
-//! What realtime counts, for the metrics page.
+//! Realtime counters for the metrics page.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 

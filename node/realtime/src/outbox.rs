@@ -1,8 +1,8 @@
-//! What waits to be sent on one socket, in order and within bounds.
+//! The ordered, bounded send queue of one socket.
 //!
-//! Answers and events share one queue, so that an answer never overtakes the events it speaks of. A watch whose
-//! events are more than may wait loses them all and is told to resume, which reads them from the change log again:
-//! slow clients cost no memory and miss nothing.
+//! Responses and events share one queue, so a response never overtakes the events that it refers to. If a watch exceeds
+//! its queue limit, its events are dropped and it is asked to resume, which reads them from the change log again. Slow
+//! clients therefore use no extra memory and miss no events.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::limits::Limits;
 use crate::metrics::Counters;
 use crate::{event, message};
 
-/// A watch of a socket, as the socket and whoever feeds it share it.
+/// The state of a watch, shared by its socket and the task that feeds it.
 #[derive(Debug)]
 pub(crate) struct Watch {
     /// The client's name for it.
@@ -27,7 +27,7 @@ pub(crate) struct Watch {
     last_event: AtomicU64,
     /// Events that wait to be sent.
     waiting: AtomicUsize,
-    /// The client closed it, or opened it anew.
+    /// The client closed it, or reopened it.
     closed: AtomicBool,
 }
 
@@ -132,8 +132,8 @@ impl Outbox {
         fits
     }
 
-    /// Queues events of a watch, whose numbers follow those of its last ones. `false`: the watch has lost them and
-    /// was told to resume; it gets no more.
+    /// Queues events of a watch, whose numbers follow those of its last ones. `false`: the watch has lost them and was
+    /// asked to resume; it gets no more.
     pub(crate) fn events(&self, watch: &Arc<Watch>, texts: &Texts) -> bool {
         let mut queue = self.queue.lock();
         if queue.close.is_some() || watch.is_closed() {
@@ -165,7 +165,7 @@ impl Outbox {
         fits
     }
 
-    /// Tells a watch that it must resume: whoever fed it has ended.
+    /// Asks a watch to resume, because the task that fed it has ended.
     pub(crate) fn resume(&self, watch: &Arc<Watch>) {
         {
             let mut queue = self.queue.lock();
@@ -309,7 +309,7 @@ fn append_all(list: &mut String, first: u64, texts: &Texts, last: &mut u64) {
     }
 }
 
-/// Whoever feeds a watch holds one of these. Dropping it without [`Subscriber::end`] tells the watch to resume, so
+/// The task that feeds a watch holds one of these. Dropping it without [`Subscriber::end`] asks the watch to resume, so
 /// that no failure anywhere leaves a watch waiting in silence.
 #[derive(Debug)]
 pub(crate) struct Subscriber {

@@ -1,4 +1,4 @@
-//! What a watch watches: a query on one collection, as it came and as it is evaluated.
+//! The query of a watch, on one collection, in its original and its evaluated form.
 
 use bson::{RawDocument, RawDocumentBuf};
 use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
@@ -125,8 +125,8 @@ impl Compiled {
         Ok(place)
     }
 
-    /// A path and the encoded value that every match has there, by which changes can be told apart without
-    /// matching. `_id` before others, since it is the most selective.
+    /// A path and the encoded value that every match has there, by which changes can be filtered without matching.
+    /// `_id` before others, since it is the most selective.
     pub(crate) fn anchor(&self) -> Option<(String, Vec<u8>)> {
         use bson::RawBsonRef as B;
         let mut plain = self.filter.equalities().into_iter().filter(|(_, value)| {

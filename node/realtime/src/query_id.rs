@@ -1,4 +1,4 @@
-//! Query ids: a watch's query and where in the change log it began, for any node to take up.
+//! Query ids. An id encodes a watch's query and its starting position in the change log, so that any node can resume it.
 
 use bincode::Options as _;
 use bson::RawDocumentBuf;

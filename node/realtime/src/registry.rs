@@ -1,7 +1,7 @@
-//! Queries by what can concern them, so that a change meets few of many.
+//! An index of queries, so that each change is matched against only a few of them.
 //!
-//! They lie by environment and collection; those that fix a field to a value, such as a room of a chat or an `_id`,
-//! lie by that value, and only the others are matched against every change of the collection.
+//! Queries are indexed by environment and collection. Queries that require a field to equal a value, such as a chat room or
+//! an `_id`, are also indexed by that value. Only the remaining queries are matched against every change in the collection.
 
 use std::collections::HashMap;
 

@@ -1,7 +1,7 @@
-//! Resuming watches: reads the change log again from where each began and counts its events.
+//! Resumes watches by rereading the change log from the start of each watch and counting its events.
 //!
-//! Whoever asks while a pass is under way is served by the next one, so a thousand watches that come from a dead node
-//! cost a pass or two over the log, not a thousand.
+//! Requests that arrive during a pass are served by the next one, so a thousand watches from a failed node cost one or
+//! two passes over the log instead of a thousand.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -140,7 +140,7 @@ fn take_in(
     }
 }
 
-/// Those that began before `oldest` cannot resume. Returns where the others go on.
+/// Those that began before `oldest` cannot resume. Returns where the others continue.
 fn drop_older(registry: &mut Registry<Replaying>, oldest: Position) -> Position {
     let older: Vec<u64> = registry
         .values_mut()
@@ -216,7 +216,7 @@ impl Replaying {
                 }
             })
         };
-        // Whoever asked may have gone.
+        // The requester may have gone.
         let _ = self.answer.send(outcome);
     }
 }

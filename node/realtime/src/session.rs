@@ -1,4 +1,4 @@
-//! What one socket may do and does: logins, watches, and the answers to its messages.
+//! The state and permissions of one socket: its logins, its watches, and the responses to its messages.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ pub(crate) struct Session {
 
 /// The place of a watch, from its request on.
 struct Slot {
-    /// Tells requests for the same name apart.
+    /// Distinguishes requests for the same name.
     turn: u64,
     open: Option<Arc<Watch>>,
     _permit: OwnedSemaphorePermit,
@@ -283,7 +283,7 @@ impl Session {
         let slot = watches.get_mut(watch_id).filter(|slot| slot.turn == turn);
         match (outcome, slot) {
             (Ok(opened), Some(slot)) => slot.open = Some(opened),
-            // It was closed, or asked for anew, or the socket has gone.
+            // It was closed, or requested again, or the socket has gone.
             (Ok(opened), None) => opened.close(),
             (Err(failure), slot) => {
                 if slot.is_some() {

@@ -1,4 +1,5 @@
-//! The WebSocket: reads messages within bounds, writes what waits, ends when either side falls silent.
+//! The WebSocket connection: reads messages within limits, writes queued messages, and closes when either side stops
+//! responding.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The socket as clients use it, over a real connection.
+//! Tests of the WebSocket as clients use it, over a real connection.
 
 use std::sync::Arc;
 use std::time::Duration;

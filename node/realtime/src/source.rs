@@ -1,6 +1,6 @@
-//! Where results and changes of an environment's group come from: this node's replica, where it holds one.
+//! The source of results and changes for an environment's group: this node's replica, if it has one.
 //!
-//! Reading happens on threads for blocking work; only the barrier, which speaks to other nodes, is a future.
+//! Reads run on blocking threads. Only the barrier, which contacts other nodes, is a future.
 
 use std::sync::Arc;
 use std::time::Instant;

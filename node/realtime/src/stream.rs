@@ -1,8 +1,8 @@
-//! A watch that is read at its caller's own pace: behind the gRPC service, for administrators.
+//! A watch that advances at its caller's pace, used by the gRPC service for administrators.
 //!
-//! It reads the change log by itself, and only once its caller has taken what came before. So nothing queues for it, however
-//! slow it is, and what one commit has changed is told together. The price is that each of these watches reads every change of
-//! its group, where the watches of sockets share one reader ([`follow`](crate::follow)): there may be few of them.
+//! It reads the change log itself, and only after the caller has consumed the previous output. Nothing is queued for a slow
+//! caller, and the changes of one commit are delivered together. The cost is that each such watch reads every change of its
+//! group, whereas WebSocket watches share one reader ([`follow`](crate::follow)), so only a few are allowed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -95,7 +95,7 @@ impl Drop for First {
     }
 }
 
-/// The end of a watch that would go on if it were opened anew.
+/// The error that ends a watch that can continue if it is reopened.
 pub fn interrupted(why: &str) -> Failure {
     let message = format!("{why}; reopen the watch");
     Failure::new(ErrorCode::WatchInterrupted, message, Retry::Safe)
@@ -111,7 +111,7 @@ fn too_many() -> Failure {
 }
 
 impl Hub {
-    /// Watches for `caller`, an administrator. Whether that may, its door has checked, and goes on checking.
+    /// Watches for `caller`, an administrator. The endpoint has checked its permission and continues to check it.
     pub(crate) async fn stream(
         &self,
         caller: &Caller,
@@ -231,7 +231,7 @@ struct Reader {
 }
 
 impl Reader {
-    /// Tells what happens until that fails, or nobody listens any more.
+    /// Sends changes until an error occurs or the receiver is dropped.
     async fn run(mut self, threads: &ScanThreads, told: &mpsc::Sender<Result<Vec<Step>, Failure>>) {
         let mut news = self.source.news();
         loop {
@@ -249,7 +249,7 @@ impl Reader {
                 return;
             }
             match outcome {
-                // Where nothing of what is read concerns the query, sending does not tell that the caller has gone.
+                // Where nothing of what is read concerns the query, sending does not detect that the caller has gone.
                 Ok(true) if told.is_closed() => return,
                 Ok(true) => {}
                 Ok(false) => {
@@ -260,7 +260,7 @@ impl Reader {
                     }
                 }
                 Err(failure) => {
-                    // Whoever does not listen any more needs no reason.
+                    // If the receiver is gone, the error is not needed.
                     let _ = told.send(Err(failure)).await;
                     return;
                 }

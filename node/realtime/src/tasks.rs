@@ -1,7 +1,7 @@
-//! The tasks of a group that somebody watches: one follows the change log, one resumes watches.
+//! The two tasks of a watched group: one follows the change log, and one resumes watches.
 //!
-//! They are started with the first watch of the group and run until the node stops; without watches they sleep. Their
-//! work runs on threads for blocking work, and should it panic, the watches concerned are told to resume.
+//! They start with the group's first watch, run until the node stops, and sleep while there are no watches. Their work
+//! runs on blocking threads. If it panics, the affected watches are asked to resume.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::limits::Limits;
 use crate::replay::{self, Replay};
 use crate::source::ChangeSource;
 
-/// Watches that wait to be taken in; whoever opens one waits while it is full.
+/// Watches that wait to be taken in; opening a watch blocks while the queue is full.
 const JOINS_QUEUED: usize = 256;
 /// Watches taken in between two looks at the log.
 const JOINS_AT_ONCE: usize = 64;
@@ -58,7 +58,7 @@ impl GroupTasks {
         self.joins.is_closed()
     }
 
-    /// Has a watch follow the log. If that fails its subscriber tells it.
+    /// Has a watch follow the log. If that fails its subscriber asks it to resume.
     pub(crate) async fn join(&self, join: Join) {
         let _ = self.joins.send(join).await;
     }

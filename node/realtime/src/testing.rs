@@ -1,4 +1,4 @@
-//! A group in memory for the tests of realtime, and a client that believes what it is told.
+//! Test fixtures: an in-memory group, and a client that applies every event that it receives.
 
 #![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
 
@@ -28,7 +28,7 @@ use crate::query::WatchQuery;
 use crate::source::{ChangeSource, Sources, find_in};
 
 pub const ENV: &str = "env-1";
-/// Key of the seal.
+/// Key of the token signer.
 pub(crate) const SEAL: [u8; 32] = [3; 32];
 pub(crate) const NOW_MS: i64 = 1_700_000_000_000;
 
@@ -208,7 +208,7 @@ impl Sources for OneGroup {
 }
 
 impl Realtime {
-    /// Watches of the data in `bed` for whoever holds one of `keys`.
+    /// Watches of the fixture's data, for callers that hold one of `keys`.
     pub fn over(
         bed: &Arc<Fixture>,
         keys: Arc<dyn KeyDirectory>,

@@ -1,4 +1,4 @@
-//! Tickets: what `auth.wsWebSign` gives out and a socket's `LOGIN` presents, on this node or another.
+//! Tickets, which `auth.wsWebSign` issues and a socket's `LOGIN` presents to any node.
 
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
@@ -47,7 +47,7 @@ pub(crate) fn issue(
     })
 }
 
-/// Who holds a ticket for `env` that is in force at `now_ms`.
+/// The holder of a ticket for `env` that is valid at `now_ms`.
 pub(crate) fn check(
     seal: &TokenSigner,
     env: &str,

@@ -1,7 +1,7 @@
-//! The first documents of a query's result, in order: what a watch with a limit shows, and some behind it.
+//! The first documents of a query's result, in order: those that a watch with a limit shows, plus a reserve.
 //!
-//! What it knows is a prefix of all matches. As long as that prefix is longer than the limit, each change gives the
-//! new result without a query; when it gets too short the caller must read the result anew.
+//! The window is a prefix of all matches. While it is longer than the limit, the new result after each change is
+//! computed without a query. When it becomes too short, the caller must read the result again.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -194,7 +194,8 @@ impl Window {
         }
     }
 
-    /// Takes the place of `old` and tells what that changes. `cause` is a change since `old`, where one is known.
+    /// Takes the place of `old` and appends the resulting events to `events`. `cause` is a change since `old`, where
+    /// one is known.
     pub(crate) fn replace(
         &self,
         old: &Self,

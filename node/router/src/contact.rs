@@ -1,8 +1,9 @@
-//! Whether this node still reaches the majority of a group.
+//! Detects whether this node can still reach a majority of a group.
 //!
-//! Raft does not tell: a follower that is cut off goes on naming its leader, and a leader goes on leading. So the node reads
-//! linearizably, as the readiness check of etcd does, and counts as cut off while that finds no end. It probes only while somebody
-//! wants to know: a cluster at rest pays nothing. Safety is not concerned; a wrong finding sends callers to another node.
+//! Raft does not report this: a partitioned follower still names its leader, and a partitioned leader still acts as
+//! one. The node therefore issues a linearizable read, as etcd's readiness check does, and is considered partitioned
+//! while that read does not complete. It probes only on demand, so an idle cluster has no overhead. Safety does not
+//! depend on the result; a wrong result only sends callers to another node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -59,7 +60,7 @@ impl Contact {
         })
     }
 
-    /// `probe` tells, by the deadline that it is given, whether a majority has answered.
+    /// `probe` returns, by the deadline that it is given, whether a majority has answered.
     fn new<F>(group: GroupId, probe: impl Fn(Instant) -> F + Send + 'static) -> Self
     where
         F: Future<Output = bool> + Send + 'static,

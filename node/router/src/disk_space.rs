@@ -1,10 +1,11 @@
-//! Watches the free space of the data folder, so that the disk is never full: a write of the log that fails for want
-//! of space ends the node.
+//! Monitors free space in the data folder to keep the disk from filling, because a log write that fails for lack of
+//! space stops the node.
 //!
-//! Below the reserve (`disk_reserve_mib`) the node hands its leaderships over and refuses the writes of groups that it
-//! leads all the same, with `RESOURCE_INSUFFICIENT`. It goes on to serve reads, to vote and to follow. Below half of
-//! it, what is in memory may need the rest: it takes no entries from leaders either, and so falls behind. Both end by
-//! themselves when there is space again. A node that starts with so little waits for space, since to recover takes some.
+//! Below the reserve (`disk_reserve_mib`), the node transfers its leaderships and rejects writes to any group that it
+//! still leads with `RESOURCE_INSUFFICIENT`. It continues to serve reads, vote and follow. Below half the reserve, data
+//! still in memory may need the remaining space, so the node also stops accepting entries from leaders and falls
+//! behind. Both states end automatically when space is freed. A node that starts with so little space waits for more,
+//! because recovery needs some.
 
 use std::collections::HashMap;
 use std::io;
@@ -118,7 +119,7 @@ pub async fn wait_for_room(folder: &Path, reserve: Reserve) -> io::Result<u64> {
     }
 }
 
-/// Watches until `stop` says so, and tells `recorder` how much space there is.
+/// Watches until `stop` says so, and reports the free space to `recorder`.
 pub fn run(
     folder: PathBuf,
     reserve: Reserve,

@@ -1,4 +1,4 @@
-//! Forwarding: any node takes any call and hands it to the leader of the call's group.
+//! Forwarding: any node accepts any call and passes it to the leader of the call's group.
 
 mod client;
 pub mod codec;

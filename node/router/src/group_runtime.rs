@@ -1,7 +1,7 @@
-//! One group on this node: carries out calls on its database, through its Raft group.
+//! The runtime of one group on this node: executes calls on its database through its Raft group.
 //!
-//! Reads take a barrier first and then read this node's own replica. Writes are planned here, on the leader,
-//! and proposed as one or more commands; the state machine recognises a command that it has seen before.
+//! Reads wait for a barrier and then read the local replica. Writes are planned here, on the leader, and proposed as
+//! one or more commands. The state machine detects duplicate commands.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -70,8 +70,8 @@ pub struct GroupRuntime {
 }
 
 impl GroupRuntime {
-    /// Puts group and database together; `applied` changes with the database, large queries use `scan_threads` and `spill`, costly ones
-    /// are told to `recorder`, and `now_ms` is what commands are stamped with.
+    /// Puts group and database together; `applied` changes with the database, large queries use `scan_threads` and
+    /// `spill`, costly ones are reported to `recorder`, and `now_ms` is what commands are stamped with.
     pub fn new(
         group: Group,
         database: Arc<Database>,
@@ -341,7 +341,7 @@ impl GroupRuntime {
         }
     }
 
-    /// Tells of a write that had to look for its documents, in case that was costly.
+    /// Records a write that had to look for its documents, in case that was costly.
     fn remember(
         &self,
         plan: Option<&WritePlan>,
@@ -536,7 +536,7 @@ fn too_late(group: GroupId, others: &str) -> Failure {
     )
 }
 
-/// Nothing happened, and reads go on; whether a retry helps is for the operator.
+/// Nothing happened, and reads continue; whether a retry helps is for the operator.
 fn disk_full() -> Failure {
     Failure::new(
         RESOURCE_INSUFFICIENT,

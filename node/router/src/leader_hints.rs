@@ -1,5 +1,5 @@
-//! Whom to ask about a group that does not live on this node: its leader as others named it, else its voters in
-//! turn, until one answers or names the leader.
+//! Chooses the node to contact for a group that is not placed on this node: the leader that other nodes last reported,
+//! or else each voter in turn until one responds or names the leader.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -18,8 +18,8 @@ pub struct LeaderHints {
 impl LeaderHints {
     /// The node to ask about `group` from node `own`, whose replica takes `known` for the leader.
     ///
-    /// A member waits for the election when it knows none. A replica that the group has moved away from is asked, but not
-    /// believed: nobody tells it of later leaders, so it would name the one that it last heard of for ever.
+    /// A member waits for the election when it knows none. A replica that the group has moved away from is consulted
+    /// but not trusted: it does not learn of later leaders, so it would name the last one that it knew forever.
     pub fn whom_to_ask(
         &self,
         group: GroupId,

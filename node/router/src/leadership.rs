@@ -1,4 +1,4 @@
-//! The router's answers to background jobs: which groups this node leads, and their change logs.
+//! The router's interface for background jobs: the groups that this node leads, and their change logs.
 
 use tokio::sync::watch;
 use yunbase_base::leadership::{GroupLog, Lead, Led};
@@ -51,7 +51,7 @@ impl GroupLog for GroupRuntime {
     ) -> Result<Changes, ChangesError> {
         let mut found = self.database().changes(after, count_max, bytes_max)?;
         if mutant::has("skip-change") {
-            // By their place in the log, so that whoever reads again misses the same ones.
+            // Chosen by log position, so that a second read misses the same changes.
             found
                 .changes
                 .retain(|(at, _)| !at.log_index.is_multiple_of(8));

@@ -147,7 +147,7 @@ impl Router {
 
     /// Carries out a call, wherever in the cluster that happens.
     pub(crate) async fn run(&self, call: Call) -> Result<OpReply, Failure> {
-        // Here and not at each door, so that no door can forget it.
+        // Checked here rather than in each handler, so that no handler can omit it.
         check_collection(&call.caller, &call.op)?;
         check_environment(&call.caller, &call.env)?;
         append_only::check(&call.env, &call.op, now_ms())?;
@@ -350,7 +350,7 @@ impl Router {
         }
     }
 
-    /// Asks whoever leads the group for something that changes nothing, until the deadline.
+    /// Sends a read-only request to the leader of the group, retrying until the deadline.
     pub(crate) async fn ask_leader(
         &self,
         group: GroupId,

@@ -1,5 +1,5 @@
-//! What leaders do in the background: build indexes and remove expired documents, step by step. And what every
-//! node watches: that its groups live.
+//! Background maintenance. Leaders build indexes and remove expired documents incrementally, and every node monitors
+//! its groups for failure.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ const BUILD_TURN: Duration = Duration::from_millis(500);
 /// Steps of one build that are under way at once: while one is applied, the next is replicated.
 const BUILD_STEPS: usize = 2;
 
-/// Runs until `stop` says so; reports a group that cannot go on through `failed`.
+/// Runs until `stop` says so; reports a group that cannot continue through `failed`.
 pub fn run(
     router: Arc<Router>,
     failed: watch::Sender<Option<String>>,
@@ -61,7 +61,7 @@ pub fn run(
     })
 }
 
-/// Reports a log that cannot go on through `failed`, at once.
+/// Reports a log that cannot continue through `failed`, at once.
 pub async fn watch_log(log: LogEngine, failed: watch::Sender<Option<String>>) {
     let error = log.failed().await;
     failed.send_replace(Some(error.to_string()));

@@ -1,4 +1,4 @@
-//! What the failure of an attempt says about the call as a whole.
+//! Derives the outcome of a whole call from the failure of one attempt.
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
@@ -21,11 +21,11 @@ pub(super) fn settle<T>(failure: Failure) -> Attempt<T> {
 /// The failure of a write of which an earlier attempt may have taken effect, if it is `doubtful`. That this attempt did nothing
 /// must then not read as "nothing happened", neither by the advice nor by the code, which is all that the official clients go by.
 pub(super) fn doubt(failure: Failure, doubtful: bool) -> Failure {
-    // What is final is the outcome of the write itself: who repeats it under its name is told the first one.
+    // A final failure is the outcome of the write itself: a retry under the same name returns the first outcome.
     if !doubtful || failure.retry != Retry::Safe {
         return failure;
     }
-    // Whoever compiles the rules goes by this code, and carries on under the same name.
+    // The code that compiles the rules depends on this error code, and retries under the same name.
     if failure.code == ErrorCode::AccessChanged {
         return Failure {
             retry: Retry::SameSequence,

@@ -1,12 +1,11 @@
-//! The node's own exactly-once sessions: one a group, opened through the group's log.
+//! The node's own exactly-once sessions: one per group, opened through the group's log.
 //!
-//! Calls that bring no session of their own (the CloudBase clients know none) get a sequence from here, so
-//! the node may retry them through elections and broken connections without acting twice.
+//! Calls without a session (CloudBase clients have none) get a sequence number here, so the node can retry them across
+//! elections and broken connections without applying them twice.
 //!
-//! Each of the session's `window` slots is used by one call at a time: a slot's sequences are congruent to it
-//! modulo the window, which is how the state machine finds the slot again. A call that was given up may still
-//! be applied late; by then either its slot has not been used again, or the state machine finds it out of
-//! date and refuses it.
+//! Each of a session's `window` slots is used by one call at a time. A slot's sequence numbers are congruent to its
+//! index modulo the window, which is how the state machine identifies the slot. An abandoned call may still be applied
+//! late. By then, either its slot has not been reused, or the state machine rejects the call as outdated.
 
 use std::collections::HashMap;
 use std::future::Future;

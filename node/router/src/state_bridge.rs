@@ -1,7 +1,7 @@
-//! The small bridge between a Raft group and the database that it replicates.
+//! Connects a Raft group to the database that it replicates.
 //!
-//! It also tells the node that the group has applied something, which is how the cluster map and, later,
-//! every consumer of the change log learn that there is news.
+//! It also notifies the node when the group has applied a change. This is how the cluster map and the consumers of the
+//! change log learn of updates.
 
 use std::io;
 use std::path::Path;

@@ -1,6 +1,6 @@
-//! Transactions: their operations read through the router and write to the transaction's working set (`inside`), held to
-//! the access rules where the transaction is an end user's (`held`); their commit is one write. A request for a
-//! transaction that lives on another node is passed on.
+//! Executes transactions. Operations read through the router and write to the transaction's working set (`inside`),
+//! subject to the access rules for end users (`held`). The commit is a single write. A request for a transaction on
+//! another node is forwarded to that node.
 
 mod held;
 mod inside;
@@ -161,7 +161,7 @@ fn own(call: &TransactionCall, op: Op) -> Call {
     }
 }
 
-/// What must be there when an end user commits: whoever ends a session removes its document.
+/// The document that must exist when an end user commits: ending a session removes its document.
 fn signed_in(user: &EndUser) -> Result<RequiredDocument, Failure> {
     let raw = |document: bson::Document| {
         RawDocumentBuf::try_from(&document)

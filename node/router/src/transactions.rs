@@ -1,18 +1,18 @@
-//! Open transactions: what each has read and written so far, on the node where it began.
+//! Open transactions: their reads and writes so far, kept on the node where they began.
 //!
-//! A transaction reads through the ordinary, linearizable read path, keeps its writes to itself, and ends in one command
-//! that the group's state machine carries out only if everything that was read is still so
-//! ([`yunbase_docdb_core::transaction`]). Nothing is locked: others neither wait for a transaction nor notice it before its
-//! commit. Its state lives on one node, whatever leads the group; the id names the node, and every other one passes
-//! requests on. When that node is gone, the transaction is, and nothing of it has happened.
+//! A transaction reads through the normal linearizable read path and buffers its writes. It commits as one command, which
+//! the group's state machine applies only if everything that was read is unchanged ([`yunbase_docdb_core::transaction`]). No
+//! locks are taken, so other requests neither wait for a transaction nor see it before its commit. Its state is on one node,
+//! regardless of which node leads the group. The transaction id identifies that node, and other nodes forward requests to
+//! it. If that node fails, the transaction is lost and has no effect.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `working_set` | what a transaction has read and written: a pure overlay over documents |
-//! | `registry`, `memory` | the open ones, their limits and their end |
+//! | `working_set` | a transaction's reads and writes, as a pure overlay over documents |
+//! | `registry`, `memory` | the open transactions, their limits and their termination |
 //!
-//! An end user's transaction is held to the access rules step by step, in its own view; its commit takes effect only
-//! while these rules are in force and the user is still signed in.
+//! Each step of an end user's transaction is checked against the access rules in the transaction's own view. The commit
+//! succeeds only if those rules are unchanged and the user is still signed in.
 
 mod memory;
 mod registry;
@@ -28,7 +28,7 @@ use yunbase_base::error_code::ErrorCode;
 pub const CONFLICT: &str = ErrorCode::DatabaseTransactionConflict.as_str();
 /// There is no such transaction, or no longer.
 pub const NOT_EXIST: &str = ErrorCode::DatabaseTransactionNotExist.as_str();
-/// The transaction cannot go on.
+/// The transaction cannot continue.
 pub const FAIL: &str = ErrorCode::DatabaseTransactionFail.as_str();
 
 pub(crate) fn unknown() -> Failure {

@@ -1,5 +1,5 @@
-//! Calls of end users: their operations are held to the rules in force, and again when the rules change under
-//! them. What is refused is remembered for whoever asks why.
+//! Calls of end users. Their operations are checked against the current rules, and checked again if the rules change
+//! during the call. Denials are recorded for diagnosis.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -64,7 +64,7 @@ impl Router {
         Err(changed_too_often())
     }
 
-    /// Writes for whoever calls. The exactly-once name stays the same when a user's operation has to be compiled
+    /// Writes on behalf of any caller. The exactly-once name stays the same when a user's operation has to be compiled
     /// again: some steps of it may be done.
     pub(super) async fn write_held(
         &self,

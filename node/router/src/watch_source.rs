@@ -26,7 +26,7 @@ use crate::{Router, RouterHandle};
 
 /// Pause between looks for news.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Longest wait for a leader's changes; then the watches resume, which waits anew.
+/// Longest wait for a leader's changes; then the watches resume, which starts a new wait.
 const CHANGES_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A replica on this node.

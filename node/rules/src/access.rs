@@ -1,9 +1,9 @@
-//! A collection's access document: the mode, and for CUSTOM the rules.
+//! A collection's access document: the mode and, for CUSTOM, the rules.
 //!
-//! `{mode: "READONLY" | "PRIVATE" | "ADMINWRITE" | "ADMINONLY"}` or
-//! `{mode: "CUSTOM", rule: {read, write, create, update, delete}}`, each a boolean or an expression; `write` stands
-//! for those of `create`, `update`, `delete` that are missing, and what is missing altogether is false. No document
-//! means PRIVATE.
+//! The format is `{mode: "READONLY" | "PRIVATE" | "ADMINWRITE" | "ADMINONLY"}` or
+//! `{mode: "CUSTOM", rule: {read, write, create, update, delete}}`, where each rule is a boolean or an expression.
+//! `write` is the default for `create`, `update` and `delete`, and a rule that is still missing is false. A collection
+//! without an access document is PRIVATE.
 
 use bson::{Bson, Document, RawDocument};
 
@@ -58,7 +58,7 @@ pub enum Permission<'a> {
     Owner,
     /// No end user.
     Nobody,
-    /// Whoever and whatever fulfils it.
+    /// Any caller and document that satisfy the expression.
     When(&'a Expression),
 }
 

@@ -1,4 +1,4 @@
-//! A rule expression as a tree, each part with its place in the source.
+//! The syntax tree of a rule expression. Each node records its position in the source.
 
 use std::fmt;
 use std::sync::Arc;

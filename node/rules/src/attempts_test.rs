@@ -1,4 +1,4 @@
-//! What somebody would try who wants more than the rules give.
+//! Tests of attempts to gain more access than the rules grant.
 
 use bson::{Document, bson, doc};
 use futures::executor::block_on;
@@ -63,7 +63,7 @@ fn operators_in_values_reach_nothing_more() {
     }
 }
 
-/// A condition that fails on a document must not tell of documents that the user cannot see.
+/// A condition that fails on a document must not reveal documents that the user cannot see.
 #[test]
 fn errors_do_not_tell_of_documents_out_of_sight() {
     let world = mine_and_yours(&doc! { "mode": "PRIVATE" });
@@ -74,7 +74,7 @@ fn errors_do_not_tell_of_documents_out_of_sight() {
     assert!(world.run(find("c", probe)).is_err());
 }
 
-/// Under CUSTOM rules a refusal tells that a document exists, but only to who names it, and nothing of its fields.
+/// Under CUSTOM rules a refusal reveals that a document exists, but only to a user who names it, and nothing of its fields.
 #[test]
 fn refusals_do_not_tell_of_fields() {
     let world = mine_and_yours(&doc! { "mode": "CUSTOM", "rule": { "read": OWN, "write": OWN } });
@@ -437,7 +437,7 @@ fn rules_are_in_force_with_their_commit() {
     for op in ops {
         assert_eq!(code(world.run_as(&me, op)), DENIED);
     }
-    // A collection of the same name that is made anew is another one, although its rules are the default again.
+    // A collection of the same name that is recreated is another one, although its rules are the default again.
     world.set_access("c", &doc! {});
     let compiled = world.guarded(&me, find("c", doc! {})).expect("allowed");
     world
@@ -611,7 +611,7 @@ fn a_join_with_a_closed_collection_is_refused_in_every_form() {
             );
         }
     }
-    // What the join would tell by failing on a document out of sight.
+    // What the join would reveal by failing on a document out of sight.
     let probe = doc! { "$lookup": { "from": "mine", "as": "x", "pipeline": [{ "$match": { "$expr": { "$cond": [
         { "$eq": ["$secret", "pear"] }, { "$divide": [1, 0] }, true,
     ] } } }] } };
@@ -625,7 +625,7 @@ fn a_join_with_a_closed_collection_is_refused_in_every_form() {
     world.set_access("open", &doc! { "mode": "ADMINONLY" });
     assert_eq!(code(world.run(guarded)), "ACCESS_CHANGED");
     assert_eq!(code(world.run_as(&me, aggregate(join))), DENIED);
-    // The database joins nothing that it was not told of.
+    // The database joins only the collections that the guard lists.
     let Ok(Op::Guarded { guard, .. }) = world.guarded(&me, aggregate(&[])) else {
         panic!("guarded")
     };

@@ -1,5 +1,5 @@
-//! Compiled rules of collections by the version of their access document. A version never stands for two
-//! documents, so an entry is right for ever; what is no longer in use falls out.
+//! Caches the compiled rules of collections by the version of their access document. A version identifies exactly one
+//! document, so entries never become stale. Unused entries are evicted.
 
 use std::sync::Arc;
 

@@ -1,8 +1,7 @@
-//! What is left of a rule once everything about the caller is known: a condition on documents, and that
-//! condition as a filter of the database.
+//! The condition on documents that remains after a rule is evaluated for a caller, and its translation to a database filter.
 //!
-//! Comparisons of rules are stricter than those of queries: they never look into arrays, so that an array with
-//! one harmless element cannot pass for a value. `in` is the way to ask for an element.
+//! Comparisons in rules are stricter than in queries. They never match array elements, so an array with one harmless
+//! element cannot pass for a value. Use `in` to test for an element.
 
 use bson::{Bson, Document, doc};
 

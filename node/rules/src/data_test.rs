@@ -1,4 +1,4 @@
-//! `request.data`: all that a write brings, however it brings it.
+//! Tests that `request.data` contains all the data of a write, in whatever form it is supplied.
 
 use bson::doc;
 

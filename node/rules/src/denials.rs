@@ -1,5 +1,4 @@
-//! The last refusals by rules on this node, for whoever wonders why an app does not work. Bounded; holds nothing
-//! of any document.
+//! Recent rule denials on this node, for debugging apps. The list is bounded and contains no document data.
 
 use std::collections::VecDeque;
 
@@ -22,7 +21,7 @@ pub struct Denial {
     pub operation: &'static str,
     /// The user's id.
     pub uid: String,
-    /// Why, as the caller was told.
+    /// The reason, as returned to the caller.
     pub reason: String,
 }
 

@@ -1,8 +1,8 @@
-//! The one place where rules meet requests: turns an operation of an end user into one that the database holds
-//! to the rules, or refuses it.
+//! The single point where rules are applied to requests. It converts an end user's operation into a guarded operation
+//! that the database checks against the rules, or rejects it.
 //!
-//! The result carries the version of the rules it was made under, and the database refuses it when they are no
-//! longer in force. Whatever is not named here is closed to end users.
+//! The result carries the version of the rules that it was built from, and the database rejects it if that version is
+//! no longer current. Operations that are not listed here are denied to end users.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -231,8 +231,8 @@ struct Judge<'a> {
 }
 
 impl<'a> Judge<'a> {
-    /// Puts into `guard` what an action on the matches of `filter` is held to. A query for one `_id` is checked
-    /// against the document, so that a refusal is told; any other sees only what it may.
+    /// Puts into `guard` what an action on the matches of `filter` is held to. A query for one `_id` is checked against
+    /// the document, so that a refusal is reported; any other sees only what it may.
     async fn narrow(
         &mut self,
         action: Action,

@@ -1,7 +1,8 @@
-//! Evaluates a rule for one request: everything that is known becomes a constant, and what remains is a
-//! condition on the document. With the document at hand nothing remains.
+//! Partially evaluates a rule for one request. Known values become constants, and the remainder is a condition on the
+//! document. If the document is supplied, the rule is evaluated completely.
 //!
-//! Pure: documents of `get()` come from the caller, who is told which one is missing and starts again.
+//! Evaluation is pure. The caller supplies the documents for `get()`; if one is missing, evaluation returns which one,
+//! and the caller starts again.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -25,7 +26,7 @@ pub struct DocumentKey {
 /// Documents that rules of a request have read; `None` where there is none.
 pub type Fetched = HashMap<DocumentKey, Option<RawDocumentBuf>>;
 
-/// What a request tells a rule.
+/// The request data that a rule can read.
 #[derive(Clone, Copy)]
 pub struct Scope<'a> {
     /// Who asks.
@@ -128,7 +129,7 @@ pub(super) struct Folder<'a> {
     demands: Vec<Condition>,
     /// Within an odd number of negations.
     is_negated: bool,
-    /// Why something could not be told.
+    /// Why something could not be determined.
     unclear: Option<String>,
 }
 

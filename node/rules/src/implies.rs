@@ -1,8 +1,8 @@
-//! Whether a query asks for nothing but what a rule allows.
+//! Decides whether a query requests only documents that a rule allows.
 //!
-//! Conservative: it understands equalities, ranges, lists and their combination, and says no to whatever it does
-//! not understand. A wrong "no" is a refusal that names the missing condition; a "yes" lets nothing through by
-//! itself, since the rule's condition is added to the query all the same.
+//! The check is conservative. It supports equalities, ranges, lists and their combinations, and returns "no" for
+//! anything else. A false "no" causes a denial that names the missing condition. A "yes" grants nothing by itself,
+//! because the rule's condition is added to the query in any case.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

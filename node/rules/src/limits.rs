@@ -1,4 +1,4 @@
-//! Every bound on access rules, in one place.
+//! Limits of access rules.
 
 /// Longest expression, in bytes.
 pub const EXPRESSION_BYTES_MAX: usize = 8 * 1024;

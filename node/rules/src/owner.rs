@@ -1,4 +1,4 @@
-//! `_openid`, the field that says whose a document is, and `{openid}`, its placeholder in queries.
+//! `_openid`, the field that identifies a document's owner, and `{openid}`, its placeholder in queries.
 
 use bson::{Bson, Document, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{EndUser, Failure, malformed};

@@ -1,7 +1,7 @@
-//! From the text of a rule expression to its tree.
+//! Parses a rule expression into its syntax tree.
 //!
-//! Everything that can be wrong with an expression is refused here, when it is set, with the place and what was
-//! expected there; an expression that was accepted can always be evaluated. Recursion is bounded.
+//! All errors in an expression are reported here, when the rule is set, with the position and what was expected. An
+//! accepted expression can always be evaluated. Recursion depth is limited.
 
 use std::sync::Arc;
 

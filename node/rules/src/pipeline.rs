@@ -1,4 +1,4 @@
-//! Pipelines of end users: their placeholders filled in, and the other collections that they read.
+//! Aggregation pipelines of end users: substitutes their placeholders and finds the other collections that they read.
 
 use std::collections::BTreeSet;
 

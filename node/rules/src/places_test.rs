@@ -1,5 +1,5 @@
-//! End users ask for places and by schemas: what they may not see is neither near nor inside nor of any shape, and
-//! rules follow from such queries as from others.
+//! Tests of geospatial and schema queries by end users. Hidden documents never match them, and they imply rules as
+//! other queries do.
 
 use bson::{Document, doc};
 use yunbase_base::call::Failure;

@@ -1,4 +1,4 @@
-//! The refusals of rules. None holds anything of a document.
+//! Errors for operations that the rules deny. They never contain document data.
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;

@@ -1,4 +1,4 @@
-//! Every operation by every identity under every mode, against a model that knows nothing of filters.
+//! Tests every operation for every identity and mode against a model that does not use filters.
 
 use std::collections::BTreeMap;
 

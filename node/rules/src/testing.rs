@@ -1,4 +1,4 @@
-//! For tests: end users, and a door for them over a database without a cluster.
+//! Test fixtures: end users, and rule enforcement for them over a database without a cluster.
 
 #![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
 

@@ -1,4 +1,4 @@
-//! The words of the rule language.
+//! The tokens of the rule language.
 
 use std::fmt;
 

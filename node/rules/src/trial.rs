@@ -1,7 +1,7 @@
-//! What rules say of given documents, and why: for whoever writes rules.
+//! Evaluates rules on given documents and explains the result, for rule authors.
 //!
-//! The same evaluation as for requests, with the documents at hand instead of a query, so that whatever a query
-//! would have to say is left out of account.
+//! Evaluation is the same as for requests, but uses the supplied documents instead of a query, so requirements on the
+//! query are ignored.
 
 use bson::{Bson, RawDocument, RawDocumentBuf, doc};
 use yunbase_base::call::Failure;
@@ -148,7 +148,7 @@ pub async fn explain(
     let mut parts = Vec::new();
     let mut waiting: Vec<(usize, &Expr)> = vec![(0, &expression.root)];
     while let Some((depth, expr)) = waiting.pop() {
-        // All parts together may take long: whoever has a deadline looks at it here.
+        // All parts together may take long: yield so that a caller can check its deadline.
         tokio::task::yield_now().await;
         let value = evaluated(asker, trial, document, documents, &mut |folder| {
             if expr.is_condition() {

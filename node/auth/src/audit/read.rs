@@ -1,4 +1,4 @@
-//! Pages of a log.
+//! Paginated reads of an audit log.
 
 use bson::{Document, RawDocumentBuf, doc};
 use yunbase_base::audit::limits::{PAGE_DEFAULT, PAGE_MAX};

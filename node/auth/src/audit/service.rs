@@ -1,4 +1,4 @@
-//! The gRPC service `Audit`: reading the logs, and notes of what many requests have done together.
+//! The `Audit` gRPC service: reads the logs and records summaries of operations that span many requests.
 
 use tonic::{Request, Response, Status};
 use yunbase_base::audit::record::{Act, AuditRecord};

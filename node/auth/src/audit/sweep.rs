@@ -1,4 +1,4 @@
-//! Removes entries that are older than the retention: of each log the node that leads its group.
+//! Removes entries older than the retention period. Each log is swept by the leader of its group.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -60,7 +60,7 @@ pub fn run(
 impl Audit {
     /// Removes the entries of `env` that are older than `days`; says how many.
     pub async fn remove_older(&self, env: &str, days: i64) -> Result<u64, Failure> {
-        // Whoever made the log may have died before its index was there.
+        // The node that created the log may have died before its index was created.
         match self.index(env).await {
             Err(failure) if is_missing(&failure) => return Ok(0),
             outcome => outcome?,

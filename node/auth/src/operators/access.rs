@@ -1,4 +1,4 @@
-//! Who asks, as a door has established, and the one question whether it may do what it asks for.
+//! The authenticated caller, and the check of whether it may perform an action.
 
 use std::net::IpAddr;
 use std::sync::Arc;

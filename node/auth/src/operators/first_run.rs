@@ -1,9 +1,10 @@
-//! The first operator of a cluster that has none yet: an owner, made by whoever holds the set-up code.
+//! Creates the first operator of a cluster, an owner, for a caller that presents the setup code.
 //!
-//! The code is drawn once, by the first node that finds no operator, and kept as a hash in the cluster's documents, so that
-//! every node can check it. The node that drew it writes it into its data folder and its log: whoever can read those runs the
-//! cluster anyway. It is needed always, also where the owners of a cluster have used nothing but keys so far. Its document goes
-//! with the commit that makes an operator, whichever way one comes to be, so nobody is first twice.
+//! The code is generated once, by the first node that finds no operator. It is stored as a hash in the cluster's
+//! documents, so every node can verify it. The generating node writes the code to its data folder and its log; anyone
+//! who can read those already controls the cluster. The code is always required, even if the cluster has so far been
+//! administered only with keys. Any commit that creates an operator also removes the code's document, so only one first
+//! operator can be created.
 
 use std::io;
 use std::net::IpAddr;

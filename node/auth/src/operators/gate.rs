@@ -1,5 +1,5 @@
-//! The gate through which every operation on an environment goes that comes by a door: holds operators to their roles,
-//! and writes down what the audit log wants. What keys and end users ask for passes as it is.
+//! Checks every operation on an environment that arrives through an endpoint: enforces operator roles and writes audit
+//! entries. Requests from keys and end users pass through unchanged.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -62,7 +62,7 @@ impl Gate {
 
     /// The refusal of what the caller may not do.
     fn check(&self, action: Action, env: &str) -> Result<(), Failure> {
-        // Whether a key opens the environment, its door has checked with the environment's name.
+        // For a key, the endpoint has already checked access by the environment's name.
         match &self.access {
             Access::Operator(_) => self.access.check(action, Place::Environment(env)),
             Access::Key { .. } | Access::User => Ok(()),
@@ -155,7 +155,7 @@ impl Transact for Gate {
         if let Err(failure) = self.check(action, &call.env) {
             return self.refuse(action, call.env, &call.request_id, failure);
         }
-        // By the step, whatever becomes of the transaction: the log tells who tried what.
+        // Recorded per step, whatever the outcome of the transaction: the log shows who attempted what.
         let act = match &call.step {
             Step::Run(op) => self.act_of(op),
             Step::Commit | Step::Abort => None,

@@ -1,8 +1,8 @@
-//! Sign-in of operators over HTTP with JSON, for scripts: `POST /operators/v1/sign-in`, `/refresh` and `/sign-out`,
-//! `GET /operators/v1/whoami`. The access token then opens `/admin` and `/v1/database` as a bearer token.
+//! Operator sign-in over HTTP with JSON, for scripts: `POST /operators/v1/sign-in`, `/refresh` and `/sign-out`, and
+//! `GET /operators/v1/whoami`. The access token is then accepted as a bearer token on `/admin` and `/v1/database`.
 //!
-//! Errors are `{code, message, requestId}` with a status that fits. No answer may be kept by a cache. Closed to pages of
-//! other origins than the nodes of the cluster, as all pages of operators are.
+//! Errors are `{code, message, requestId}` with a matching HTTP status. Responses must not be cached. As on all
+//! operator endpoints, cross-origin requests are allowed only from the nodes of the cluster.
 
 use std::net::IpAddr;
 use std::sync::Arc;

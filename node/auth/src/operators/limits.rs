@@ -1,4 +1,4 @@
-//! Every lifetime and bound of operators, in one place.
+//! Lifetimes and limits for operators.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ pub struct OperatorLimits {
     pub scans_per_bucket: usize,
     /// Longest name of a browser, in characters.
     pub browser_chars_max: usize,
-    /// How long a browser waits for somebody to confirm before it is told that nobody has.
+    /// How long a browser waits for a confirmation before it receives a response that there is none.
     pub scan_wait: Duration,
     /// Pause between two looks meanwhile.
     pub scan_look_interval: Duration,

@@ -1,4 +1,4 @@
-//! How long the audit logs keep what operators have done, and how it is found there.
+//! Tests of the retention and lookup of operator actions in the audit logs.
 
 use yunbase_base::audit::limits::days_ms;
 use yunbase_base::audit::record::Act;

@@ -1,6 +1,6 @@
-//! Adding, changing and removing operators. Each change and its entry in the audit log are one commit, which holds only
-//! if the operators that it was decided by are still as they were read: so the last owner stays, whoever else removes
-//! owners at the same moment.
+//! Adds, changes and removes operators. Each change and its audit entry form one commit, which succeeds only if the
+//! operator records that the decision was based on are unchanged. The last owner therefore remains even when owners are
+//! removed concurrently.
 
 use bson::doc;
 use yunbase_base::audit::record::{Act, Origin};
@@ -113,7 +113,7 @@ impl Operators {
     ) -> AuthResult<bool> {
         let mut changes = Changes::default();
         changes.add(OPERATORS, &record.name, record)?;
-        // Whoever holds the set-up code makes no first operator behind this one.
+        // Invalidate the setup code, so that it cannot create a first operator after this one.
         changes.remove(OPERATOR_SETUP, SETUP_ID);
         changes.tell(self.audit.entry(origin, act)?);
         Ok(self.store.commit(changes).await?)

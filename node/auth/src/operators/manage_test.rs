@@ -1,4 +1,4 @@
-//! Adding, changing and removing operators, and what the audit log says of it.
+//! Tests of adding, changing and removing operators, and of the resulting audit entries.
 
 use std::sync::Arc;
 

@@ -1,12 +1,12 @@
-//! Sign-in of a browser by a phone that is signed in.
+//! QR code login: signs in a browser from a phone that is already signed in.
 //!
-//! The browser begins a scan and shows its code; a signed-in operator scans that, sees who asks, and confirms; the browser,
-//! which alone knows the scan's secret, takes a sign-in of that operator. Any node carries out any step, since a scan is a
-//! document: the commit that removes it begins the sign-in, so there is one at most, and only while the sign-in that has
-//! confirmed is still in force. It ends no later than that one would.
+//! The browser starts a scan and displays its code. A signed-in operator scans the code, reviews the requester and confirms.
+//! The browser, which alone knows the scan's secret, then obtains a session for that operator. A scan is a document, so any
+//! node can execute any step. The commit that removes the scan creates the session, so a scan yields at most one session,
+//! and only while the confirming session is valid. The new session expires no later than the confirming one.
 //!
-//! Scans have numbered places, some for each bucket of addresses, so that strangers cannot make more of them than there are
-//! places. Code and secret name the place, and are random and kept as hashes.
+//! Scans occupy numbered slots, a fixed number for each bucket of addresses, which limits how many scans unauthenticated
+//! clients can create. The code and the secret both identify the slot; they are random and stored as hashes.
 
 use std::net::IpAddr;
 
@@ -207,7 +207,8 @@ impl Operators {
         }
     }
 
-    /// Begins the sign-in that `session` has confirmed. `None`: something has changed meanwhile, so it has to be looked at anew.
+    /// Begins the sign-in that `session` has confirmed. `None`: something has changed meanwhile, so the scan must be
+    /// read again.
     async fn let_in(
         &self,
         origin: &Origin,
@@ -221,7 +222,7 @@ impl Operators {
         };
         let (confirming, operator) = match in_force.await {
             Ok(found) => found,
-            // Whoever has confirmed could not sign in any more.
+            // The confirming operator can no longer sign in.
             Err(AuthError {
                 reason: Reason::Unauthenticated,
                 ..
@@ -234,7 +235,7 @@ impl Operators {
             ..origin.clone()
         };
         let (mut session, refresh) = self.new_session(&operator.record, &origin.from);
-        // Or whoever gets hold of one sign-in could go on for ever without a password.
+        // Otherwise a stolen session could be extended forever without a password.
         session.ends_at_ms = session.ends_at_ms.min(confirming.record.ends_at_ms);
         session.expires_at_ms = session.expires_at_ms.min(session.ends_at_ms);
         let act = Act::new("operator.sign_in", &name).with("by QR code");

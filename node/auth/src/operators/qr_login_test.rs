@@ -1,4 +1,4 @@
-//! Scans: who gets in by one, and everybody who must not.
+//! Tests of QR code login: successful sign-ins, and attempts that must be rejected.
 
 use std::sync::Arc;
 
@@ -167,7 +167,7 @@ async fn nobody_gets_in_as_somebody_who_could_not_sign_in() {
     here.answered(&phone, &of_root.code, false).await.unwrap();
     there.remove(&origin(), "ann").await.unwrap();
     assert_eq!(name(&here.taken(&of_ann.secret).await), "refused");
-    // Whoever finds a stranger's confirmation ends all sign-ins, and that one with them.
+    // An operator who notices an unauthorized confirmation revokes all sessions, which also cancels it.
     there.revoke(&origin(), "root", None).await.unwrap();
     assert_eq!(name(&here.taken(&of_root.secret).await), "refused");
     assert!(here.sessions("root").await.unwrap().is_empty());

@@ -1,4 +1,4 @@
-//! The documents of operators, in the cluster's own environment.
+//! Operator documents, stored in the cluster's own environment.
 
 use serde::{Deserialize, Serialize};
 use yunbase_base::roles::{Grant, Role};
@@ -85,7 +85,7 @@ pub struct ScanRecord {
     /// Its place: the bucket of the browser's address, and a number within.
     #[serde(rename = "_id")]
     pub id: String,
-    /// Hash of what whoever confirms has scanned.
+    /// Hash of the code that the confirming operator scans.
     #[serde(with = "serde_bytes")]
     pub code_hash: Vec<u8>,
     /// Hash of what only the browser knows.
@@ -107,7 +107,7 @@ pub struct ScanRecord {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ScanAnswer {
-    /// The browser may sign in as the operator of this sign-in, as long as that is in force.
+    /// The browser may sign in as the operator of this sign-in, as long as that sign-in is valid.
     Confirmed(String),
     /// It may not.
     Refused,

@@ -1,4 +1,4 @@
-//! The gRPC service `Operators`, for the command line and the console.
+//! The `Operators` gRPC service, used by the command line and the console.
 
 use std::sync::Arc;
 
@@ -53,7 +53,7 @@ impl OperatorsService {
         Ok(admitted.1)
     }
 
-    /// Lets in whoever is signed in as an operator, whatever its roles.
+    /// Admits any signed-in operator, regardless of roles.
     async fn itself<T>(
         &self,
         request: &Request<T>,
@@ -387,7 +387,7 @@ impl OperatorsRpc for OperatorsService {
             )
             .await?;
         let asked = request.into_inner();
-        // Whoever finds a terminal that is signed in must not be able to keep what it finds.
+        // Access to a signed-in terminal must not be enough to take over the account.
         if itself.is_some() {
             self.operators()
                 .prove_password(&origin, &name, &asked.present_password)

@@ -1,9 +1,8 @@
-//! Sign-ins of operators: a session is a document, and ending it is removing that.
+//! Operator sessions. Each session is a document, and ending the session removes it.
 //!
-//! The access token is proved against the session and the operator's own record, both read linearizably with each
-//! request: a session that was ended, a role that was taken or an operator who was removed is so on every node with the
-//! commit. A refresh token is used once; one that is used again later ends its session, since one of the two who hold it
-//! has stolen it.
+//! Every request verifies the access token against the session and the operator's record, both read linearizably. Ending a
+//! session, revoking a role or removing an operator therefore takes effect on every node at its commit. Refresh tokens are
+//! single-use. Reusing one later ends its session, because one of its two holders must have stolen it.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -21,7 +20,7 @@ use crate::{
     AuthError, AuthResult, Counted, Reason, RefreshToken, equal, hash, keyed, random_bytes,
 };
 
-/// What every access token begins with, so that the doors tell it from other credentials.
+/// The prefix of every access token, which lets endpoints distinguish it from other credentials.
 const ACCESS_PREFIX: &str = "yop_";
 
 /// What a sign-in or a refresh gives.
@@ -275,7 +274,7 @@ impl Operators {
         self.end(origin, act, &operator.session).await.map(drop)
     }
 
-    /// The sign-ins of an operator that are in force, the newest first.
+    /// The valid sessions of an operator, newest first.
     pub async fn sessions(&self, name: &str) -> AuthResult<Vec<OperatorSession>> {
         let now_ms = self.clock.now_unix_ms();
         let operator: Option<Kept<OperatorRecord>> = self.store.kept_one(OPERATORS, name).await?;
@@ -372,7 +371,7 @@ fn identity(operator: OperatorRecord, session: String) -> Operator {
     }
 }
 
-/// What whoever has begun or refreshed a sign-in gets, by the secret of its refresh token.
+/// The result of a sign-in or a refresh, built from the secret of its refresh token.
 pub(super) fn signed_in(
     operator: OperatorRecord,
     session: &OperatorSession,

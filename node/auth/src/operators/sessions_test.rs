@@ -1,4 +1,4 @@
-//! Signing in, tokens, and the ways in which a sign-in ends, on every node.
+//! Tests of sign-in, tokens and the ways a session ends, on every node.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -135,7 +135,7 @@ async fn tokens_end_by_themselves() {
     bed.pass(limits.access_token_ms);
     assert!(!counts(&here, &signed_in).await);
     let began = signed_in.access_until_ms - limits.access_token_ms;
-    // Used every few days it goes on, but not for ever.
+    // A session that is used every few days stays valid, but not forever.
     for _ in 0..4 {
         signed_in = here
             .refresh(&origin(), &signed_in.refresh_token)

@@ -1,5 +1,5 @@
-//! Removes sign-ins and scans of operators that have ended, and old counters of wrong passwords: the node that leads the
-//! cluster's own group does so. Everything that is swept is refused by its own time anyway.
+//! Removes expired operator sessions and scans, and old failed-password counters. Runs on the leader of the cluster's
+//! own group. Expired records are rejected whether or not they have been removed.
 
 use std::sync::Arc;
 use std::time::Duration;

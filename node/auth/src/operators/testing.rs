@@ -1,4 +1,4 @@
-//! Operators over one database, as any number of nodes see them.
+//! Test fixtures: the operators of any number of nodes over one database.
 
 #![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
 
@@ -19,7 +19,7 @@ use crate::testing::auth_node;
 
 pub const PASSWORD: &str = "correct horse battery";
 
-/// Operators as one node of `bed` sees them.
+/// Operators as one node of the test fixture sees them.
 pub fn node(bed: &Arc<Fixture>) -> Arc<Operators> {
     let execute: Arc<dyn Execute> = bed.clone();
     let timeout = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! What users see and change of themselves.
+//! Endpoints that let users read and change their own account.
 
 use serde_json::{Map, Value, json};
 use yunbase_base::call::EndUser;

@@ -1,4 +1,4 @@
-//! WeChat identities: tokens for them, and linking them to a user.
+//! WeChat identities: issuing provider tokens and linking an identity to a user.
 
 use serde_json::{Value, json};
 

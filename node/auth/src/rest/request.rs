@@ -1,4 +1,4 @@
-//! One request of the login door: its method, environment, members and bearer, whatever way they came.
+//! A request to the login endpoints: its method, environment, parameters and bearer token, however they were sent.
 
 use axum::body::Body;
 use axum::extract::Request as HttpRequest;
@@ -62,7 +62,7 @@ impl Request {
         })
     }
 
-    /// The user whose access token came along, with a session in force.
+    /// The user whose access token was sent, if its session is valid.
     pub(super) async fn caller(&self, auth: &Auth) -> AuthResult<std::sync::Arc<EndUser>> {
         let bearer = self
             .bearer

@@ -1,4 +1,4 @@
-//! The login door over HTTP: shapes of answers and errors, whatever way a request comes.
+//! HTTP tests of the login endpoints: response and error formats for each form of request.
 
 use std::sync::Arc;
 

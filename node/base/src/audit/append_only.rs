@@ -1,7 +1,7 @@
-//! Why the log can be believed: nothing but new entries goes in, and nothing but old age takes them out.
+//! Keeps the audit log append-only: new entries can be added, and entries are removed only by age.
 //!
-//! Asked for every operation on its way through the router, the node's own included, so no door and no mistake inside of
-//! the node leads past it.
+//! The router applies this check to every operation, including the node's own, so neither an endpoint nor a bug inside
+//! the node can bypass it.
 
 use bson::{RawBsonRef, RawDocument};
 use yunbase_docdb_core::op::Op;

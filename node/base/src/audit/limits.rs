@@ -1,4 +1,4 @@
-//! Every bound of the audit log, in one place.
+//! Limits of the audit log.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub const PAGE_DEFAULT: u32 = 100;
 pub const PAGE_MAX: u32 = 1000;
 /// How often old entries are removed.
 pub const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
-/// Longest that writing an entry waits after the act that it tells of.
+/// Timeout for writing an entry after the action that it records.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(12);
 /// Longest that removing old entries of one log may take.
 pub const SWEEP_TIMEOUT: Duration = Duration::from_secs(60);

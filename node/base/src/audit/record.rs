@@ -1,6 +1,6 @@
-//! One entry of the audit log: who did what, when, from where, and what came of it.
+//! An audit log entry: the actor, action, time, origin and outcome.
 //!
-//! Entries hold names, never contents, passwords, keys or tokens; every text has a bound.
+//! Entries contain names, never contents, passwords, keys or tokens. Every text has a length limit.
 
 use serde::{Deserialize, Serialize};
 use yunbase_docdb_core::op::{IndexField, IndexSpec};

@@ -1,8 +1,7 @@
-//! What this node knows of the cluster: members, environments and keys, read from its replica of group 0.
+//! This node's view of the cluster: members, environments and keys, read from its replica of group 0.
 //!
-//! The map is replaced as a whole whenever group 0 has applied something, and read without a lock. It may lag
-//! behind the leader of group 0 by the time that a commit takes to arrive; whoever acts on a stale entry is
-//! answered by a node that knows better.
+//! The map is replaced as a whole whenever group 0 applies a change, and is read without a lock. It can lag behind the
+//! leader of group 0 by the replication delay. A request based on a stale entry is answered by a node with newer state.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -35,7 +34,7 @@ pub struct ClusterMap {
     pub signing_keys: HashMap<String, Arc<[PublishedKey]>>,
     /// Keys by their public half.
     pub keys: HashMap<String, KeyRecord>,
-    /// Cluster-wide settings; `None` until the cluster has been founded.
+    /// Cluster-wide settings; `None` until the cluster has been bootstrapped.
     pub settings: Option<SettingsRecord>,
     /// Where each group belongs, by group; computed from the members once, since every call asks.
     pub placements: Vec<Placement>,
@@ -115,12 +114,12 @@ impl ClusterMap {
         }
     }
 
-    /// Where a group belongs; `None` before the cluster has been founded.
+    /// Where a group belongs; `None` before the cluster has been bootstrapped.
     pub fn placement(&self, group: GroupId) -> Option<&Placement> {
         self.placements.get(group.0 as usize)
     }
 
-    /// Whether a group belongs on a node. Before the cluster has been founded everything does.
+    /// Whether a group belongs on a node. Before the cluster has been bootstrapped, everything does.
     pub fn belongs(&self, group: GroupId, node: NodeId) -> bool {
         self.placement(group).is_none_or(|placement| {
             let of = [&placement.voters, &placement.learners, &placement.departing];
@@ -215,7 +214,7 @@ impl SharedMap {
         self.changes.send_modify(|version| *version += 1);
     }
 
-    /// Waits until the map may be read anew; `None` when that was done meanwhile, by one that began after the call.
+    /// Waits until the map may be refreshed. Returns `None` if a refresh that began after this call has completed meanwhile.
     pub async fn begin_refresh(&self) -> Option<tokio::sync::OwnedMutexGuard<()>> {
         let under_way = self.refreshes.begun.load(Ordering::Acquire);
         let alone = self.refreshes.alone.clone().lock_owned().await;

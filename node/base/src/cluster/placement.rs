@@ -1,8 +1,8 @@
-//! Which nodes should hold a replica of which group: a pure function of the members, so that every node
-//! computes the same answer and no placement needs to be stored.
+//! Replica placement: which nodes should hold each group. Placement is a pure function of the members, so every node
+//! computes the same result and nothing needs to be stored.
 //!
-//! Nodes are ranked for each group by weighted rendezvous hashing (Thaler and Ravishankar, 1998): adding a
-//! node moves only the replicas that it takes over. Zones are used up before any is used twice.
+//! Nodes are ranked for each group by weighted rendezvous hashing (Thaler and Ravishankar, 1998), so adding a node
+//! moves only the replicas that it takes over. Every zone is used once before any zone is used twice.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub struct Placement {
     pub voters: BTreeSet<NodeId>,
     /// Replicas that only follow.
     pub learners: BTreeSet<NodeId>,
-    /// Nodes that are leaving: where they have a replica it goes on following, and none is added.
+    /// Nodes that are leaving: their existing replicas continue to follow, and none is added.
     pub departing: BTreeSet<NodeId>,
     /// The voter that should lead, all else being equal.
     pub preferred_leader: Option<NodeId>,
@@ -128,8 +128,8 @@ pub struct Members {
 
 /// Who shall vote, given who votes now.
 ///
-/// Two that vote and stay go on doing so until there is a third, although one alone would be available as often: what
-/// was acknowledged is then on two disks, also while a node is being replaced.
+/// Two voters that stay in the group continue to vote until there is a third, although one alone would be available as
+/// often: what was acknowledged is then on two disks, also while a node is being replaced.
 pub fn voters_to_be(target: &Placement, now: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
     let staying: BTreeSet<NodeId> = target
         .voters

@@ -1,5 +1,5 @@
-//! Rebuilds the cluster map from this node's replica of group 0: whenever that has applied something, and when a caller
-//! needs to know what was acknowledged a moment ago on another node.
+//! Rebuilds the cluster map from this node's replica of group 0. This happens whenever the group applies a change, and
+//! when a caller must see a write that another node has just acknowledged.
 
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ pub fn run(
     })
 }
 
-/// Reads the map anew. Those who ask while it is read share the next reading, which begins after they asked.
+/// Reloads the map. Callers that arrive during a reload share the next one, which begins after their request.
 pub async fn refresh(database: &Arc<Database>, map: &SharedMap) {
     let Some(_alone) = map.begin_refresh().await else {
         return;
@@ -69,7 +69,7 @@ pub(crate) fn load(database: &Database) -> Result<ClusterMap, String> {
                 Ok(other) => {
                     return Err(format!("unexpected reply from the database: {other:?}"));
                 }
-                // Before the founder has created it.
+                // The bootstrapping node has not created it yet.
                 Err(error) if error.code == ErrorCode::CollectionNotExist => return Ok(documents),
                 Err(error) => return Err(error.to_string()),
             }

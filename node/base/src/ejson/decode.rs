@@ -1,7 +1,7 @@
-//! EJSON text to BSON bytes in one pass.
+//! Decodes EJSON text to BSON bytes in one pass.
 //!
-//! Each value is written where it ends up; the type byte before it is filled in afterwards. An
-//! object that turns out to be the notation of a value is overwritten by that value.
+//! Each value is written at its final position, and the preceding type byte is filled in afterwards. An object that
+//! turns out to be the notation of a value is overwritten with that value.
 
 use std::fmt;
 use std::ops::Range;

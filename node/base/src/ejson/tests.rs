@@ -1,4 +1,4 @@
-//! Every wrapper of EJSON in and out, round trips and garbage.
+//! Tests of every EJSON wrapper in both directions, round trips and malformed input.
 
 use bson::spec::BinarySubtype;
 use bson::{Binary, Bson, DateTime, Decimal128, Document, RawDocumentBuf, Regex, Timestamp, doc};

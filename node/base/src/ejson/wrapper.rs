@@ -1,4 +1,4 @@
-//! Objects that are the notation of one value: `{"$numberLong": "5"}`, `{"$date": ...}` and their kind.
+//! Wrapper objects that denote a single value, such as `{"$numberLong": "5"}` and `{"$date": ...}`.
 
 use std::str::FromStr;
 
@@ -42,8 +42,8 @@ impl Scalar {
 
 /// The value that `object` stands for; `None` when it is an object of its own right.
 ///
-/// An object that begins with a notation's name and goes on with other members is refused: it is
-/// neither a value nor an operator. `$regex` is both, so it is a value only on its own or with `$options`.
+/// An object that begins with a notation's name and continues with other members is refused: it is neither a value nor
+/// an operator. `$regex` is both, so it is a value only on its own or with `$options`.
 pub(super) fn resolve(object: &RawDocument, now_unix_ms: i64) -> Result<Option<Scalar>, String> {
     let mut members = object.iter();
     let Some(first) = members.next() else {

@@ -1,4 +1,4 @@
-//! A call of a function as every door makes it: `callFunction`, HTTP, a timer, a change, the command line.
+//! A function call in the form that all sources share: `callFunction`, HTTP, timers, change triggers and the command line.
 
 use std::net::IpAddr;
 use std::time::Instant;
@@ -67,7 +67,7 @@ pub struct FunctionCall {
     pub event: Bytes,
     /// What makes the call.
     pub source: Source,
-    /// Who asks, as the door has established. What a function calls runs for the user that the function runs for.
+    /// The caller, as authenticated by the endpoint. What a function calls runs for the user that the function runs for.
     pub caller: Caller,
     /// Functions that called one another to get here; 0 = none.
     pub depth: u8,
@@ -90,14 +90,15 @@ pub struct FunctionAnswer {
     pub version: i64,
 }
 
-/// Whoever runs functions: this node, or a stand-in in a test.
+/// Runs functions. Implemented by this node, and by fakes in tests.
 pub trait CallFunctions: Send + Sync + 'static {
     /// Runs a function and answers by the deadline. Failures have the codes of the gateway's functions, for example
-    /// `FUNCTION_NOT_FOUND`, `FUNCTION_INVOCATION_FAILED`, `FUNCTION_TIME_LIMIT_EXCEEDED`; doors spell them for their clients.
+    /// `FUNCTION_NOT_FOUND`, `FUNCTION_INVOCATION_FAILED`, `FUNCTION_TIME_LIMIT_EXCEEDED`; endpoints translate them for
+    /// their clients.
     fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>>;
 }
 
-/// What the doors need to have functions called.
+/// The components that endpoints need to call functions.
 #[derive(Clone)]
 pub struct FunctionBackend {
     /// Runs them.

@@ -1,8 +1,9 @@
-//! Keys for the SDK inside of functions: each call has one of its own, which opens its environment for as long as the call may
-//! take.
+//! Keys for the SDK inside functions. Each call has its own key, which grants access to its environment for the maximum
+//! duration of the call.
 //!
-//! Nothing is stored. The public half is a sealed text that says what the key opens and for whom the function runs, the secret half
-//! is derived from it; so every node checks what any other gave out, and a function that calls another takes its user along.
+//! Nothing is stored. The public part is a signed token that states the key's scope and the user that the function runs
+//! for, and the secret is derived from it. Any node can therefore verify a key issued by another, and the user is
+//! propagated when one function calls another.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +11,7 @@ use crate::call::{EndUser, SecretKey};
 use crate::cluster::map::SharedMap;
 use crate::signed_token::{Kind, TokenSigner};
 
-/// Tells these keys from all others.
+/// Distinguishes these keys from all others.
 const PREFIX: &str = "fn-";
 /// Longest public half that is looked at.
 const ID_BYTES_MAX: usize = 2048;
@@ -72,7 +73,7 @@ impl FunctionKeys {
         })
     }
 
-    /// Of another environment's name than the seal: one does not give the other away.
+    /// Derived with a different environment name than the signed token, so that neither reveals the other.
     fn secret(&self, payload: &[u8]) -> Option<String> {
         self.seal
             .key(Kind::FunctionKey, "secret", payload)

@@ -1,4 +1,4 @@
-//! Every bound of cloud functions that is not the runner's, with its reason.
+//! Limits of cloud functions, other than those of the runner, with their reasons.
 
 use std::time::Duration;
 
@@ -100,7 +100,7 @@ pub const POSITION_BYTES: usize = 16 << 20;
 pub const CHANGES_PER_SECOND: u32 = 200;
 /// Changes that it takes at once after a quiet time.
 pub const CHANGES_BURST: u32 = 2000;
-/// How long a trigger that is changed, or led elsewhere, waits for its running calls. Whoever goes on asks for them again.
+/// How long a trigger that is changed, or led elsewhere, waits for its running calls. Its successor repeats those calls.
 pub const DRAIN_TIME: Duration = Duration::from_secs(10);
 /// Functions that a node names in its metrics: each has some twenty lines there. The calls of all others are one function's.
 pub const MEASURED_MAX: usize = 200;

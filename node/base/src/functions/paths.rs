@@ -1,4 +1,4 @@
-//! Which function answers a path: the one with the longest path that the request's begins with.
+//! Maps a request path to a function by longest prefix match.
 
 use bson::doc;
 use serde::{Deserialize, Serialize};

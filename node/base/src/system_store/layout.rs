@@ -1,8 +1,9 @@
-//! What collections of the system are made with, and that they have it.
+//! Defines the layout of system collections and ensures that it is applied.
 //!
-//! A collection is made in several steps, and whoever makes it may die or be cut off between any two. That it exists does not
-//! say that it has its indexes, without which nothing in it would ever expire. So each process looks before its first write to a
-//! collection, and adds what is missing. Every step may be taken again, and by several nodes at once: they want the same.
+//! Creating a collection takes several steps, and the creating node may crash or be partitioned between any two. An
+//! existing collection may therefore lack its indexes, without which its documents would never expire. Each process
+//! checks a collection before its first write to it and adds what is missing. Every step is idempotent, and several
+//! nodes may run it concurrently because they apply the same layout.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +22,8 @@ const EXPIRY_INDEX: &str = "expiry";
 /// Collections that a process remembers as laid out. One that it has forgotten costs another look.
 const LAID_OUT_MAX: u64 = 100_000;
 
-/// How long it does: an environment may have been removed and made anew under its name, by somebody who was cut off.
+/// How long a collection is remembered. An environment may have been removed and recreated under the same name by a
+/// node that was then partitioned.
 const LAID_OUT_LIFE: Duration = Duration::from_secs(3600);
 
 /// What a collection is made with.
@@ -140,7 +142,7 @@ impl SystemStore {
             let known = there.iter().find(|known| known.name == *collection);
             if known.is_none() {
                 self.create(scope, collection).await?;
-                // One that exists without its total gets it from whoever asks for it first.
+                // An existing collection without its total gets it on the first request for it.
                 if let Some(path) = layout.total {
                     self.keep_total(scope, collection, path).await?;
                 }

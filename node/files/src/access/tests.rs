@@ -1,4 +1,4 @@
-//! Who may do what with files, by mode and by rule, over a database without a cluster.
+//! Tests of file permissions by mode and by rule, over a database without a cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

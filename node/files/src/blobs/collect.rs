@@ -1,21 +1,22 @@
-//! Deletes chunks that nothing names any more, and copies that belong elsewhere (`surplus`).
+//! Garbage collection: deletes unreferenced chunks, and copies that belong on other nodes (`surplus`).
 //!
-//! Each node looks after its own store: it takes some of its chunks as candidates, reads every manifest of every environment,
-//! crosses out what is named, and has the rest collected. What may go wrong in between, and what closes it:
+//! Each node collects its own store. It selects some of its chunks as candidates, reads every manifest of every environment,
+//! drops the referenced candidates and collects the rest. The possible races and failures are handled as follows:
 //!
-//! * **A manifest is committed after it was looked for.** Its chunks were stored, or kept, a short time before: the store
-//!   collects nothing that was put less than the grace period before the pass began, nor what an upload has pinned.
-//! * **A manifest names chunks that were there for long**: a copy of a file, parts that become a file, chunks that an
-//!   upload found to be there. Whoever commits one pins all its chunks first, which counts as a put.
-//! * **A file is replaced while somebody downloads it.** What is found for the first time is only remembered (`found`): it is
-//!   deleted when it still has no name as long after as a download may take.
-//! * **A record moves while it is read**: parts become a file, a file is deleted and can be restored. Collections are read in
-//!   the order of such moves, so what has left one is found in the next; and what became a file was pinned.
-//! * **A manifest cannot be read**, or an environment does not answer: the pass ends without collecting anything.
-//! * **A list of chunks is lost**: every node answers, and none has it. Nobody will ever read that part of the file again, so the
-//!   pass goes on without it. Were it to wait, one such file would keep all nodes from collecting anything for ever.
-//! * **An environment is not known here yet**: it is younger than the grace period, or the cluster map is older; a map that is
-//!   that old belongs to a node that is cut off, which cannot read manifests either.
+//! * **A manifest is committed after the scan for it.** Its chunks were stored or pinned shortly before. The store never
+//!   collects a chunk that was put less than the grace period before the pass began, or one that an upload has pinned.
+//! * **A new manifest references old chunks**, as with a file copy, a completed multipart upload, or chunks that an
+//!   upload found already stored. The writer pins all the chunks before the commit, which counts as a put.
+//! * **A file is replaced during a download.** A chunk that is found unreferenced for the first time is only recorded
+//!   (`found`). It is deleted if it is still unreferenced after the maximum download time.
+//! * **A record moves during the scan**: parts become a file, or a file is deleted and remains restorable. Collections
+//!   are read in the order of such moves, so a record that has left one is found in the next. Chunks that became a file
+//!   were also pinned.
+//! * **A manifest cannot be read**, or an environment does not respond. The pass ends without collecting anything.
+//! * **A chunk list is lost**: every node responds, and none has it. That part of the file can never be read again, so
+//!   the pass continues without it. Otherwise one such file would block collection on all nodes forever.
+//! * **An environment is not yet known on this node.** Either the environment is younger than the grace period, or the
+//!   cluster map is older than that. Only a partitioned node has such an old map, and it cannot read manifests either.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -40,7 +41,7 @@ use crate::manifests::Manifests;
 const STEP: usize = 4096;
 /// Pause of the first pass after the start: pins from before it must have ended.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
-/// Whoever sets a shorter grace period wants to see chunks go, as tests do, and has no downloads that take long.
+/// A shorter grace period implies a setup, such as a test, that expects prompt deletion and has no long downloads.
 const GRACE_OF_TESTS: Duration = Duration::from_secs(300);
 
 /// Finds chunks that nothing names.
@@ -76,7 +77,7 @@ struct Wanted {
 }
 
 impl Collector {
-    /// A collector of the chunks of this node, which are kept for `grace` whoever says that nothing names them.
+    /// A collector for this node's chunks. Chunks are kept for `grace` even if they are reported as unreferenced.
     pub fn new(
         blobs: Blobs,
         manifests: Manifests,
@@ -270,7 +271,7 @@ impl Collector {
             && wanted.surplus_in.as_ref().is_none_or(is_surplus)
     }
 
-    /// Some chunks behind `after`, and where to go on.
+    /// Some chunks after `after`, and the position to continue from.
     async fn candidates(
         &self,
         mut after: Option<ChunkHash>,

@@ -1,5 +1,5 @@
-//! Contents from their chunks, in order, and back. A content of many chunks names them in lists that are chunks themselves, so
-//! whoever makes one or goes through one holds one list at a time, whatever the size of the file.
+//! Converts between content and its ordered chunks. Content with many chunks references them through lists that are
+//! themselves chunks, so a writer or reader holds only one list at a time, whatever the file size.
 
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 
@@ -118,8 +118,8 @@ impl ContentBuilder {
         Ok(Built {
             content,
             bytes: self.bytes,
-            // Sixteen bytes are enough to tell contents apart. S3 tools compare whatever looks like an MD5 with that of the
-            // content; this says what they know from objects in parts: it is none.
+            // Sixteen bytes are enough to distinguish contents. S3 tools compare whatever looks like an MD5 with that
+            // of the content; this says what they know from objects in parts: it is none.
             digest: format!(
                 "{}-1",
                 hex::encode(&self.hasher.finalize().as_bytes()[..16])

@@ -1,18 +1,19 @@
-//! Whether files can do without nodes that are leaving: what audits say of it, and when the next one is due.
+//! Decides from replica checks (audits) whether files still need the nodes that are leaving, and schedules the next check.
 //!
-//! A node that is leaving holds nothing any more as far as the layout goes, so an audit brings what it has to those that stay. It
-//! may go when an audit of each group has found or made every copy. What may go wrong in between, and what closes it:
+//! The layout assigns no chunks to a leaving node, so a check copies its chunks to the remaining nodes. The node may be
+//! removed once a check of each group has found or created every copy. The possible races and failures are handled as
+//! follows:
 //!
-//! * **A manifest is committed behind the place that the audit has reached.** If its upload began when its node knew who is
-//!   leaving, its chunks are durable without them (`spread`). Uploads that began earlier are asked for at the beginning of the
-//!   audit (`uploads`): while any of them goes on, it does not count, and another one follows when they have ended.
-//! * **Only the leaving node has a chunk, and does not answer for a moment.** Then the chunk counts as one that is still to be
-//!   copied. It is given up, as lost, when the node has kept silent for [`SILENCE_MAX`]: it is dead, and a dead node must be
-//!   removable whatever it had.
-//! * **The leader of a group changes.** The new one knows of no audit, and begins one.
+//! * **A manifest is committed at a position that the check has already passed.** If its upload began after its node learned
+//!   of the departure, its chunks are durable without the leaving nodes (`spread`). Older uploads are queried at the start
+//!   of the check (`uploads`). If any is still in progress, the check does not count, and another runs after they finish.
+//! * **Only the leaving node has a chunk, and it is briefly unreachable.** The chunk counts as still to be copied. It
+//!   is declared lost once the node has been unreachable for [`SILENCE_MAX`]: the node is then considered dead, and a
+//!   dead node must be removable whatever it stored.
+//! * **The leader of a group changes.** The new leader has no record of a check and starts one.
 //!
-//! Not closed is a commit that takes effect after its caller has given it up. Its chunks have a copy on another node at least,
-//! and the audit that follows every removal makes the others.
+//! One case is not covered: a commit that takes effect after its caller has abandoned it. Its chunks have at least one
+//! copy on another node, and the check that follows every removal creates the rest.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
@@ -49,7 +50,7 @@ struct Look {
 pub(super) enum Due {
     /// There is nothing to find out at this moment.
     No,
-    /// As soon as no older upload goes on.
+    /// As soon as no older upload is in progress.
     AfterUploads,
     /// At once.
     Now,
@@ -71,7 +72,7 @@ pub(super) fn older_uploads(leaving: &[u64], answers: &Answers) -> u64 {
             let counted = counted.filter(|(leaves, _)| lives(leaves));
             counted.map(|(_, count)| *count).max().unwrap_or(0)
         }
-        // Who knows what goes on there.
+        // The state of that node is unknown.
         None => u64::from(!leaving.contains(node)),
     };
     answers.iter().map(of).sum()

@@ -1,8 +1,9 @@
-//! What a pass of the collection found that nothing names. The next one deletes what still nothing names.
+//! The unreferenced chunks that a garbage collection pass found. The next pass deletes those that are still unreferenced.
 //!
-//! A file may be replaced while somebody downloads it. Its chunks can be old, so the grace period, which begins with the last put,
-//! has nothing left for that reader. When a chunk lost its name is written nowhere; but what had none in two passes that
-//! long apart is needed by no download that takes no longer. It is kept in memory: after a restart it only takes longer.
+//! A file may be replaced during a download. Its chunks can be old, so the grace period, which starts at the last put,
+//! does not protect the reader. The time at which a chunk became unreferenced is not recorded. However, a chunk that
+//! was unreferenced in two passes is not needed by any download shorter than the interval between them. The set is kept
+//! in memory; a restart only delays deletion.
 
 use yunbase_chunkstore::ChunkHash;
 

@@ -1,7 +1,7 @@
-//! Small puts to one holder travel together: those that come while calls are under way go with the next one.
+//! Batches small puts to the same node: puts that arrive while calls are in flight are sent with the next call.
 //!
-//! A small file is one chunk for each of its holders, and a call costs a holder more than a chunk does. So callers that wait
-//! anyway share calls, as they share syncs; one alone goes at once.
+//! A small file is one chunk for each of its replicas, and a call costs the receiver more than a chunk does. Callers
+//! that would wait anyway therefore share calls, as they share syncs. A single put is sent immediately.
 
 use std::collections::{HashMap, VecDeque};
 

@@ -1,4 +1,4 @@
-//! Which nodes hold which chunks, worked out from the members of the cluster: each node computes the same.
+//! Chunk placement, computed from the cluster's members so that every node gets the same result.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use arc_swap::ArcSwap;
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_chunkstore::placement::{Layout, StorageHost};
 
-/// Weight of all nodes while one has not told its room yet: it would seem tiny beside the others.
+/// Weight of all nodes while one has not reported its capacity yet: it would seem tiny beside the others.
 const WEIGHT_UNKNOWN: u32 = 1;
 
 /// The layout of this moment. Ranking thousands of groups takes some milliseconds, so it is done when members change only.

@@ -1,4 +1,4 @@
-//! Every bound of the transfer of chunks, with its default.
+//! Limits of chunk transfers, with their defaults.
 
 use std::time::Duration;
 
@@ -36,8 +36,8 @@ pub struct BlobLimits {
     pub audit_interval: Duration,
     /// Pause between two collections.
     pub collect_interval: Duration,
-    /// How long a download goes on safely after its file was replaced: for as long chunks must have been without a name before
-    /// they are deleted. As long as an upload may take; readers have no limit of their own but for pauses.
+    /// How long a download can safely continue after its file was replaced: chunks must be unreferenced for this long
+    /// before they are deleted. As long as an upload may take; readers have no limit of their own but for pauses.
     pub download_time: Duration,
     /// How long members must have been the same before copies are removed that belong elsewhere: nodes that come and go, and
     /// weights that settle, would have chunks deleted and fetched again.

@@ -1,4 +1,4 @@
-//! What this node does with its own store, for itself and for others.
+//! Operations on this node's chunk store, for both local and remote requests.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use super::peers::HolderError;
 /// Chunks of one call that are stored at once: enough to share syncs.
 const PUTS_AT_ONCE: usize = 64;
 
-/// Keeps chunks for an upload; tells the sizes of those that are here.
+/// Keeps chunks for an upload; returns the sizes of those that are here.
 pub(super) async fn pin(
     store: &Store,
     upload: UploadId,

@@ -1,4 +1,4 @@
-//! Chunks to and from other nodes: the calling side.
+//! The client side of chunk transfers between nodes.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use yunbase_net::peers::{EndpointFactory, PeerChannels};
 
 use super::local::Got;
 
-/// Longest a connection attempt may take, which is three ways there and back between distant nodes: another holder could serve
+/// Longest a connection attempt may take, which is three round trips between distant nodes: another holder could serve
 /// meanwhile.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1200);
 /// A silent peer is given up after the sum of these.
@@ -253,7 +253,7 @@ impl ChunkPeers {
         decode_states(&answer.into_inner().states, hashes.len())
     }
 
-    /// Has a node get chunks from others; tells what it has of them then.
+    /// Asks a node to fetch chunks from other nodes; returns their resulting state on that node.
     pub(super) async fn fetch(
         &self,
         node: u64,

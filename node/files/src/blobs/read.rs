@@ -1,8 +1,8 @@
-//! A range of a content, from the nearest node that has it, and from the next where that one fails or is slow.
+//! Reads a range of content from the nearest replica, and from the next one if that fails or is slow.
 //!
-//! Every chunk is compared with its name where it leaves a disk and where it arrives. Slow holders are not waited for: after a
-//! while the next one is asked too, and the first to answer wins (hedged requests, after Dean and Barroso, "The Tail at
-//! Scale", 2013). A holder that should have a chunk and does not, or has it damaged, is told to repair it.
+//! Every chunk is verified against its hash when it is read from disk and when it is received. If a replica is slow,
+//! the next one is queried as well after a delay, and the first response wins (hedged requests; Dean and Barroso, "The
+//! Tail at Scale", 2013). A replica whose copy is missing or corrupt is asked to repair it.
 
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
@@ -269,7 +269,7 @@ impl Blobs {
         self.expect_at(hash, self.inner.node);
     }
 
-    /// A holder that should have a chunk, and does not, is told to get it.
+    /// Asks a replica to fetch a chunk that it should have but lacks.
     pub(super) fn expect_at(&self, hash: ChunkHash, holder: u64) {
         if self.inner.layout.get().holds(holder, &hash) {
             self.inner.repairs.add(hash, holder);

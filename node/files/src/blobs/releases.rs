@@ -1,6 +1,7 @@
-//! Uploads that have ended: every node is told, of many at once, so that a small file does not cost a message more to each.
+//! Notifies every node of finished uploads. Notifications are batched, so that a small file does not cost an extra
+//! message to each node.
 //!
-//! A node that does not hear of it keeps the chunks until the lease of the pins ends, which is all that depends on it.
+//! If a node misses a notification, the only effect is that it keeps the chunks until the lease of their pins expires.
 
 use std::time::Duration;
 
@@ -15,10 +16,10 @@ use super::Blobs;
 const INTERVAL: Duration = Duration::from_millis(100);
 /// Uploads that wait; beyond it they are left to their lease.
 const WAITING_MAX: usize = 65_536;
-/// Uploads that one message tells of.
+/// Maximum number of uploads in one message.
 pub(super) const MESSAGE_UPLOADS_MAX: usize = 4096;
 
-/// Uploads that have ended and that others have not been told of.
+/// Finished uploads that have not been announced to other nodes.
 #[derive(Default)]
 pub(super) struct Releases(Mutex<Vec<UploadId>>);
 
@@ -35,7 +36,7 @@ impl Releases {
     }
 }
 
-/// Tells of uploads that have ended until the node stops.
+/// Announces finished uploads until the node stops.
 pub fn run(blobs: Blobs, mut stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let work = async {

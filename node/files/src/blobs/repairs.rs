@@ -1,7 +1,7 @@
-//! Copies that are known to be missing, and making them.
+//! Tracks and restores copies that are known to be missing.
 //!
-//! What is known is kept in memory, bounded: it only says sooner what the next audit finds anyway. Holders are dealt with side by
-//! side, so that one that is dead, slow or full keeps nobody else waiting, and leaves room for what others lack.
+//! The set is bounded and kept in memory, because it only anticipates what the next replica check would find. Nodes are
+//! repaired in parallel, so a dead, slow or full node neither delays the others nor crowds out their missing copies.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -206,7 +206,7 @@ impl Blobs {
         self.inner.repairs.end(holder, unmade, Instant::now());
     }
 
-    /// Has `holder` get chunks from whoever has them; tells what it has of them then.
+    /// Asks `holder` to fetch chunks from any node that has them; returns their resulting state on `holder`.
     pub(super) async fn fetch_at(
         &self,
         holder: u64,
@@ -268,7 +268,7 @@ impl Blobs {
         wanted.retain(|hash| arrived.iter().all(|chunk| chunk.hash() != *hash));
     }
 
-    /// What this node has of chunks; whoever asks in earnest has the damaged ones repaired.
+    /// The state of chunks on this node. Chunks that are found to be damaged are repaired.
     pub(super) async fn states_here(&self, hashes: Vec<ChunkHash>, deep: bool) -> Vec<ChunkState> {
         let states = local::have(&self.inner.store, hashes.clone(), deep).await;
         for (hash, state) in hashes.into_iter().zip(&states) {

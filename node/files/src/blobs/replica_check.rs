@@ -1,8 +1,8 @@
-//! Looks whether every chunk that a manifest names is where it belongs, and has missing copies made.
+//! Checks that every chunk referenced by a manifest is on its replicas, and has missing copies restored.
 //!
-//! The node that leads an environment's group looks after its files: from time to time, and soon after members or their disks
-//! have changed. Within a step, chunks with the fewest copies are repaired first. While a node is leaving, audits follow one
-//! another until files can do without it (`departures`).
+//! The leader of an environment's group checks its files periodically, and soon after members or their disks change.
+//! Within a step, the chunks with the fewest copies are repaired first. While a node is leaving, checks (audits) repeat
+//! until files no longer need it (`departures`).
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -25,11 +25,11 @@ use crate::error::StorageResult;
 use crate::manifests::Manifests;
 use crate::record::Content;
 
-/// Files that are lost of which a report tells the names.
+/// Maximum number of lost files that a report names.
 const NAMES_MAX: usize = 100;
 /// Chunks that are looked for at once.
 const STEP: usize = 4096;
-/// Copies that a holder is told to fetch with one call: it does so at the pace of repairs.
+/// Copies that a holder is asked to fetch with one call: it does so at the pace of repairs.
 const FETCH_STEP: usize = 512;
 /// How long members must have been the same before an audit that they caused begins.
 const CALM: Duration = Duration::from_secs(2);
@@ -316,7 +316,7 @@ impl Auditor {
                             let named = pieces.iter().map(|piece| piece.hash);
                             for hash in named.chain(list) {
                                 let names = waiting.entry(hash).or_default();
-                                // Any number of files may share a chunk, and no more of them are told.
+                                // Any number of files may share a chunk, but a report names at most this many.
                                 if names.len() < NAMES_MAX && names.last() != Some(&name) {
                                     names.push(name.clone());
                                 }

@@ -1,4 +1,4 @@
-//! Chunks to and from other nodes: the answering side. It stands behind the door for members of the cluster.
+//! The server side of chunk transfers between nodes. Peer authentication admits only members of the cluster to it.
 
 use std::pin::Pin;
 use std::sync::Arc;

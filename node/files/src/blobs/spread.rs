@@ -1,9 +1,9 @@
-//! Chunks to their holders, each durable on two nodes before anybody is told.
+//! Writes chunks to their replicas. Each chunk is durable on two nodes before it is acknowledged.
 //!
-//! A batch of chunks goes to all its holders at once. What is durable on two of them is done; the third goes on by itself
-//! within bounds, and is left to repair when it fails. Where holders fail or keep silent, the next nodes of the ranking are
-//! asked in their place: readers look there too, and repair brings the chunks home. A node that is leaving is given nothing and
-//! counts for nothing: what is acknowledged is durable without it.
+//! A batch of chunks is sent to all its replicas at once. A chunk is complete when it is durable on two of them. The third
+//! write continues in the background, within limits, and is left to repair if it fails. If replicas fail or do not respond,
+//! the next nodes in the ranking are used instead; readers also look there, and repair later moves the chunks to their
+//! replicas. A leaving node receives no chunks and is not counted, so acknowledged data is durable without it.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -182,8 +182,8 @@ impl Blobs {
         inner.peers.put(holder, &missing).await
     }
 
-    /// Keeps chunks that are there already for an upload; tells the sizes of those that are durable on as many nodes as a put
-    /// promises.
+    /// Keeps chunks that are there already for an upload; returns the sizes of those that are durable on as many nodes
+    /// as a put promises.
     pub async fn pin(
         &self,
         upload: UploadId,
@@ -193,7 +193,7 @@ impl Blobs {
         let needed = ACKNOWLEDGED_ON.min(layout.copies());
         let mut copies: Vec<(usize, u32)> = vec![(0, 0); hashes.len()];
         let mut failures = Vec::new();
-        // Those who shall have the chunks first, then whoever may have some in their place.
+        // Ask the assigned replicas first, then the nodes that may hold chunks in their place.
         for is_first in [true, false] {
             let mut places: HashMap<u64, Vec<usize>> = HashMap::new();
             for (number, hash) in hashes.iter().enumerate() {
@@ -226,9 +226,9 @@ impl Blobs {
         Ok(copies.into_iter().map(durable).collect())
     }
 
-    /// Keeps chunks for an upload, durable on as many nodes as a put promises; tells their sizes. A copy can be lost at any time,
-    /// also between the moment in which an upload learned that it is there and the one in which it counts on it, so what too few
-    /// nodes have is made again from whoever has it.
+    /// Keeps chunks for an upload, durable on as many nodes as a put promises; returns their sizes. A copy can be lost
+    /// at any time, also between the moment in which an upload learned that it is there and the one in which it counts
+    /// on it, so what too few nodes have is copied again from any node that has it.
     pub async fn pin_all(&self, upload: UploadId, hashes: &[ChunkHash]) -> StorageResult<Vec<u32>> {
         let known = self.pin(upload, hashes).await?;
         let lacking = hashes.iter().zip(&known);
@@ -243,7 +243,7 @@ impl Blobs {
             .collect())
     }
 
-    /// Makes chunks durable on as many nodes as a put promises, from whoever has one; tells their sizes.
+    /// Makes chunks durable on as many nodes as a put promises, copying from any node that has one; returns their sizes.
     async fn complete(&self, upload: UploadId, hashes: &[ChunkHash]) -> StorageResult<Vec<u32>> {
         let chunks_max = self.inner.limits.batch_bytes / SPLIT.chunk_bytes_max as usize;
         let mut sizes = Vec::with_capacity(hashes.len());
@@ -258,7 +258,7 @@ impl Blobs {
         Ok(sizes)
     }
 
-    /// Keeps those of `hashes` that `numbers` names at one node; tells the sizes of those that are there.
+    /// Keeps those of `hashes` that `numbers` names at one node; returns the sizes of those that are there.
     pub(super) async fn pin_at(
         &self,
         holder: u64,

@@ -1,11 +1,11 @@
-//! Removes copies that no longer belong on this node: another one has joined and taken over a share, or this one stood in for a
-//! holder that was down.
+//! Removes copies that no longer belong on this node, because a new node has taken over a share or because this node
+//! substituted for a replica that was down.
 //!
-//! What must not happen is that several nodes rely on each other's copy and delete their own, when they do not know the same
-//! members for a moment. So before a node removes a copy it has every holder *pin* the chunk, which counts as a put there: none of
-//! them deletes it before its grace has passed again, whatever it thinks of its own place. One that has deleted it already says so,
-//! and the copy here stays. The same holds for an upload that finds the chunk here: it is told so either before, which counts as
-//! a put, or after, and then it is not here any more.
+//! Nodes whose views of the membership briefly differ must not each rely on the other's copy and delete their own. Before a
+//! node removes a copy, it therefore has every replica *pin* the chunk, which counts as a put there. No replica then deletes
+//! the chunk until a new grace period has passed, whatever its own view of the layout. If a replica reports that it has
+//! already deleted the chunk, the local copy is kept. An upload that looks for the chunk on this node is safe in the same
+//! way: either it finds the chunk before the removal, which counts as a put, or it finds the chunk missing afterwards.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -105,7 +105,7 @@ impl Surplus {
                     collected.map_err(|error| StorageError::Unavailable(error.to_string()))?;
                 removed += collected.deleted as u64;
             }
-            // Each holder has told the sizes.
+            // Each holder has reported the sizes.
             self.pace.pass(bytes / layout.copies().max(1) as u64).await;
         }
         Ok(removed)

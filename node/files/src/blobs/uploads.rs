@@ -1,8 +1,9 @@
-//! Uploads of this node that go on, by who was known to be leaving when they began.
+//! Tracks this node's uploads in progress, by the nodes that were known to be leaving when they began.
 //!
-//! Whoever finds or stores chunks and then commits a manifest that names them is noted from before the first chunk until after
-//! the commit. One that began when nobody knew of a removal may count a copy on the node that leaves, and name its chunk only
-//! after the others have looked for what they lack; one that began later counts no copy there (`spread`).
+//! An operation that finds or stores chunks and then commits a manifest for them is registered from before the first
+//! chunk until after the commit. An upload that began before a removal was known may count a copy on the leaving node,
+//! and may reference the chunk only after the other nodes have checked for missing copies. An upload that began later
+//! counts no copy there (`spread`).
 
 use std::collections::HashMap;
 
@@ -14,7 +15,7 @@ use super::Blobs;
 #[derive(Default)]
 pub(super) struct Uploads(Mutex<HashMap<Vec<u64>, u64>>);
 
-/// An upload goes on for as long as this lives.
+/// An upload counts as in progress until this value is dropped.
 #[derive(Debug)]
 pub struct UploadUnderWay {
     blobs: Blobs,
@@ -22,8 +23,8 @@ pub struct UploadUnderWay {
 }
 
 impl Uploads {
-    /// `leaving` is read under the lock: whoever has been told that no older upload goes on is not contradicted by one that
-    /// has read earlier and is noted later.
+    /// `leaving` is read under the lock. Otherwise an upload could read it earlier and register later, after a caller
+    /// has been informed that no older upload is in progress.
     fn begin(&self, leaving: impl FnOnce() -> Vec<u64>) -> Vec<u64> {
         let mut counts = self.0.lock();
         let leaving = leaving();

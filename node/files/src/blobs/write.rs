@@ -1,4 +1,4 @@
-//! A content becomes chunks, cut where it says so, while earlier ones are on their way to their holders.
+//! Splits content into content-defined chunks while earlier chunks are being sent to their replicas.
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -91,7 +91,7 @@ impl Blobs {
         loop {
             let next = splitter.next_chunks(limits.batch_bytes);
             tokio::pin!(next);
-            // Batches go on while the next one arrives.
+            // Batches in flight make progress while the next one arrives.
             let chunks = loop {
                 tokio::select! {
                     biased;

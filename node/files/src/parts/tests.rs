@@ -1,4 +1,4 @@
-//! Uploads in parts that end once, whoever else is at them and whatever dies.
+//! Tests that a multipart upload ends exactly once, despite concurrent requests and crashes.
 
 use std::sync::Arc;
 
@@ -100,7 +100,7 @@ async fn an_upload_ends_in_the_instant_in_which_its_file_comes_to_be() {
         .complete_upload(&scope(), &upload, &named, Condition::Absent)
         .await
         .expect("completed");
-    // Whoever has lost the answer learns that it was done.
+    // A caller that lost the response learns that the upload was completed.
     let told = files.completed(&scope(), &path, &upload).await;
     assert_eq!(told, Ok(Some(made)));
     // It is not done again over what came after it.

@@ -1,4 +1,4 @@
-//! Errors of transfers: a status, and XML with `Code`, `Message`, `RequestId` and `TraceId`, all of which clients read.
+//! Transfer errors: an HTTP status, and XML with `Code`, `Message`, `RequestId` and `TraceId`, all of which clients read.
 
 use axum::body::Body;
 use axum::http::{HeaderValue, Response, StatusCode, header};

@@ -1,4 +1,4 @@
-//! A body that arrives: it may be slow, but not for ever.
+//! Reads an incoming body. A slow sender is tolerated, but not indefinitely.
 
 use std::io;
 use std::pin::Pin;

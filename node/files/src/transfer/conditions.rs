@@ -1,4 +1,4 @@
-//! What a reader knows of a file already, and wants to hear of it, by the headers of conditional requests (RFC 9110, 13).
+//! Evaluates the headers of conditional requests (RFC 9110, section 13).
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, header};
 use super::text;
 use crate::record::FileRecord;
 
-/// What tells one content of a file from another.
+/// The values that distinguish one content of a file from another.
 #[derive(Debug, Clone)]
 pub(super) struct Validators {
     /// With quotes, as in headers.

@@ -1,8 +1,7 @@
-//! Downloads: `GET` and `HEAD` of a file, for whoever has an address with a signature, or for everyone where the rules say
-//! so.
+//! Downloads: `GET` and `HEAD` of a file, with a signed URL or, if the rules allow it, without one.
 //!
-//! Nothing of a file is answered before its first piece was read and compared with its hash, so that damage and lack of
-//! nodes have a status of their own. A reader that stops reading is let go after a while.
+//! The response starts only after the first piece has been read and verified against its hash, so that corruption and
+//! unavailable nodes get their own status codes. A client that stops reading is dropped after a timeout.
 
 use std::time::Duration;
 
@@ -141,7 +140,7 @@ async fn authorized(
     let scope = &place.scope;
     let (signature, until) = match (&query.signature, &query.until) {
         (Some(signature), Some(until)) => (signature, until),
-        // Half of it is none: whoever has signed addresses shall learn that they are spoilt.
+        // Reject a partial signature, so that the holder of a signed URL learns that it is malformed.
         (Some(_), None) | (None, Some(_)) => {
             return denied("the URL signature is incomplete; request a new URL");
         }

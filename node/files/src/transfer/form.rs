@@ -1,8 +1,8 @@
-//! Forms of `POST` (`multipart/form-data`), read piece by piece.
+//! A streaming parser for `POST` forms (`multipart/form-data`).
 //!
-//! Of a file only what arrived with the last read is held, of a field no more than [`FIELD_BYTES_MAX`], of everything
-//! between parts no more than [`HEAD_BYTES_MAX`]. Parsers that read on for as long as there is something to read hold
-//! whatever a client sends faster than a disk writes, which is why this one is our own.
+//! It buffers only the most recent read of a file, at most [`FIELD_BYTES_MAX`] of a field, and at most
+//! [`HEAD_BYTES_MAX`] between parts. We use our own parser because parsers that read all available input buffer
+//! whatever a client sends faster than the disk can write.
 
 use std::future::poll_fn;
 use std::pin::Pin;

@@ -1,7 +1,7 @@
-//! Content for doors that have found out themselves who asks and what it may do: the bucket API of `@cloudbase/js-sdk` 3
-//! sends content to where it sends its credentials, and takes it from there.
+//! Transfers for handlers that have already authenticated and authorized the caller. The bucket API of
+//! `@cloudbase/js-sdk` 3 uploads and downloads content at the same endpoint that receives its credentials.
 //!
-//! Places, slow clients and sizes are bounded as for all other transfers.
+//! Concurrency, slow clients and sizes are limited as for all other transfers.
 
 use std::collections::BTreeMap;
 

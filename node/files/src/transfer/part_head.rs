@@ -1,4 +1,4 @@
-//! The head of one part of a form: what the part is called.
+//! Parses the headers of a form part to get its name.
 
 use crate::error::{StorageError, StorageResult};
 

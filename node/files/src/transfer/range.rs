@@ -1,4 +1,4 @@
-//! Which bytes of a file a reader asks for.
+//! Parses the byte range of a download request.
 
 use std::ops::Range;
 

@@ -1,13 +1,13 @@
-//! Uploads: `PUT` with the content as body, and `POST` of a form.
+//! Uploads: `PUT` with the content as the body, and `POST` of a form.
 //!
-//! | client | request | all went well |
+//! | client | request | success status |
 //! |---|---|---|
-//! | newer, and browsers | `PUT`, ticket in headers | 200 |
-//! | older, or `method: 'post'` | `POST`, ticket in fields before the file | what `success_action_status` asks for, else 204 |
+//! | newer clients and browsers | `PUT`, ticket in headers | 200 |
+//! | older clients, or `method: 'post'` | `POST`, ticket in fields before the file | `success_action_status`, or else 204 |
 //! | Mini Programs | `POST`, ticket in headers | 204 |
 //!
-//! All of them take an answer without a body for success. The ticket says which path may be written, until when, by whom
-//! and how much; the URL or the field `key` must name that path.
+//! All of them treat a response without a body as success. The ticket specifies the path, the expiry, the uploader and
+//! the maximum size. The URL or the `key` field must name that path.
 
 use std::collections::BTreeMap;
 
@@ -80,7 +80,7 @@ pub(super) fn turn_away(
     if headers.contains_key(header::EXPECT) {
         return;
     }
-    // Aside, so that whoever waits for the answer before it sends on gets it now.
+    // Drain in the background, so that a client that waits for the response before sending more receives it now.
     tokio::spawn(async move {
         arrival.drain().await;
         drop(permit);
@@ -310,7 +310,7 @@ fn status_of(asked: Option<&str>) -> StatusCode {
     }
 }
 
-/// Success: nothing but a status and what tells this content from others.
+/// The success response: only a status and the values that identify this content.
 fn stored(status: StatusCode, record: &FileRecord) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = status;

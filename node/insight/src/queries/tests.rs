@@ -1,4 +1,4 @@
-//! Which queries are noted, in which form, and what several nodes make of them together.
+//! Tests of which queries are recorded, their forms, and the merging of results from several nodes.
 
 use std::sync::Arc;
 use std::time::Instant;

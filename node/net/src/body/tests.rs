@@ -1,4 +1,4 @@
-//! Bodies of every shape: sizes, depth, members as raw slices.
+//! Tests of request bodies: sizes, depth, and members as raw slices.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Single changes and the events that they make; random ones are in `follow_test`.
+//! Tests of the events that individual changes produce. Randomized tests are in `follow_test`.
 
 use bson::{RawDocumentBuf, rawdoc};
 use yunbase_docdb_core::change_log::{Change, ChangeKind};

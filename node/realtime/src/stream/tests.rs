@@ -1,4 +1,4 @@
-//! Random writes, watched: whoever applies the steps has the result that the query has.
+//! Randomized tests: after random writes, a client that applies the steps has the same result as the query returns.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -54,7 +54,7 @@ async fn opened(realtime: &Realtime, query: StreamQuery) -> Result<Watcher, Fail
 
 type Documents = BTreeMap<String, RawDocumentBuf>;
 
-/// Whoever watches, and what it has.
+/// A watching client and its current result.
 struct Watcher {
     steps: mpsc::Receiver<Result<Vec<Step>, Failure>>,
     read: VecDeque<Step>,

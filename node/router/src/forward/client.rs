@@ -1,7 +1,7 @@
-//! The calling side of forwarding: one stream to each peer, opened when first needed, shared by all calls.
+//! The client side of forwarding: one stream per peer, opened on first use and shared by all calls.
 //!
-//! A broken stream fails the calls that wait on it as *unknown*: they may have happened. Their callers
-//! retry under the same session and sequence, so the doubt costs nothing but time.
+//! When a stream breaks, its pending calls fail with an *unknown* outcome, because they may have been applied. Callers
+//! retry with the same session and sequence number, so the uncertainty only costs time.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use yunbase_net::peers::EndpointFactory;
 
 use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
 
-/// Longest a connection attempt may take, which is three ways there and back between distant nodes: a dead host must not hold
+/// Longest a connection attempt may take, which is three round trips between distant nodes: a dead host must not hold
 /// calls that another leader could serve.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1200);
 /// A silent peer is given up after this, so that calls on a vanished host become *unknown* soon.
@@ -142,7 +142,7 @@ impl PeerStream {
     }
 }
 
-/// Runs a stream until it breaks; tells how calls that wait must take it.
+/// Runs a stream until it breaks; returns how the pending calls must treat the failure.
 async fn run(
     to: u64,
     endpoint: Endpoint,

@@ -1,4 +1,4 @@
-//! The versioned bytes of a forwarded call. Not public: both ends are nodes of one cluster, which run the same
+//! The versioned wire format of a forwarded call. It is internal: both ends are nodes of one cluster and run the same
 //! release.
 
 use bincode::Options as _;
@@ -82,7 +82,7 @@ pub enum ForwardBody {
         id: String,
         /// What to do.
         step: Step,
-        /// Who asks, as the sender's door established it.
+        /// The caller, as authenticated by the sending node.
         user: ForwardUser,
     },
 }
@@ -168,7 +168,7 @@ pub enum ForwardResponse {
 }
 
 impl ForwardRequest {
-    /// The caller, as the sender's door established it.
+    /// The caller, as authenticated by the sending node.
     pub fn caller(&self) -> Caller {
         self.key_id
             .clone()

@@ -1,4 +1,4 @@
-//! The serving side of forwarding.
+//! The server side of forwarding.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -14,7 +14,7 @@ use yunbase_net::peer_proto::{ForwardFrame, ForwardItem};
 
 use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
 
-/// Whoever carries out forwarded calls on this node.
+/// Executes forwarded calls on this node.
 pub trait Leader: Send + Sync + 'static {
     /// Carries out `request` here or says that another node leads.
     fn lead(
@@ -56,7 +56,7 @@ impl Forward for ForwardServer {
             frames,
             self.limits,
             |item: &ForwardItem| item.body.len(),
-            // A node that stops answers its peers to the last: the call is told who leads by then.
+            // A stopping node responds to its peers until the end, so that the caller learns the current leader.
             std::future::pending(),
             move |item: ForwardItem| {
                 let leader = leader.clone();

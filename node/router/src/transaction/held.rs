@@ -1,5 +1,5 @@
-//! What a step of an end user's transaction is held to: the rules of its collection, as the transaction found them when it
-//! first came there. When they have changed since, it has lost, and is run again under the new ones.
+//! The access rules for a step of an end user's transaction: the collection's rules at the time that the transaction first
+//! used it. If they have changed since, the transaction fails with a conflict and is run again under the new rules.
 
 use std::sync::Arc;
 
@@ -109,7 +109,7 @@ impl InTransaction<'_> {
         match enforce(op.clone(), asker, in_force, self).await {
             Ok(Op::Guarded { op, guard }) => Ok((*op, Held::by(guard, self.now_ms)?)),
             Ok(op) => Ok((op, Held::default())),
-            // Only rules that are still in force refuse anything.
+            // Only rules that are still current may deny an operation.
             Err(refused) if refused.code == DENIED => {
                 let (now, _) = self.rules_afresh(collection).await?;
                 Err(if now == version { refused } else { conflict() })

@@ -1,5 +1,5 @@
-//! Operations inside a transaction: they read the database through what the transaction has written, and write to the
-//! transaction alone. Each takes effect there as a whole or not at all.
+//! Operations inside a transaction. They read the database overlaid with the transaction's writes, and write only to
+//! the transaction. Each operation is atomic within the transaction.
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
@@ -121,7 +121,7 @@ impl<'a> InTransaction<'a> {
         for document in documents {
             let insert = Write::of(held.created(document, collection)?, true)?;
             let id = insert.id.get("").ok().flatten().unwrap_or(RawBsonRef::Null);
-            // With the node's own rights: an `_id` that somebody else has is taken, whoever may see it.
+            // Read with the node's own rights: an existing `_id` is taken even if the user cannot see its document.
             let is_taken = self.get(collection, id, &Held::default()).await?.is_some();
             if is_taken || inserts.iter().any(|other| other.id == insert.id) {
                 let message = format!(

@@ -1,4 +1,4 @@
-//! Transactions through routers: what an end user may do in one, and what ends it.
+//! Tests of transactions through routers: the permissions of end users, and the ways a transaction ends.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -235,7 +235,7 @@ async fn a_change_of_rules_and_the_end_of_a_session_come_before_the_commit() {
         reading.refused(find("c", doc! { "_id": "y" })).await,
         CONFLICT
     );
-    // Run again, it is told what is the matter.
+    // When run again, it receives the actual error.
     let again = Begun::new(&pair, as_user("me"));
     assert_eq!(again.refused(write.clone()).await, DENIED);
     // Rules that have become milder refuse nothing by what they were.

@@ -1,4 +1,4 @@
-//! What all open transactions of a node may hold together.
+//! The memory limit shared by all open transactions of a node.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,4 +1,4 @@
-//! The transactions that are open on this node, and what bounds them: their number, their age, their memory.
+//! The open transactions of this node, with limits on their number, age and memory.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ impl Open {
         self.owner.as_ref()
     }
 
-    /// Whether `caller` may go on with it: any administrator with theirs, a user in the same sign-in.
+    /// Whether `caller` may continue this transaction: any administrator with theirs, a user in the same sign-in.
     fn is_of(&self, env: &str, caller: &Caller) -> bool {
         let own = match (caller, &self.owner) {
             (Caller::User(user), Some(owner)) => user == owner,

@@ -1,7 +1,7 @@
-//! What a transaction has read and written: an overlay over the documents of the database, without any IO.
+//! A transaction's reads and writes: an overlay over the documents of the database, without any I/O.
 //!
-//! Each document that is read counts with its fingerprint; read again, it must be the same, or the transaction has
-//! lost already. Each document that is written is there for later reads of the transaction, and for nobody else.
+//! Each document that is read is recorded with its fingerprint. If a later read finds it changed, the transaction has a
+//! conflict. A written document is visible only to later reads in the same transaction.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

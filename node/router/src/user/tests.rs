@@ -1,4 +1,4 @@
-//! End users through routers: one node with the only replica of a group, one without that forwards to it.
+//! Tests of end-user calls through two routers: one on the node with the group's only replica, and one that forwards to it.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Rules become filters that mean the same.
+//! Tests that rules are translated to equivalent filters.
 
 use bson::{Document, doc, rawdoc};
 use rand::rngs::StdRng;

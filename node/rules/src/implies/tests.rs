@@ -1,4 +1,4 @@
-//! Which queries show by themselves that a rule holds.
+//! Tests of which queries imply a rule.
 
 use std::collections::BTreeMap;
 

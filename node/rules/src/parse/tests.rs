@@ -1,4 +1,4 @@
-//! What the language of rules takes and how it refuses the rest.
+//! Tests of the syntax that the rule language accepts, and of its error messages.
 
 use super::*;
 use crate::limits::EXPRESSION_BYTES_MAX;

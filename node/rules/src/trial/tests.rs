@@ -1,4 +1,4 @@
-//! What `rules test` and `rules explain` tell.
+//! Tests of the output of `rules test` and `rules explain`.
 
 use bson::{doc, rawdoc};
 use futures::executor::block_on;

@@ -1,4 +1,4 @@
-//! The set-up code: where it is told, what it makes, and whom it keeps out.
+//! Tests of the setup code: where it is written, what it creates, and which callers are rejected.
 
 use std::os::unix::fs::PermissionsExt as _;
 

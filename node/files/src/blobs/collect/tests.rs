@@ -1,4 +1,4 @@
-//! What a collection deletes and what it leaves, on several nodes in one process.
+//! Tests of which chunks garbage collection deletes and keeps, on several nodes in one process.
 
 use yunbase_base::collections::FILES;
 
