@@ -1,9 +1,9 @@
-//! A node's configuration: one table of keys, each settable in the TOML file, by a flag and by an
-//! environment variable, and each able to say where its value came from.
+//! A node's configuration: one table of keys. Each key can be set in the TOML file, by a flag or by an environment
+//! variable, and records the source of its value.
 //!
-//! Precedence: flag, then variable, then file, then default. The file is flat: `http_address = "…"` is
-//! `--http-address` and `YUNBASE_HTTP_ADDRESS`. An unknown key in the file is an error, so that a typing
-//! mistake never silently means the default.
+//! Precedence: flag, then variable, then file, then default. The file is flat: `http_address = "…"` corresponds to
+//! `--http-address` and `YUNBASE_HTTP_ADDRESS`. An unknown key in the file is an error, so a typo never silently selects
+//! the default.
 
 mod keys;
 
@@ -301,9 +301,9 @@ pub struct Config {
     pub peer_address: String,
     /// Where S3 clients connect; `None` = no S3 port.
     pub s3_address: Option<String>,
-    /// What other nodes are told to connect to; the listening address unless set.
+    /// The address advertised to other nodes; defaults to the listening address.
     pub peer_advertise: String,
-    /// What clients are told to connect to.
+    /// The address advertised to clients.
     pub http_advertise: String,
     /// Found a new cluster when this disk has no identity yet.
     pub bootstrap: bool,

@@ -1,11 +1,12 @@
-//! The console at `/console/`: a page that any node serves and that speaks JSON with the management API (`json_api`).
+//! The console at `/console/`: a page that every node serves and that calls the JSON management API
+//! (`yunbase_api::json_api`).
 //!
-//! The page shows its own places by the History API, so every path below `/console/` that is no file is the page. It may load
-//! nothing but its own files and call nobody but the members of the cluster, which it is told, so that it goes on when the node that
-//! served it dies.
+//! The page routes with the History API, so every path under `/console/` that is not a file returns the page. It is
+//! allowed to load only its own files and to connect only to cluster members. It receives the member list, so it keeps
+//! working if the node that served it fails.
 //!
-//! It is not at hosts of environments (`demo.example.com`): pages of their functions have the same origin there, and could take
-//! the sign-in of whoever uses the console.
+//! The console is not served on environment hosts (`demo.example.com`). Pages returned by functions would share its
+//! origin there and could steal the session of a console user.
 
 mod assets;
 

@@ -1,8 +1,8 @@
-//! Keys and environments as the doors look them up: from this node's map, and, for what the map does not know, from what
-//! the whole cluster has acknowledged by then.
+//! Key and environment lookup for the endpoints. It uses this node's cluster map first and, on a miss, the latest state
+//! that the cluster has acknowledged.
 //!
-//! Without the second look a client that was told by one node that its environment or key exists would be refused by the
-//! next node it asks, for as long as the news takes.
+//! Without the second lookup, a client that has just had its environment or key confirmed by one node would be rejected
+//! by another until the change propagated.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -57,7 +57,7 @@ impl KeyDirectory for Directory {
                 return;
             };
             let late = tokio::time::Instant::from_std(deadline);
-            // Without a quorum nothing new can have been acknowledged either, as far as this node can tell.
+            // Without a quorum, nothing new can have been acknowledged either, as far as this node can determine.
             if cluster.group().read_barrier(late).await.is_ok() {
                 refresh::refresh(cluster.database(), &self.map).await;
             }

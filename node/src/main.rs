@@ -1,4 +1,4 @@
-//! The `yunbase` binary. Everything is in the library, where tests reach it.
+//! The `yunbase` binary. All code is in the library, so that tests can use it.
 
 use std::process::ExitCode;
 

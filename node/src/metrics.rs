@@ -1,4 +1,4 @@
-//! Readiness and metrics of a node, put together when somebody asks.
+//! Readiness and metrics of a node, computed on request.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;

@@ -39,7 +39,7 @@ pub struct Node {
     drain_timeout: Duration,
 }
 
-/// Tells why a node cannot go on, should that come to pass.
+/// Receives the reason if the node cannot continue.
 type Failed = watch::Receiver<Option<String>>;
 
 impl Node {
@@ -111,7 +111,7 @@ impl Node {
         Ok((failure, http, config.drain_timeout))
     }
 
-    /// Returns why the node cannot go on, should that come to pass.
+    /// Returns the reason if the node cannot continue.
     pub async fn failed(&self) -> String {
         let mut failure = self.failure.clone();
         match failure.wait_for(Option::is_some).await {

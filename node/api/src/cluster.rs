@@ -1,4 +1,4 @@
-//! The cluster's duties: who is a member, which group lives where, and the steps that keep it so.
+//! Cluster management: membership, the placement of groups, and the tasks that maintain both.
 
 pub mod digest;
 pub mod files_left;

@@ -1,4 +1,5 @@
-//! The public gRPC surface: documents for the Rust SDK, the command line and the console, many requests on one stream.
+//! The public gRPC data service: document operations for the Rust SDK, the command line and the console, with many
+//! requests on one stream.
 
 mod watches;
 mod wire;

@@ -1,17 +1,18 @@
-//! The JSON face of the management API: the gRPC services on the same paths by the Connect protocol
-//! (<https://connectrpc.com/docs/protocol>), for the console and for whoever has no gRPC.
+//! The JSON form of the management API: the gRPC services, on the same paths, over the Connect protocol
+//! (<https://connectrpc.com/docs/protocol>), for the console and for clients without gRPC.
 //!
-//! A layer in front of the services makes a gRPC call of each JSON one and turns its answer back, with the same headers and
-//! extensions: whoever may do something by gRPC may do it here, and nothing here knows a single method.
+//! A layer in front of the services converts each JSON call to a gRPC call with the same headers and extensions, and
+//! converts the response back. Permissions are therefore the same as over gRPC, and this module has no code for
+//! individual methods.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `from_json`, `to_json` | messages of the protocol, by their descriptors |
-//! | `pieces` | objects and arrays, member by member |
-//! | `bytes_form` | which bytes are documents and which are JSON |
-//! | `envelope`, `answer` | the framing of both protocols; what a service answers |
-//! | `error` | failures |
-//! | `openapi` | the document that describes it all |
+//! | `from_json`, `to_json` | message conversion, driven by the descriptors |
+//! | `pieces` | incremental parsing of objects and arrays |
+//! | `bytes_form` | which `bytes` fields hold documents and which hold JSON |
+//! | `envelope`, `answer` | the framing of both protocols; the response of a service |
+//! | `error` | errors |
+//! | `openapi` | the OpenAPI description |
 
 mod answer;
 mod bytes_form;
@@ -257,7 +258,7 @@ async fn translate(State(api): State<Arc<JsonApi>>, request: Request, services: 
         }
         JSON_STREAM => {
             let outcome = api.stream(request, services).await;
-            // Streams tell everything in envelopes, also that there is no stream.
+            // A streaming response puts everything in envelopes, including a failure to start the stream.
             outcome
                 .unwrap_or_else(|status| (headers(JSON_STREAM), end(Some(&status))).into_response())
         }

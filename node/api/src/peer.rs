@@ -54,9 +54,9 @@ impl PeerCalls {
         }
     }
 
-    /// Has it tell of this node's functions too.
+    /// Includes this node's functions in its reports.
     pub fn tell_of(&self, functions: NodeFunctions) {
-        // Told once, at the start: there is nothing to change.
+        // Set once at startup, and never changed.
         let _ = self.functions.set(functions);
     }
 
@@ -106,7 +106,7 @@ impl PeerCalls {
                 let mut client = self.client(node).await.ok()?;
                 Some(client.inspect(InspectRequest {}).await)
             });
-            // Nothing but the door of a member refuses like this, and TLS says that it is one.
+            // Only a member's `PeerAuth` returns this status, and TLS proves that the peer is a member.
             matches!(answer.await, Ok(Some(Err(status))) if status.code() == tonic::Code::PermissionDenied)
         });
         futures::future::join_all(asked).await.contains(&true)

@@ -1,5 +1,5 @@
-//! What each role may do, generated from a table of its own: asked of the one question, and of the gate with every kind
-//! of operation.
+//! Tests the permissions of each role against an independent table, both through the permission check itself and through
+//! the gate with every kind of operation.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -297,7 +297,7 @@ impl Transact for AtOnce {
     }
 }
 
-/// What operators are behind the doors.
+/// The caller that an operator becomes after authentication.
 fn administrator_ann() -> Caller {
     Caller::Administrator {
         key_id: "operator:ann".into(),

@@ -1,4 +1,4 @@
-//! The gRPC service `Rules`: tries rules on requests that nobody has made, for whoever writes them.
+//! The `Rules` gRPC service: evaluates rules against hypothetical requests, so that their authors can test them.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -106,7 +106,7 @@ impl RulesService {
         let data = given("data", asked.data)?;
         let runtime = Handle::current();
         let trying = self.scan_threads.run(move || {
-            // The thread goes on when the caller stops waiting, and so does its place.
+            // The thread keeps running, and keeps its slot, if the caller stops waiting.
             let _place = place;
             let asker = Principal {
                 user: &user,
@@ -240,7 +240,7 @@ fn checked(name: &str, document: RawDocumentBuf) -> Result<RawDocumentBuf, Failu
     Ok(document)
 }
 
-/// Reads what rules ask for, with the rights of whoever tries them, each document once.
+/// Reads the documents that rules request, each once, with the permissions of the caller that tests the rules.
 struct Reader {
     execute: Arc<dyn Execute>,
     caller: Caller,
@@ -264,7 +264,7 @@ impl Reader {
         self.execute.execute(call).await
     }
 
-    /// The access document that is in force.
+    /// The current access document.
     async fn access(&self, collection: &str) -> Result<RawDocumentBuf, Failure> {
         let op = Op::GetAccess {
             collection: collection.to_owned(),

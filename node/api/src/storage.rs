@@ -1,7 +1,7 @@
-//! The gRPC service `Storage`: files for the Rust SDK and the command line, as administrators and operators.
+//! The `Storage` gRPC service: file access for administrators and operators, used by the Rust SDK and the command line.
 //!
-//! Nothing is decided here: the door says who may do what, `Files` does it, and what fails travels as a status with its
-//! code and what may be done about it. End users have doors of their own.
+//! This module contains no policy. The `Authenticator` checks permissions and `Files` performs the operation. An error is
+//! returned as a status with its code and retry advice. End users have separate endpoints.
 
 mod limits;
 mod wire;
@@ -164,7 +164,7 @@ fn one_of(
     taken.map_err(|_| StorageError::TooMany(too_many.to_owned()))
 }
 
-/// Whatever the door says, nothing has happened: where it could not tell, the caller may come again.
+/// An authentication error means that nothing was executed, so the caller can retry if the check was unavailable.
 fn with_retry_advice(status: Status) -> Status {
     match status.code() {
         Code::Unavailable => advised(status, "UNAVAILABLE", proto::Retry::Safe, ""),
@@ -304,7 +304,7 @@ impl Storage for StorageService {
         request: Request<proto::FileUsageRequest>,
     ) -> Result<Response<proto::FileUsageResponse>, Status> {
         let env = &request.get_ref().env;
-        // Numbers of files are like those of documents: whoever sees collections sees them.
+        // File counts are treated like document counts: a caller that can see collections can see them.
         let scope = self
             .admit(&request, "Usage", Action::SchemaView, env)
             .await?;

@@ -1,8 +1,8 @@
-//! `yunbase bench file-put`, `file-get` and `small-files`: whole files through the Rust SDK.
+//! `yunbase bench file-put`, `file-get` and `small-files`: transfers whole files through the Rust SDK.
 //!
-//! Content is drawn at random for each file, so that nothing of it is there already. A large file takes long: no client
-//! begins one after the time is over, what is under way then is waited for and counts, and so does the time that it takes.
-//! Every run has a folder of its own and removes it afterwards.
+//! Each file has random content, so none of it is already stored. A large file takes a long time: no client starts a
+//! transfer after the deadline, but transfers in progress are awaited, and both they and their duration are counted. Each
+//! run uses its own folder and removes it afterwards.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -68,7 +68,7 @@ impl Kind {
         found.map_or("", |(name, _)| name)
     }
 
-    /// Size of a file, unless told.
+    /// The default file size.
     pub(super) fn file_bytes_default(self) -> u64 {
         match self {
             Self::Put | Self::Get => 100 << 20,
@@ -203,7 +203,7 @@ impl Plan {
         }
     }
 
-    /// Stores what is going to be read; tells how many files that are.
+    /// Stores the files that will be read, and returns their number.
     async fn fill(&self, connections: &[Storage], folder: &str) -> Result<u64, CliError> {
         if self.kind != Kind::Get {
             return Ok(0);

@@ -1,7 +1,7 @@
-//! `yunbase bench invoke`: calls of a function over HTTP, as the official clients make them.
+//! `yunbase bench invoke`: calls a function over HTTP, as the official clients do.
 //!
-//! The function answers its event. Every run deploys one of its own and removes it afterwards; each client has its own connections, one
-//! to each node.
+//! The function returns its event. Each run deploys its own function and removes it afterwards. Each client has its own
+//! connection to every node.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

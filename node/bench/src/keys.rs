@@ -1,4 +1,4 @@
-//! Which document a step is about: equally likely ones, or popular ones more often.
+//! Selects the document for each step, from a uniform distribution or one that favors popular documents.
 
 use rand::Rng;
 

@@ -1,11 +1,11 @@
-//! What a run saw, in the form that scripts rely on.
+//! The results of a run, in a stable format for scripts.
 
 use hdrhistogram::Histogram;
 use serde_json::{Map, Value, json};
 
 use crate::server_cpu::Usage;
 
-/// Longest latency that is told apart from longer ones.
+/// The highest latency that is distinguished from higher ones.
 const LATENCY_US_MAX: u64 = 3_600_000_000;
 
 /// An empty histogram of latencies in microseconds, to three significant digits.

@@ -1,4 +1,4 @@
-//! One run: make the collection, fill it, let the clients loop, remove it.
+//! One run: creates the collection, fills it, runs the client loops, and removes it.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};

@@ -1,4 +1,4 @@
-//! CPU time and memory of the node processes, as the kernel counts them.
+//! CPU time and memory of the node processes, as reported by the kernel.
 
 use std::fs;
 

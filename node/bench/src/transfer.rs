@@ -1,6 +1,6 @@
-//! The steps of the workload `txn`: money moved between two documents in a transaction, asked for over HTTP as apps do.
+//! The `txn` workload: transfers money between two documents in a transaction, over HTTP as apps do.
 //!
-//! One operation is one transfer that was committed, however often it had to be run for that.
+//! One operation is one committed transfer, regardless of the number of attempts.
 
 use std::time::Duration;
 

@@ -1,9 +1,8 @@
-//! `yunbase bench watch`: how long after its acknowledgement a write reaches those who watch.
+//! `yunbase bench watch`: measures the delay between the acknowledgement of a write and its delivery to watchers.
 //!
-//! All watches are on one collection, to which documents are added at an even rate. The watches are spread over rooms,
-//! as those of a chat would be: each write is told to every watch of its room.
-//! The latency of an event runs from the moment the writer had its answer; an event that is there before counts as
-//! one microsecond.
+//! All watches are on one collection, to which documents are added at a constant rate. The watches are divided among
+//! rooms, as in a chat application: each write is sent to every watch of its room. Latency is measured from the moment
+//! the writer receives its response; an event that arrives earlier counts as one microsecond.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

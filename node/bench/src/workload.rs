@@ -1,4 +1,4 @@
-//! The workloads: what one step of a client does.
+//! The workloads. Each defines one step of a client.
 
 use bson::{RawDocumentBuf, cstr};
 use bytes::Bytes;
@@ -197,7 +197,7 @@ pub(super) struct Stepper<'a> {
 }
 
 impl Stepper<'_> {
-    /// One operation of the workload; tells how often a transaction was run in vain for it.
+    /// Runs one operation of the workload. Returns the number of failed transaction attempts.
     pub(super) async fn step(&mut self) -> Result<u64, StepError> {
         let Some(transfers) = &self.transfers else {
             return self.plain_step().await.map(|()| 0);

@@ -1,4 +1,4 @@
-//! `yunbase cluster`: joining, leaving, leadership, and whether replicas hold the same.
+//! `yunbase cluster`: adding and removing nodes, leadership, and replica consistency checks.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ use crate::replica_digests::compare;
 
 /// Pause between looks whether a node has left.
 const REMOVAL_PAUSE: Duration = Duration::from_millis(300);
-/// Least pause between two lines that tell how far it is.
+/// The minimum interval between two progress lines.
 const REMOVAL_LINE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Manage cluster membership and leadership.

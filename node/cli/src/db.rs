@@ -25,7 +25,7 @@ use crate::output::{OutputArgs, would};
 
 /// Largest text that is read as documents of `db insert`; larger ones are imported.
 const INSERT_BYTES_MAX: u64 = 32 << 20;
-/// Documents that `db find` prints unless told otherwise.
+/// The number of documents that `db find` prints by default.
 const FIND_DOCUMENTS_DEFAULT: u64 = 20;
 
 /// Manage documents, collections and indexes; import and export data.

@@ -1,24 +1,25 @@
-//! `yunbase deploy`: the cloud functions of a Mini Program or CloudBase project, all live at once or none.
+//! `yunbase deploy`: atomically deploys the cloud functions of a Mini Program or CloudBase project.
 //!
-//! Projects are taken as they are: `project.config.json` of the WeChat developer tools, `cloudbaserc.json`, `config.json` of each
-//! function. What they ask for and the cluster has not is said, and does not hold up the rest.
+//! Projects need no changes. The command reads `project.config.json` of the WeChat developer tools, `cloudbaserc.json`,
+//! and each function's `config.json`. Settings that the cluster does not support are reported and do not block the
+//! deployment.
 //!
-//! # Map
-//! | file | owns |
+//! # Modules
+//! | module | purpose |
 //! |---|---|
-//! | `project` | finding the functions of a folder |
-//! | `settings` | what a function is to be, from its members in the project's files |
-//! | `triggers` | likewise what calls it |
-//! | `lenient_json` | JSON as people write it: comments, commas too many, a byte order mark |
+//! | `project` | finds the functions in a folder |
+//! | `settings` | reads a function's settings from the project files |
+//! | `triggers` | reads a function's triggers from the project files |
+//! | `lenient_json` | JSON with comments, trailing commas or a byte order mark |
 //! | `placeholders` | `{{env.NAME}}` in `cloudbaserc.json` |
-//! | `zipped` | functions that come as zip files |
-//! | `dependencies` | `node_modules` by npm, where a function has none |
-//! | `asked`, `npmrc` | what npm gets to see of a function |
-//! | `npm` | running it |
-//! | `package` | a function's folder as one file, and its way into the cluster |
-//! | `plan` | what differs from what is live |
-//! | `rollout` | carrying that out |
-//! | `deployed` | the versions that this project knows: those of others are not overwritten unseen |
+//! | `zipped` | functions supplied as zip files |
+//! | `dependencies` | installs `node_modules` with npm for a function that has none |
+//! | `asked`, `npmrc` | the parts of a function that are passed to npm |
+//! | `npm` | runs npm |
+//! | `package` | packs a function's folder into one file and uploads it |
+//! | `plan` | compares the project with the live versions |
+//! | `rollout` | executes the plan |
+//! | `deployed` | the versions known to this project, so that other deployments are not silently overwritten |
 
 mod asked;
 mod dependencies;

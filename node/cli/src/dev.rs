@@ -1,4 +1,4 @@
-//! `yunbase dev`: a real cluster of one, three or five processes on this machine, for developing and trying.
+//! `yunbase dev`: a real cluster of one, three or five processes on this machine, for development and evaluation.
 
 mod functions;
 mod layout;

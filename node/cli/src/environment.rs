@@ -1,4 +1,4 @@
-//! Which environment a command acts on: of which cluster, and as whom.
+//! Selects the environment that a command acts on, with its cluster and the caller's credentials.
 
 use std::path::PathBuf;
 
@@ -121,7 +121,7 @@ impl Environment {
 
 #[cfg(any(test, feature = "testing"))]
 impl Environment {
-    /// A stand-in cluster as target.
+    /// Targets a fake cluster.
     pub fn of_fake(fake: &yunbase_client::testing::fake::Fake) -> Self {
         use yunbase_client::testing::fake::{SECRET_ID, SECRET_KEY};
         let cluster = Target {

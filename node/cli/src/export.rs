@@ -1,7 +1,7 @@
-//! `yunbase db export`: the documents of a collection as a file, or all collections as mongodump writes them.
+//! `yunbase db export`: writes the documents of a collection to a file, or all collections in mongodump format.
 //!
-//! The documents are read page by page in the order of their `_id`s, one page ahead of the file. Each page is a query
-//! of its own: a document that changes meanwhile is there as it was before or after its change.
+//! Documents are read in pages in `_id` order, one page ahead of the writer. Each page is a separate query, so a document
+//! that changes during the export appears in either its old or its new state.
 
 mod checkpoint;
 mod dump;

@@ -1,4 +1,4 @@
-//! Why a command failed, and the exit code that says so to scripts.
+//! Command errors and their exit codes.
 
 use yunbase_base::call::{REASON, REASON_UNSAFE};
 use yunbase_client::ErrorKind;

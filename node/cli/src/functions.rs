@@ -1,16 +1,16 @@
-//! `yunbase fn`: cloud functions of an environment.
+//! `yunbase fn`: the cloud functions of an environment.
 //!
-//! # Map
-//! | file | owns |
+//! # Modules
+//! | module | purpose |
 //! |---|---|
-//! | `new`, `templates/` | a function to begin with |
-//! | `look` | what is deployed |
-//! | `invoke` | calling a function |
-//! | `logs`, `entry` | what calls have printed and come to |
-//! | `manage` | going back, deleting, variables and secrets |
-//! | `setup` | Node.js and the packages that nodes load beforehand |
+//! | `new`, `templates/` | creates a function from a template |
+//! | `look` | lists deployed functions and versions |
+//! | `invoke` | calls a function |
+//! | `logs`, `entry` | the output and outcome of calls |
+//! | `manage` | rollback, deletion, variables and secrets |
+//! | `setup` | Node.js and the packages that nodes preload |
 //!
-//! Deploying is in `cli::deploy`.
+//! Deployment is in `crate::deploy`.
 
 mod entry;
 mod invoke;

@@ -1,7 +1,7 @@
-//! `yunbase db import`: rows of a file, or the collections of a mongodump, become documents.
+//! `yunbase db import`: imports the rows of a file, or the collections of a mongodump, as documents.
 //!
-//! Memory is bounded by the batches in flight. A bad row is set aside with its reason and does not stop the
-//! others. With a checkpoint file an interrupted import goes on where it was, and no row is stored twice.
+//! Memory use is bounded by the batches in flight. An invalid row is set aside with its error and does not stop the
+//! import. With a checkpoint file, an interrupted import resumes where it stopped, and no row is stored twice.
 
 mod archive;
 mod batch;

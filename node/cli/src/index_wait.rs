@@ -1,6 +1,6 @@
-//! `yunbase db index create --wait`: asks until an index is built, and shows on a terminal that it does.
+//! `yunbase db index create --wait`: polls until an index is built, and shows activity on a terminal.
 //!
-//! The build is the cluster's and goes on without us: an interrupted wait loses nothing.
+//! The build runs in the cluster independently of this command, so interrupting the wait loses nothing.
 
 use std::io::IsTerminal;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A value that a command keeps in a file beside its work: read where there is one, replaced at once.
+//! A value that a command stores in an auxiliary file. The file is read if it exists and is replaced atomically.
 
 use std::path::Path;
 use std::{fs, io};

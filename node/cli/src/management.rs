@@ -1,4 +1,4 @@
-//! The calling side of the public management protocol.
+//! The client of the public management protocol.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -157,7 +157,7 @@ calls! {
     delete_key("DeleteKey"): DeleteKeyRequest => DeleteKeyResponse;
     /// Moves a group's leadership.
     transfer_leader("TransferLeader"): TransferLeaderRequest => TransferLeaderResponse;
-    /// Takes a node out, or tells how far that has come.
+    /// Removes a node, or returns the progress of its removal.
     remove_node("RemoveNode"): RemoveNodeRequest => RemoveNodeResponse;
     /// Digests of a group's replicas.
     digest("Digest"): DigestRequest => DigestResponse;

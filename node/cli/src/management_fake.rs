@@ -1,4 +1,4 @@
-//! A stand-in for the management surface of a node: a little state, and a count of what was changed.
+//! A fake of a node's management API, with minimal state and a count of modifications.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -29,7 +29,7 @@ struct State {
     digests: Vec<Vec<ReplicaDigest>>,
 }
 
-/// A running stand-in.
+/// A running fake server.
 #[derive(Clone)]
 pub(super) struct Fake {
     state: Arc<Mutex<State>>,

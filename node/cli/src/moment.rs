@@ -1,4 +1,4 @@
-//! Times and lengths of time as people write and read them.
+//! Parses and formats human-readable times and durations.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Operators from the shell: `yunbase login`, `logout` and `whoami`, `yunbase operator`, and `yunbase audit`.
+//! Commands for operators: `yunbase login`, `logout` and `whoami`, `yunbase operator`, and `yunbase audit`.
 
 mod audit;
 mod connection;

@@ -1,4 +1,4 @@
-//! Shows how far an import or export is: a bar on a terminal, a line now and then elsewhere.
+//! Shows the progress of an import or export: a bar on a terminal, and periodic lines otherwise.
 
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};

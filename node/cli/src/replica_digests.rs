@@ -1,8 +1,8 @@
-//! `yunbase cluster digest`: whether all replicas of a group hold the same.
+//! `yunbase cluster digest`: checks that all replicas of a group hold the same data.
 //!
-//! Two states can be compared only behind the same place of the log, and replicas under load are seldom at the same one.
-//! So they are asked again and again until one answer has all of them at one place; whatever was equal or not at any place
-//! before that counts too.
+//! Two states are comparable only at the same log position, and replicas under load are rarely at the same one. The
+//! command therefore polls until one response has all replicas at the same position. Matches and mismatches at earlier
+//! positions also count.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;

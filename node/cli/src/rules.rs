@@ -1,6 +1,6 @@
-//! `yunbase rules`: what end users may do with collections. `test` and `explain` evaluate the rules that are set,
-//! or others that are tried out, here, with the node's own code, and read what `get()` asks for from the cluster.
-//! Files have rules too, as those of the collection that holds their records.
+//! `yunbase rules`: the permissions of end users on collections. `test` and `explain` evaluate the current or candidate
+//! rules locally, with the same code as the node, and read the documents for `get()` from the cluster. The rules for
+//! files are those of the collection that holds the file records.
 
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};

@@ -1,4 +1,4 @@
-//! `yunbase status`: nodes, groups, leaders, lag, and how it is in one sentence.
+//! `yunbase status`: nodes, groups, leaders, lag, and a one-sentence health summary.
 
 use clap::Args;
 use yunbase_client::proto::{

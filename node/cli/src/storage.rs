@@ -1,14 +1,14 @@
-//! `yunbase storage`: files of an environment.
+//! `yunbase storage`: the files of an environment.
 //!
-//! # Map
-//! | file | owns |
+//! # Modules
+//! | module | purpose |
 //! |---|---|
-//! | `remote` | how places are spelled |
-//! | `copy`, `sync`, `remove` | what a command does with which files: makers of plans |
-//! | `plan`, `task` | carrying out a plan, several files at once |
-//! | `download`, `landing` | a file that arrives, and where it may go |
-//! | `local` | the files of a folder |
-//! | `look` | listing, details, addresses, numbers, checks |
+//! | `remote` | the syntax of local and remote paths |
+//! | `copy`, `sync`, `remove` | build the plan of each command |
+//! | `plan`, `task` | execute a plan, several files at a time |
+//! | `download`, `landing` | download a file and validate its destination |
+//! | `local` | lists the files in a local folder |
+//! | `look` | listings, details, URLs, usage and verification |
 //! | `meter` | progress |
 
 mod copy;

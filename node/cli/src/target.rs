@@ -1,7 +1,8 @@
-//! Which cluster a command is about, and the key that opens it.
+//! Selects the cluster that a command connects to, and its access key.
 //!
-//! The one place that understands `--target`: a development cluster's folder brings addresses and key with it, URLs
-//! need the key from outside. The secret half of a key is never a flag, so that it stands in no process list.
+//! Only this module interprets `--target`. The folder of a development cluster supplies both addresses and key; with
+//! URLs, the key must be supplied separately. The secret part of a key is never a flag, so it does not appear in process
+//! lists.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,7 +15,7 @@ use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::operators::stored;
 
-/// Where a development cluster lives unless told otherwise.
+/// The default folder of a development cluster.
 const DEV_DIRECTORY: &str = ".yunbase";
 
 /// The flags that every command with a target takes.

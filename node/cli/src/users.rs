@@ -1,7 +1,7 @@
-//! `yunbase user` and `yunbase auth`: end users of an environment, and what their sign-in needs.
+//! `yunbase user` and `yunbase auth`: the end users of an environment and its sign-in settings.
 //!
-//! Passwords and secrets come from a file, standard input or a variable, never from an argument: the list of processes
-//! shows arguments to everybody.
+//! Passwords and secrets are read from a file, standard input or an environment variable, never from an argument, because
+//! arguments are visible to all users in the process list.
 
 mod auth;
 mod connection;

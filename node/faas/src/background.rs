@@ -1,7 +1,8 @@
-//! What timers and triggers by changes need of their node, and the habits that they share.
+//! The node interfaces and helpers that timers and database triggers share.
 //!
-//! The node that leads an environment's group works for the environment. Two nodes may believe for a moment that they lead: every
-//! call is therefore made `once`, under a request id that both would give it, and every step forward is a compare-and-set.
+//! The leader of an environment's group runs that environment's triggers. Two nodes can briefly both act as leader. Every
+//! call is therefore made with `once`, under a request id that both would compute, and every state change is a
+//! compare-and-set.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -23,7 +24,7 @@ pub(crate) struct Background {
     pub(crate) functions: Arc<dyn CallFunctions>,
     /// What this node works for.
     pub(crate) lead: Arc<dyn Lead>,
-    /// Tells which times are due.
+    /// The clock that determines which times are due.
     pub(crate) clock: Arc<dyn Clock>,
 }
 
@@ -90,7 +91,7 @@ pub(super) struct Pauses {
 }
 
 impl Pauses {
-    /// Those of whoever is called `name`.
+    /// The pauses for the task called `name`.
     pub(super) fn of(name: &str) -> Self {
         Self {
             next: RETRY_PAUSE_MIN,

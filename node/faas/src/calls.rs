@@ -1,4 +1,4 @@
-//! Calls of functions, from any door to a worker and back: on this node, or on another one when this one cannot run functions.
+//! Dispatches function calls from any endpoint to a worker: on this node, or on another if this one cannot run functions.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,7 +26,7 @@ use crate::runs::Runs;
 /// Longest that a call waits for a worker before it begins.
 const START_MAX: Duration = Duration::from_secs(10);
 
-/// Runs functions for this node's doors.
+/// Runs functions for this node's endpoints.
 #[derive(Clone)]
 pub struct Calls(Arc<Parts>);
 
@@ -191,7 +191,8 @@ impl CallFunctions for Calls {
     }
 }
 
-/// What callers are told: a function that has failed has run, and fails again; a call that found no worker may come again.
+/// The error returned to callers. A function that failed has run and would fail again; a call that found no worker can be
+/// retried.
 pub(crate) fn failure_of(reason: &Reason) -> Failure {
     let (code, retry) = match reason {
         Reason::Threw { .. } | Reason::Exited(_) | Reason::BadResult(_) => {

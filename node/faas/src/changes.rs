@@ -1,28 +1,30 @@
-//! Triggers by changes of documents: consumers of the change log, each with its position in a document.
+//! Database triggers: consumers of the change log, each of which stores its position in a document.
 //!
-//! The node that leads an environment's group reads the group's log and calls a function for each change that its trigger wants.
+//! The leader of an environment's group reads the group's log and calls a function for each change that matches its trigger.
 //!
-//! * The function is given `{"Type":"Database","TriggerName":…,"Collection":…,"Operation":"insert"|"update"|"delete",
-//!   "DocumentId":…,"Document":{…}|null,"Before":{…}|null,"Time":…}`, with documents as they were right after and before that
-//!   change; `event` says how they are spelt. Beyond 256 KiB they are left out, and `"Truncated":true` is there.
-//! * Every change is given, whatever nodes fail meanwhile, and runs once. Those of one document come in their order.
-//! * A run that fails is repeated as often as the trigger says. Then the change becomes a dead letter, and the next one's turn comes.
-//!   When nobody could run the function, for want of a leader or a worker, that counts for nothing.
-//! * The log goes back a day, or 256 MiB. What a trigger that is further behind has lost is told in a dead letter.
-//! * A dropped collection has no changes of its documents, and a renamed one is another collection.
-//! * **A function that writes to the collection that sets it off sets itself off again.** Nothing ends that; a trigger takes 200
-//!   changes a second in the long run, so that it does not take all workers too. Give the trigger a filter that leaves out what the
-//!   function has written, for example `{"seen":{"$exists":false}}`.
+//! * The function receives `{"Type":"Database","TriggerName":…,"Collection":…,"Operation":"insert"|"update"|"delete",
+//!   "DocumentId":…,"Document":{…}|null,"Before":{…}|null,"Time":…}`, with the document as it was immediately after and
+//!   before the change; `event` describes the encoding. Above 256 KiB the documents are omitted and `"Truncated":true` is
+//!   added.
+//! * Every change is delivered, even if nodes fail, and runs once. Changes to one document are delivered in order.
+//! * A failed run is retried as often as the trigger specifies. The change then becomes a dead letter, and the next
+//!   change is delivered. An attempt does not count if the function could not be run because no leader or worker was
+//!   available.
+//! * The log retains one day or 256 MiB. If a trigger falls further behind, a dead letter records the loss.
+//! * Dropping a collection produces no document changes, and a renamed collection is a different collection.
+//! * **A function that writes to the collection that triggers it triggers itself again.** Nothing stops this loop; a
+//!   trigger is limited to a sustained 200 changes per second so that it cannot also occupy all workers. Give the trigger
+//!   a filter that excludes the function's own writes, for example `{"seen":{"$exists":false}}`.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `place` | positions as text |
-//! | `matching` | which changes concern a trigger |
-//! | `event` | what the function is told |
-//! | `ledger` | what is open, in which order, and which position may be written |
-//! | `flow` | how much a trigger takes in the long run |
-//! | `delivery` | attempts, and dead letters |
-//! | `log` | one reading for all triggers of a group |
+//! | `place` | the text form of positions |
+//! | `matching` | selects the changes that match a trigger |
+//! | `event` | the event that the function receives |
+//! | `ledger` | pending changes, their order, and the position that can be stored |
+//! | `flow` | the rate limit of a trigger |
+//! | `delivery` | attempts and dead letters |
+//! | `log` | one log reader for all triggers of a group |
 //! | `consumer` | one trigger |
 //! | `environment` | the triggers of an environment |
 
@@ -93,7 +95,7 @@ pub(crate) async fn position(
     }
 }
 
-/// What a deploy writes for a trigger. One of the same collection goes on where `before` is.
+/// The record that a deployment writes for a trigger. If the collection is unchanged, it keeps the position of `before`.
 pub(crate) fn record(
     function: &str,
     trigger: &ChangeTrigger,

@@ -1,8 +1,8 @@
-//! The time of day while the machine's clock has just been set, rightly or wrongly.
+//! The wall-clock time just after the system clock has been stepped, correctly or not.
 //!
-//! A leader whose clock is an hour ahead for a second would pass over that hour for all timers, for good. So a step is believed only
-//! when it has lasted, as NTP does with its stepout (RFC 5905, 11.3). Until then there are two readings, the clock's and what it
-//! would say without the step, and everybody takes the one that does no harm if it is wrong.
+//! A leader whose clock is an hour ahead for one second would permanently skip that hour for all timers. A step is
+//! therefore accepted only after it has persisted, as with the stepout threshold of NTP (RFC 5905, 11.3). Until then
+//! there are two readings, with and without the step, and each caller uses the one that is harmless if wrong.
 
 use std::sync::Arc;
 

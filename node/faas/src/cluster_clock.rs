@@ -1,8 +1,9 @@
-//! The time of day that most nodes have reached.
+//! The wall-clock time that a majority of nodes have reached.
 //!
-//! A machine that comes up with a wrong clock sees no step, and cannot know. So every node asks the others for the time and takes the
-//! median, which a minority of wrong clocks cannot move beyond the right ones. Of an even number it is the earlier of the middle two,
-//! and an answer counts from when it arrived: a timer that is late catches up, one that was early cannot be taken back.
+//! A machine that boots with a wrong clock sees no step and cannot detect the error. Every node therefore queries the
+//! others and uses the median, which a minority of wrong clocks cannot move outside the range of the correct ones. With
+//! an even number of readings it uses the earlier of the middle two, and a reading is dated at its arrival: a late timer
+//! catches up, but an early run cannot be undone.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -45,12 +46,13 @@ impl ClusterClock {
         })
     }
 
-    /// What other nodes are told. Never the median: each clock has one voice.
+    /// The clock that is reported to other nodes. Never the median: each clock has one vote.
     pub(super) fn own(&self) -> Arc<dyn Clock> {
         self.own.clone()
     }
 
-    /// Returns when another node has told the time, when there is no other, or when all stay silent for [`CLOCK_STEPOUT`].
+    /// Returns when another node has reported its time, when there is no other node, or when none responds for
+    /// [`CLOCK_STEPOUT`].
     pub(super) async fn compared(&self) {
         let mut is_compared = self.is_compared.subscribe();
         drop(timeout(CLOCK_STEPOUT, is_compared.wait_for(|is| *is)).await);

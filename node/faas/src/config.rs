@@ -1,4 +1,4 @@
-//! What a version may say of itself: checked when it is deployed, so that everything behind can rely on it.
+//! The configuration of a function version. It is validated at deployment, so later code can rely on it.
 
 use std::collections::BTreeMap;
 

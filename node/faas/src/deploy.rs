@@ -1,8 +1,8 @@
-//! Deploys: new versions of several functions become live by one commit, or none of them does.
+//! Deployments: one commit activates the new versions of several functions atomically.
 //!
-//! Before that commit every node fetches the packages and loads the versions, so that what cannot be loaded never becomes live, and the
-//! first call is warm. The packages arrive as files; the commit takes their contents over, so at every moment something names their
-//! chunks. Running calls end with the version that they began with.
+//! Before that commit, every node fetches the packages and loads the versions, so a version that cannot be loaded never
+//! goes live and the first call is warm. Packages are uploaded as files and the commit takes over their contents, so
+//! their chunks are referenced at all times. Running calls finish on the version that they started with.
 
 mod code;
 mod ready;
@@ -580,9 +580,9 @@ impl Deployer {
     }
 }
 
-/// Tells the workers of this attempt from all others. Numbers that are counted on from what was committed last would come again: with
-/// the attempt after a refused one, with another deploy at the same time, and when a function is deleted and made anew. Then code would
-/// run that never became live, or that was deleted.
+/// Distinguishes the workers of this attempt from all others. A counter based on the last commit would repeat: in the
+/// attempt after a rejected one, in a concurrent deployment, and when a function is deleted and created again. Code that
+/// never went live, or that was deleted, would then run.
 fn new_generation() -> i64 {
     rand::random_range(1..=i64::MAX)
 }

@@ -1,5 +1,5 @@
-//! The runner of this node: started when the first function is called or deployed, so that a node without functions has no process
-//! for them.
+//! This node's runner. It starts when the first function is called or deployed, so a node without functions runs no
+//! process for them.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -1,8 +1,8 @@
-//! With what identity a function runs, as the official SDKs look for it inside: variables of the process that belong to one call, and
-//! the context that the handler is given.
+//! The identity that a function runs with, in the places where the official SDKs read it: per-call environment variables
+//! and the context that is passed to the handler.
 //!
-//! Everything here comes from the door that let the caller in. A function never holds a lasting key of its environment: each call has
-//! one that ends soon after it.
+//! All values come from the endpoint that authenticated the caller. A function never holds a permanent key of its
+//! environment: each call has a key that expires soon after the call.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ const LOOK_MAX: Duration = Duration::from_secs(2);
 /// How much longer than its call a key lives: clocks differ, and an answer may be on its way.
 const KEY_GRACE: Duration = Duration::from_secs(60);
 
-/// Makes calls of functions out of calls of doors.
+/// Builds function calls from the requests that endpoints receive.
 #[derive(Clone)]
 pub(crate) struct Identities {
     keys: FunctionKeys,
@@ -121,7 +121,7 @@ impl Identities {
     }
 }
 
-/// The variables that tell who asks. Each family is listed by name in one variable more, where the SDKs look first.
+/// The variables that identify the caller. One more variable per family lists its names; the SDKs read that one first.
 fn variables(
     call: &FunctionCall,
     user: Option<&EndUser>,
@@ -140,7 +140,7 @@ fn variables(
     } else {
         "WX_CLIENTIP"
     };
-    // Never empty: without a name in this family `getWXContext()` does not even tell the environment.
+    // Never empty: without a name in this family, `getWXContext()` does not even return the environment.
     let mut wechat: Vec<(&str, String)> = vec![(client_ip, address)];
     if let Some(user) = user {
         let is_anonymous = user.login_type == LoginType::Anonymous;
@@ -196,7 +196,7 @@ fn event(call: &FunctionCall, user: Option<&EndUser>, known: &KnownAs) -> Bytes 
             let appid = known.appid.as_deref().unwrap_or_default();
             Some(json!({ "appId": appid, "openId": user.openid }))
         }
-        // What functions tell each other is theirs to say.
+        // An event that one function sends to another is passed unchanged.
         _ if call.depth > 0 => None,
         _ => without_claim(text),
     });

@@ -1,7 +1,9 @@
-//! What calls have printed and come to: kept for some days as documents, many calls in one, so that a log costs a small part of a call.
+//! The output and outcome of calls. They are retained for some days in documents that each hold many calls, so logging
+//! adds little to the cost of a call.
 //!
-//! A log never fails or delays a call. While the database takes nothing, what there is to write waits, and the oldest of it is dropped
-//! when it is too much; what the database refuses is dropped at once. The node's own log says how much.
+//! Logging never fails or delays a call. While the database is unavailable, entries are buffered, and the oldest are
+//! dropped when the buffer is full. Entries that the database rejects are dropped immediately. The node logs the amount
+//! dropped.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 use std::sync::Arc;
@@ -179,7 +181,7 @@ impl CallLog {
             .map(|entry| entry.call.function.as_str())
             .collect();
         let functions = functions.into_iter().map(str::to_owned).collect();
-        // Moved there and back: a copy of each call would cost more than to write it.
+        // The calls are moved into the batch and back out: copying each would cost more than writing it.
         let (sizes, calls) = entries
             .into_iter()
             .map(|entry| (entry.bytes, entry.call))

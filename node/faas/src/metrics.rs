@@ -1,7 +1,8 @@
-//! What calls of functions have come to on this node, for the metrics page.
+//! Metrics of the function calls on this node, for the metrics page.
 //!
-//! A call costs the node some 80 µs of processor time, so counting one must cost next to nothing: the numbers of a function are found by
-//! its borrowed name, and labels are made only when they are new. They are bounded, however many functions there are.
+//! A call costs the node about 80 µs of CPU time, so recording it must be very cheap: a function's counters are looked up
+//! by a borrowed name, and labels are allocated only on first use. The number of labels is bounded regardless of the
+//! number of functions.
 
 use std::collections::HashMap;
 use std::sync::atomic::AtomicI64;

@@ -1,7 +1,7 @@
-//! Packages of functions on this node: fetched from the chunks of the cluster when they are first needed, checked, unpacked, and kept
-//! for as long as anybody calls them. What an earlier process has kept is checked again before its first call, since a function that
-//! the disk has damaged would fail at every call, as if its author had written it so. `source` reads packages for people, and makes
-//! new ones.
+//! This node's cache of function packages. A package is fetched from the cluster's chunks on first use, verified,
+//! unpacked, and kept while it is being called. A package left by an earlier process is verified again before its first
+//! call, because disk corruption would make every call fail and look like a bug in the function. `source` reads packages
+//! for users and creates new ones.
 
 mod source;
 
@@ -244,7 +244,7 @@ impl Shelf {
         }
         let aside = {
             let mut kept = self.kept.lock();
-            // It came anew while the old one was looked at.
+            // The package was fetched again while the old copy was being checked.
             if kept.get(digest).is_some_and(|kept| kept.is_whole) {
                 return true;
             }
@@ -301,8 +301,8 @@ impl Shelf {
         unused.iter().for_each(|path| remove(path));
     }
 
-    /// Empties the place of a package at once, since to delete it takes long, and whoever wants it meanwhile must fetch it anew.
-    /// Gives where it is now.
+    /// Moves a package out of its location immediately, because deletion is slow and a call that needs it meanwhile must
+    /// fetch it again. Returns its new path.
     fn put_aside(&self, digest: &str) -> Option<PathBuf> {
         let aside = self.unused_name("unused");
         match std::fs::rename(self.folder.join(digest), &aside) {

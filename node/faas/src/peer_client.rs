@@ -1,4 +1,5 @@
-//! The functions of other nodes: asked to run what this one cannot, to be ready for what is about to become live, and for the time.
+//! The client for the function services of other nodes. It forwards calls that this node cannot run, prepares nodes for
+//! versions that are about to go live, and reads their clocks.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -195,7 +196,7 @@ impl PeerClient {
             };
             async move {
                 if let Ok(mut client) = self.client(node) {
-                    // Whoever does not answer serves nobody either, or learns of it a moment later.
+                    // A node that does not respond is not serving calls either, or sees the change a moment later.
                     let _ = tokio::time::timeout(SETTLE_TIMEOUT, client.settle(request)).await;
                 }
             }
@@ -467,7 +468,7 @@ mod tests {
         socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let listener = socket.listen(1).unwrap();
         let address = listener.local_addr().unwrap();
-        // As a machine that has vanished: whoever comes after these hears nothing.
+        // Simulates a machine that has vanished: later connection attempts get no response.
         let mut waiting = Vec::new();
         while let Ok(taken) = timeout(Duration::from_millis(300), TcpStream::connect(address)).await
         {

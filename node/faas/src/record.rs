@@ -1,4 +1,4 @@
-//! Functions as documents of their environment.
+//! The documents that store functions in their environment.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ pub struct FunctionRecord {
     /// Environment variables.
     #[serde(default)]
     pub variables: BTreeMap<String, String>,
-    /// Secrets, each sealed so that only nodes of the cluster can read it.
+    /// Secrets, each encrypted so that only nodes of the cluster can read it.
     #[serde(default)]
     pub secrets: BTreeMap<String, String>,
     /// Milliseconds since 1970.
@@ -204,8 +204,9 @@ pub struct RunRecord {
     pub node: i64,
     /// From 1; more where a node died while it ran it.
     pub attempt: i64,
-    /// Another value with each renewal while it runs, and 0 when it is free: whoever has seen the same one for a whole lease may take
-    /// the call over. The end of the lease by the clock of its node, in milliseconds since 1970, which no other node relies on.
+    /// Changes with each renewal while the call runs, and is 0 when the call is free. A node that sees the same value for
+    /// a whole lease period can take over the call. The value is the lease's expiry by its node's clock, in milliseconds
+    /// since 1970; no other node relies on that time.
     pub lease_ms: i64,
     /// What came of it; `None` = it runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -231,8 +232,8 @@ pub enum RunOutcome {
     },
 }
 
-/// A timer of a live version. A due time is run as the call of one request id, so it runs once whoever tries; then `due`
-/// becomes the next one.
+/// A timer of a live version. Each due time is run under one request id, so it runs once regardless of which nodes
+/// attempt it; then `due` advances to the next time.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TimerRecord {
     /// `{function}/{timer}`.

@@ -1,8 +1,8 @@
-//! What a call runs: the live version of a function, or one that the caller names.
+//! Resolves the version that a call runs: the live version of the function, or one that the caller specifies.
 //!
-//! Each call reads the function's one document, from this node's own replica where it has one, which costs some microseconds; so a
-//! deploy or a rollback counts as soon as the replica has it, without any news to wait for or to lose. What belongs to a version
-//! never changes and is remembered, and so is what the same document said the last time.
+//! Each call reads the function's document, from the local replica if there is one, which takes a few microseconds. A
+//! deployment or rollback therefore takes effect as soon as the replica has it, with no notification that could be
+//! delayed or lost. Version data is immutable and is cached, as is the result for an unchanged function document.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -176,8 +176,8 @@ pub(crate) fn version_id(function: &str, number: i64) -> String {
     format!("{function}/{number}")
 }
 
-/// What workers of a function's versions are told apart by. The generation alone tells versions of one number apart: of a deploy that was
-/// refused and the next one, of a deleted function and its successor.
+/// The id that distinguishes the workers of a function's versions. Only the generation distinguishes versions with the
+/// same number: a rejected deployment and the next one, or a deleted function and its successor.
 fn worker_id(env: &str, function: &str, number: i64, generation: i64) -> String {
     format!("{}{number}.{generation}", worker_prefix(env, function))
 }

@@ -1,13 +1,14 @@
-//! Calls that may be asked for again: the first who asks claims the request id in a document and runs the function; everybody else
-//! gets the outcome that it had.
+//! Idempotent calls. The first request claims the request id in a document and runs the function; all other requests with
+//! that id receive its outcome.
 //!
-//! The claim is a lease that its node renews for as long as the call runs. Whoever asks meanwhile watches it, and takes the call over
-//! when it was not renewed for the length of a lease: its node has died, and the function runs a second time, since nobody knows how
-//! far it came. While its node lives it runs once, whoever asks and how often.
+//! The claim is a lease that its node renews while the call runs. A concurrent request watches the lease and takes over
+//! the call if it is not renewed for one lease period. In that case the node has died, and the function runs a second
+//! time because its progress is unknown. While its node is alive the function runs once, regardless of the origin and
+//! number of requests.
 //!
-//! That time is measured by whoever waits, so it does not matter what clocks say. It begins with the first look, and again with the
-//! last renewal after it: a call whose node died is taken over some 10 to 14 seconds after it was asked for again, long before the due
-//! time of a timer counts as missed.
+//! The waiting node measures that period itself, so clock differences do not matter. The period starts at the first read
+//! and restarts with each later renewal. A call whose node died is taken over about 10 to 14 seconds after it is retried,
+//! long before the due time of a timer counts as missed.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ use crate::record::{RUNS, RunOutcome, RunRecord};
 
 /// First pause between two looks at a call that somebody else runs; they double.
 const WAIT_MIN: Duration = Duration::from_millis(25);
-/// Longest such pause: so much later than need be its outcome is told.
+/// The longest such pause, and therefore the longest extra delay before the outcome is returned.
 const WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// The lease of a call that nobody runs.
@@ -109,7 +110,7 @@ impl Runs {
         }
     }
 
-    /// Claims the call if it is free. Whoever only waits for its outcome writes nothing.
+    /// Claims the call if it is free. A request that only waits for the outcome writes nothing.
     async fn claim(
         &self,
         scope: &Scope,
@@ -185,7 +186,7 @@ impl Runs {
                     match self.put(scope, &renewed).await {
                         Ok(true) => {}
                         Ok(false) => return Err(taken_over()),
-                        // The lease goes on for a while; the next renewal may get through.
+                        // The lease remains valid for a while; the next renewal may succeed.
                         Err(failure) => tracing::debug!(%failure, "failed to renew the lease of a call"),
                     }
                 }
@@ -210,7 +211,7 @@ impl Runs {
                     message: failure.message.clone(),
                 });
             }
-            // It has not run, or was cut off: whoever asks next has it run.
+            // The call did not run, or was interrupted: the next request runs it.
             Err(_) => ended.lease_ms = FREE,
         }
         match self.put(scope, &ended).await {

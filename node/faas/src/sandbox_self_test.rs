@@ -1,5 +1,5 @@
-//! A node attacks its own sandbox once, some time after its runner has started, and says what came of it: `yunbase status` shows what was
-//! seen on that machine, not what its kernel promises.
+//! The sandbox self-test. A node attacks its own sandbox once, some time after its runner starts, and reports the result.
+//! `yunbase status` therefore shows the protection observed on that machine, not the features that its kernel advertises.
 
 use std::sync::{Arc, OnceLock};
 

@@ -1,5 +1,5 @@
-//! Secrets of functions, encrypted in the documents that hold them: who reads documents, copies or exports does not read them.
-//! Nodes can, with a key that they derive from the cluster's own.
+//! Function secrets. They are encrypted inside their documents, so document reads, copies and exports do not reveal them.
+//! Nodes decrypt them with a key derived from the cluster's key.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;

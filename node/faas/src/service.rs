@@ -1,7 +1,8 @@
-//! The gRPC service `Functions`: deploys, calls and logs for the command line, the console and the Rust SDK, as administrators and
-//! operators.
+//! The `Functions` gRPC service: deployments, calls and logs for administrators and operators, used by the command line,
+//! the console and the Rust SDK.
 //!
-//! Nothing is decided here: the door says who may do what, `deploy`, `calls` and `logs` do it; `wire` spells it for the protocol.
+//! This module contains no policy. The `Authenticator` checks permissions; `deploy`, `calls` and `logs` do the work; and
+//! `wire` converts to and from protocol messages.
 
 mod wire;
 
@@ -53,7 +54,7 @@ struct Admitted {
     scope: Scope,
     origin: Origin,
     caller: Caller,
-    /// May see what functions are told, not only that they exist.
+    /// Can read the values that functions receive, such as their variables.
     reads_data: bool,
     /// To ask again later, on a stream.
     standing: yunbase_auth::grpc::Admitted,

@@ -1,4 +1,4 @@
-//! Puts the functions of a node together, starts what goes on by itself, and ends it.
+//! Assembles the function subsystem of a node, and starts and stops its background tasks.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -57,7 +57,7 @@ pub struct FunctionDependencies {
     pub files: Files,
     /// Knows users.
     pub auth: Arc<Auth>,
-    /// Tells the time.
+    /// The time source.
     pub clock: Arc<dyn Clock>,
     /// How functions run here.
     pub options: EngineOptions,
@@ -171,7 +171,7 @@ impl NodeFunctions {
         })
     }
 
-    /// Starts what goes on by itself.
+    /// Starts the background tasks.
     pub fn start(&self, stopping: &watch::Receiver<bool>) -> Vec<JoinHandle<()>> {
         vec![
             tokio::spawn(self.log.clone().run(stopping.clone())),
@@ -191,7 +191,7 @@ impl NodeFunctions {
         timers::run(self.background, stopping).await;
     }
 
-    /// What doors call functions by.
+    /// The backend through which endpoints call functions.
     pub fn door(&self) -> FunctionBackend {
         FunctionBackend {
             calls: Arc::new(self.calls.clone()),
@@ -205,7 +205,7 @@ impl NodeFunctions {
         Arc::new(self.calls.clone())
     }
 
-    /// The door for gRPC.
+    /// The gRPC service.
     pub fn service(&self, door: Authenticator) -> FunctionService {
         FunctionService::new(self.calls.clone(), self.deployer.clone(), door)
     }

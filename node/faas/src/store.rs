@@ -1,4 +1,4 @@
-//! The collections of functions: what they are made with.
+//! The definitions of the system collections for functions.
 
 use std::sync::Arc;
 use std::time::Duration;

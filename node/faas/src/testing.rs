@@ -1,4 +1,4 @@
-//! The functions of one node for tests of deploys and of doors: real documents and real packages, and no worker to run them.
+//! A single-node fixture for tests of deployments and endpoints, with real documents and packages but no workers.
 
 #![allow(missing_docs, clippy::unwrap_used, reason = "test fixtures")]
 
@@ -124,7 +124,7 @@ impl Kit {
         &self.calls.parts().registry
     }
 
-    /// Its door, which knows these operators.
+    /// The node's gRPC service, which authenticates these operators.
     pub fn service(&self, operators: Arc<Operators>) -> FunctionService {
         let authenticator = Authenticator::new(Arc::new(self.documents.map()), operators);
         FunctionService::new(self.calls.clone(), self.deployer.clone(), authenticator)

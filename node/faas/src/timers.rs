@@ -1,22 +1,24 @@
 //! Timers: each due time runs once in the cluster.
 //!
-//! The node that leads an environment's group runs what is due there. A timer's document says when it is due next, and whether
-//! that time was taken up; only when its run has ended does the document move on. So a leader that comes after another asks again
-//! under the same request id, and learns what came of it.
+//! The leader of an environment's group runs that environment's timers. A timer's document records its next due time and
+//! whether that time has been claimed; it advances only after the run has ended. A new leader therefore repeats the call
+//! under the same request id and receives its outcome.
 //!
-//! * The function is given `{"Type":"Timer","TriggerName":…,"Time":"2026-01-02T03:04:05Z","Message":…}`: `Time` is when it was
-//!   due, in UTC.
-//! * A timer never overlaps itself. Times that come while it runs wait, and are missed once they are late.
-//! * A time is late after a minute. Late times are passed over, or have one run together, which is told the first of them.
-//! * A function that fails has run. When nobody could run it, for want of a leader or a worker, it is tried again.
-//! * The time is what most nodes say. Clocks that are put back make a timer wait, and never run a time again. Those that are put
-//!   forward are followed after half a minute.
+//! * The function receives `{"Type":"Timer","TriggerName":…,"Time":"2026-01-02T03:04:05Z","Message":…}`. `Time` is the
+//!   due time, in UTC.
+//! * Runs of one timer never overlap. Times that fall due during a run wait, and are missed once they are late.
+//! * A time is late after one minute. Late times are either skipped or combined into one run, which receives the first of
+//!   them.
+//! * A failed run counts as a run. If the function could not be run because no leader or worker was available, it is
+//!   retried.
+//! * The current time is that of the majority of nodes. Setting clocks back delays a timer and never repeats a run.
+//!   Setting them forward takes effect after half a minute.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `schedule` | when a timer is due |
-//! | `turn` | one due time, from its taking up to the next one |
-//! | `environment` | what is due in an environment |
+//! | `schedule` | computes due times |
+//! | `turn` | processes one due time, from claiming it to advancing to the next |
+//! | `environment` | runs the due timers of an environment |
 
 mod environment;
 mod schedule;
@@ -64,8 +66,8 @@ pub(crate) fn next(timer: &Timer, after_ms: i64, count: usize) -> Vec<i64> {
         .collect()
 }
 
-/// What a deploy writes for a timer; `None` where it never runs again. A timer whose times are unchanged goes on where `before`
-/// is.
+/// The record that a deployment writes for a timer; `None` if it never runs again. A timer with an unchanged schedule
+/// continues from `before`.
 pub(crate) fn record(
     function: &str,
     timer: &Timer,

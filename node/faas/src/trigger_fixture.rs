@@ -1,5 +1,5 @@
-//! Nodes over one database for the tests of what runs by itself: leadership moves as the test says, time passes as fast as nothing
-//! happens, and functions are stand-ins that keep what `once` promises.
+//! A fixture for trigger tests: several nodes share one database. The test controls leadership, time advances whenever
+//! all tasks are idle, and functions are fakes that keep the guarantees of `once`.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -248,7 +248,7 @@ pub(super) enum Behaviour {
     Fails,
     /// Nobody can run it.
     NoWorker,
-    /// It runs, but whoever asked does not learn of it.
+    /// It runs, but the caller receives no response.
     Silent,
 }
 
@@ -315,7 +315,7 @@ impl Functions {
             runs.len() - 1
         };
         let runs = self.runs.clone();
-        // Whoever asked may die meanwhile.
+        // The caller may die meanwhile.
         tokio::spawn(async move {
             tokio::time::sleep(time).await;
             let succeeded = !matches!(behaviour, Behaviour::Fails);

@@ -1,7 +1,6 @@
-//! The actions of the database: from the members of a request to an [`Op`], and from its reply to an answer.
+//! Database actions: converts request parameters to an [`Op`], and its reply to a response.
 //!
-//! All doors meet in [`dispatch_as`]: an action is the same by whatever door it came, only the spelling of its answer
-//! differs.
+//! All endpoints call [`dispatch_as`], so an action behaves the same on each of them; only the response format differs.
 
 mod aggregate;
 mod collection;

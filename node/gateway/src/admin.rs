@@ -1,4 +1,4 @@
-//! `POST /admin`: one signed request of the action protocol, from its body to its outcome.
+//! `POST /admin`: handles one signed request of the action protocol.
 
 use std::time::Instant;
 

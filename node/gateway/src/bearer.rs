@@ -1,8 +1,8 @@
-//! Who holds a bearer token: an API key makes an administrator, an access token an end user.
+//! Authenticates bearer tokens. An API key identifies an administrator, and an access token an end user.
 //!
-//! The two differ in shape: an API key is `<id>.<secret>`, an access token a JSON Web Token, three parts of which the
-//! first is the base64 of a JSON object. Which environment a token is for, it says itself; that is taken as a hint
-//! only, and whether it is true is for the [`TokenVerifier`](yunbase_base::call::TokenVerifier) to say.
+//! The two have different formats. An API key is `<id>.<secret>`. An access token is a JSON Web Token: three parts, the
+//! first of which is a base64-encoded JSON object. A token names its environment, but that is only a hint until the
+//! [`TokenVerifier`](yunbase_base::call::TokenVerifier) has verified it.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

@@ -1,4 +1,4 @@
-//! What the actions on documents ask of the node, and what they answer.
+//! Tests of the operations that document actions send to the node, and of their responses.
 
 use bson::{RawDocumentBuf, rawdoc};
 use serde_json::{Value, json};

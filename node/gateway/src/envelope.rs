@@ -1,6 +1,6 @@
-//! The one shape of all answers: HTTP 200 and `{requestId, data?}` or `{code, message, requestId}`.
+//! The format of all action responses: HTTP 200 with `{requestId, data?}` or `{code, message, requestId}`.
 //!
-//! A non-200 status would make the clients throw the status number and lose the code.
+//! With any other status, the clients would throw the status number and discard the code.
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, header};

@@ -1,8 +1,8 @@
-//! Which environment a request acts on.
+//! Selects the environment that a request acts on.
 //!
-//! What the request states comes first, then the one that its credentials are made for, then the one that its host
-//! names, then the only one that there is. A key made for one environment gets the same answer for every other,
-//! existing or not.
+//! The order of precedence is: the environment named in the request, that of its credentials, that of its host name, and
+//! finally the only existing one. A key for one environment gets the same response for every other, whether or not it
+//! exists.
 
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};

@@ -1,4 +1,4 @@
-//! A node behind the gateway for its tests: remembers calls, keeps documents of one collection by `_id`.
+//! A fake node for gateway tests. It records calls and stores the documents of one collection by `_id`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -166,7 +166,7 @@ impl Execute for StandIn {
 /// The session token of the temporary keys.
 pub(super) const SESSION_TOKEN: &str = "session-token";
 
-/// An access token of `env` for the user `uid`; the stand-in takes all for true whose signature reads `genuine`.
+/// An access token of `env` for the user `uid`. The fake backend accepts every token whose signature is `genuine`.
 pub(super) fn access_token(env: &str, uid: &str, signature: &str) -> String {
     let payload = format!(r#"{{"aud":"{env}","sub":"{uid}"}}"#);
     format!("eyJh.{}.{signature}", URL_SAFE_NO_PAD.encode(payload))

@@ -1,7 +1,7 @@
-//! Functions at the doors: `functions.invokeFunction` of `/admin` and `/web`, `POST /v1/functions/{name}`, and paths below `/http/{env}`
-//! that functions answer themselves.
+//! Function endpoints: `functions.invokeFunction` on `/admin` and `/web`, `POST /v1/functions/{name}`, and the paths
+//! under `/http/{env}` that functions serve.
 //!
-//! A call may take as long as its function, which can be minutes: the door waits for it, and for nothing else that long.
+//! A call can last as long as its function, which may be minutes. The gateway waits that long for no other request.
 
 mod http_access;
 
@@ -35,9 +35,9 @@ use crate::{GatewayState, operator};
 
 /// The one action.
 const INVOKE: &str = "functions.invokeFunction";
-/// Longest that a door waits for a function: its own time limit, and some for a worker to be free.
+/// The longest that the gateway waits for a function: its time limit, plus time for a worker to become free.
 const CALL_MAX: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 30);
-/// Asks that a call run once, whoever asks again with the same value.
+/// Makes a call run once, even if any client repeats it with the same value.
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
 /// Whether an action is about functions.
@@ -144,7 +144,7 @@ pub(super) async fn answer(
     Ok(Answer::of(String::from_utf8_lossy(&result).into_owned()))
 }
 
-/// A call that a door makes for a client.
+/// A call that the gateway makes for a client.
 struct Calling<'a> {
     state: &'a GatewayState,
     parts: &'a Parts,
@@ -206,7 +206,7 @@ fn address_of(parts: &Parts) -> Option<std::net::IpAddr> {
     address.map(|ClientAddress(address)| *address)
 }
 
-/// Has the door wait for a function; says until when.
+/// Extends the request's deadline for a function call, and returns the new deadline.
 fn wait_longer(parts: &Parts) -> Instant {
     let until = Instant::now() + CALL_MAX;
     if let Some(patience) = parts.extensions.get::<DeadlineExtension>() {
@@ -215,7 +215,7 @@ fn wait_longer(parts: &Parts) -> Instant {
     until
 }
 
-/// Refuses an event that is no JSON: the function would be told something else than its caller has said.
+/// Rejects an event that is not JSON: the function would receive something other than what its caller sent.
 fn check_event(event: &[u8], depth_max: usize) -> Result<(), Failure> {
     let bad = |why: String| {
         let message = format!("the function input is not valid JSON: {why}");

@@ -1,5 +1,5 @@
-//! Garbage through the whole router: each action is answered with HTTP 200 and an envelope, each call of the REST with a
-//! status and the same, none with a panic.
+//! Fuzz tests of the whole router. Every action returns HTTP 200 and an envelope, every REST call returns a status and an
+//! envelope, and nothing panics.
 
 use std::sync::Arc;
 
@@ -332,7 +332,7 @@ async fn mutated_calls_of_the_rest_are_answered() {
         let Ok(uri) = String::from_utf8(uri) else {
             continue;
         };
-        // What lies outside the door is not answered by it.
+        // The gateway does not handle paths outside this endpoint.
         if !uri.starts_with("/v1/database/i") || uri.contains("/panic") {
             continue;
         }
@@ -408,7 +408,7 @@ async fn mutated_access_tokens_are_refused() {
             }
         }
         let token: String = token.into_iter().collect();
-        // The stand-in judges by the last part alone; whatever keeps it is for the real verifier to refuse.
+        // The fake backend checks only the last part; rejecting tokens that keep it is the job of the real verifier.
         if token.trim().ends_with(".genuine") {
             continue;
         }

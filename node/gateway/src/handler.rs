@@ -1,6 +1,6 @@
-//! Around each request: permits, the deadline, the catching of panics, the access log.
+//! The wrapper around each request: permits, the deadline, panic recovery and the access log.
 //!
-//! Whatever happens inside, the client gets an answer of the protocol, and by the deadline.
+//! The client always receives a valid protocol response by the deadline, regardless of what happens in the handler.
 
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
@@ -40,12 +40,12 @@ enum Protocol {
     Functions,
 }
 
-/// How long the door waits for a request that takes longer than others: as long as what it has called may take.
+/// An extended deadline for a long-running request: the gateway waits as long as the called operation may take.
 #[derive(Clone, Default)]
 pub(super) struct DeadlineExtension(Arc<Mutex<Option<Instant>>>);
 
 impl DeadlineExtension {
-    /// Has the door wait until `until`.
+    /// Extends the deadline to `until`.
     pub(super) fn extend(&self, until: Instant) {
         *self.0.lock() = Some(until);
     }
@@ -270,7 +270,7 @@ impl Gateway {
             .await
     }
 
-    /// The outcome of `work` within the permits of the door and the time of the request.
+    /// Runs `work` within the gateway's permits and the request's deadline.
     async fn bounded<T>(
         &self,
         request_id: &str,

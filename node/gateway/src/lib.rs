@@ -68,7 +68,7 @@ pub struct GatewayState {
     pub large_requests: Arc<LargeRequests>,
     /// Counts requests.
     pub recorder: Arc<Recorder>,
-    /// Tells the time: signature windows and server dates.
+    /// The time source for signature windows and server dates.
     pub clock: Arc<dyn Clock>,
     /// Every bound of the gateway.
     pub limits: Limits,
@@ -92,8 +92,8 @@ impl GatewayState {
     }
 }
 
-/// The routes of the doors: `POST /admin`, `POST /web`, everything below `/v1/database`, `/v1/storages` and `/v1/functions`, and
-/// the paths of functions below `/http`.
+/// The gateway's routes: `POST /admin`, `POST /web`, everything under `/v1/database`, `/v1/storages` and `/v1/functions`,
+/// and the paths of functions under `/http`.
 pub fn router(state: GatewayState) -> Router {
     let door = Arc::new(handler::Gateway::new(state));
     Router::new()

@@ -1,4 +1,4 @@
-//! Requests of operators at the doors: an access token of one as bearer, in the place of a signature or a key.
+//! Authenticates operator requests, which carry the operator's access token as a bearer token instead of a signature or key.
 
 use axum::http::request::Parts;
 use yunbase_auth::operators::access::Access;
@@ -29,7 +29,7 @@ pub(super) async fn identify(
     let env = named()?.settle(state, None)?;
     environment::check(state, &env, None)?;
     Ok(Some(Identity {
-        // Behind the doors an operator is an administrator that its gate has let through.
+        // After authentication, an operator is an administrator whose requests its gate has allowed.
         caller: Caller::Administrator {
             key_id: access.by(),
         },

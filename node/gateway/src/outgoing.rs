@@ -1,5 +1,5 @@
-//! Answers on their way out. One that its client does not read stays in memory, so all of them together have a bound, and
-//! where it is reached the slowest has to go.
+//! Limits the memory of outgoing responses. A response stays in memory until its client reads it, so their total size is
+//! bounded, and the slowest is dropped when the limit is reached.
 
 use std::io;
 use std::pin::Pin;

@@ -1,7 +1,7 @@
-//! Typed access to the members of an action.
+//! Typed access to the parameters of an action.
 //!
-//! The EJSON family sends queries and documents as strings of EJSON, the JSON family as JSON values;
-//! both are taken everywhere. Absent, `null` and the empty string mean "not given".
+//! The EJSON family of clients sends queries and documents as EJSON strings, and the JSON family as JSON values; both are
+//! accepted everywhere. An absent value, `null` and the empty string all mean "not set".
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use serde_json::value::RawValue;

@@ -1,8 +1,8 @@
-//! `/v1/database/…`: one request of an app by path and method, from its head and body to its outcome.
+//! `/v1/database/…`: handles one REST request from an app.
 //!
-//! Serves `@cloudbase/js-sdk` 3 in browsers, Node.js and, with its adapter, Mini Programs. Gathers what the path, the
-//! query and the body say into the members of an action, so that nothing here differs from the other doors but the
-//! form. Members that no call of this table has are left alone, since the clients send some of their own.
+//! Serves `@cloudbase/js-sdk` 3 in browsers, Node.js and, with its adapter, Mini Programs. The path, query and body are
+//! merged into the parameters of an action, so this endpoint differs from the others only in format. Unknown parameters
+//! are ignored, because the clients send some of their own.
 
 mod commands;
 pub(crate) mod respond;

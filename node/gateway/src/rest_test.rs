@@ -1,4 +1,4 @@
-//! `/v1/database/…` as apps see it: paths and methods in, statuses and EJSON objects out.
+//! Tests of `/v1/database/…` as apps use it: the status and EJSON object returned for each path and method.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The router as clients see it: requests in, envelopes out, and what reaches the node between.
+//! Tests of the router as clients use it: requests, response envelopes, and the calls that reach the node.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,6 @@
-//! Who asks: checks the credentials of a request and says which key they prove.
+//! Authentication: verifies the credentials of a request and returns the key that they belong to.
 //!
-//! An unknown key and a wrong signature give the same answer after the same work, comparisons take
+//! An unknown key and a wrong signature produce the same response after the same amount of work. Comparisons take
 //! constant time, and no secret appears in a message or a log line.
 
 mod hmac_sha1;

@@ -1,11 +1,11 @@
-//! Files at the doors: what the actions of `/admin` and `/web` and the REST below `/v1/storages` have in common.
+//! File operations shared by the actions of `/admin` and `/web` and the REST endpoints under `/v1/storages`.
 //!
-//! A door gives out addresses and tickets, made for one file and a time, and whoever comes with one of them to
-//! [`yunbase_files::transfer`] is served without any further question. No content passes here, but for that of the bucket
-//! API of js-sdk 3, which this module lets through to the same place.
+//! The endpoints issue URLs and tickets that are valid for one file and a limited time. [`yunbase_files::transfer`]
+//! serves any request that presents one, without further authorization. No file content passes through here, except that
+//! of the js-sdk 3 bucket API, which this module forwards to the same place.
 //!
-//! Each file of a request has an outcome of its own; only when the database cannot be asked at all does a request for
-//! addresses fail as a whole, so that clients see that they should try again.
+//! Each file in a request has its own result. A request for URLs fails as a whole only if the database is unavailable, so
+//! that clients know to retry.
 
 mod actions;
 mod authority;

@@ -1,7 +1,7 @@
-//! `POST /web`: one request of the action protocol from an app, with an access token in its body.
+//! `POST /web`: handles one action protocol request from an app, with an access token in its body.
 //!
-//! Serves `@cloudbase/js-sdk` 1 and 2, and a few calls of 3. Signatures count for nothing here: whoever has a key
-//! uses `/admin`, or the key as access token.
+//! Serves `@cloudbase/js-sdk` 1 and 2, and a few calls of version 3. Signatures are ignored here: a client with a key
+//! uses `/admin`, or sends the key as its access token.
 
 use std::time::Instant;
 

@@ -1,4 +1,4 @@
-//! `POST /web` as apps see it: tokens in bodies, and the JSON family in answers.
+//! Tests of `POST /web` as apps use it: tokens in request bodies, and responses in the format of the JSON family.
 
 use std::sync::Arc;
 
@@ -95,7 +95,7 @@ async fn tokens_that_prove_nothing_open_nothing() {
         send(&node, "/web", &none).await["code"],
         "CHECK_LOGIN_FAILED"
     );
-    // A signature or key in the header is for other doors.
+    // A signature or key in the header is for other endpoints.
     let header = Request::post("/web").header("authorization", "Bearer AKIDEXAMPLE.SKEXAMPLE");
     let app = router(node.state(Limits::default()));
     let response = app

@@ -1,7 +1,7 @@
-//! `auth.wsWebSign`: a ticket for the socket of watches, and where that socket is.
+//! `auth.wsWebSign`: returns a ticket for the watch WebSocket, and its URL.
 //!
-//! The address is the one that the client has just used, so it leads to a node that the client can reach, behind
-//! whatever proxy; every node takes every node's tickets.
+//! The URL uses the address that the client just connected to, so it is reachable by that client through any proxy. Every
+//! node accepts the tickets of every other node.
 
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};

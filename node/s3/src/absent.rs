@@ -1,5 +1,5 @@
-//! Questions about what buckets and objects do not have here, answered as S3 answers them for a bucket without: tools ask
-//! before they do what they are for, and take these answers for what they say.
+//! Handles queries for bucket and object features that this server lacks, with the responses that S3 returns for a bucket
+//! without them. Tools send these queries before their real work and rely on the responses.
 
 use axum::http::StatusCode;
 use s3s::dto::{
@@ -25,7 +25,7 @@ pub(super) fn object_tagging() -> GetObjectTaggingOutput {
     }
 }
 
-/// GetBucketAcl: whoever holds a key of the environment may do everything, nobody else anything.
+/// GetBucketAcl: every key of the environment has full access, and there is no other access.
 pub(super) fn bucket_acl(bucket: &str) -> GetBucketAclOutput {
     GetBucketAclOutput {
         grants: Some(grants(bucket)),
@@ -67,7 +67,7 @@ macro_rules! grants_in_headers {
 }
 pub(super) use grants_in_headers;
 
-/// PutBucketAcl and PutObjectAcl: some tools put back what they were told, and that is all that there is to put.
+/// PutBucketAcl and PutObjectAcl: some tools write back the ACL that they read, which is the only ACL that can be set.
 pub(super) fn check_acl(
     bucket: &str,
     canned: Option<&str>,

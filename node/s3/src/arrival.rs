@@ -1,6 +1,7 @@
-//! The body of a request on its way in: it must not pause for too long, nor take too long altogether.
+//! Timeouts for an incoming request body: one for idle time and one for the total duration.
 //!
-//! `s3s` wraps the errors of a body in its own, so that what was wrong is left beside it, where whoever reads it looks.
+//! `s3s` wraps body errors in its own types, so the cause is stored separately, where the reader of the body can retrieve
+//! it.
 
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};

@@ -1,9 +1,8 @@
-//! Who asks, and which buckets that opens: the secret keys of environments are the keys of S3, and a bucket is an
-//! environment.
+//! Authentication and bucket authorization. The secret keys of environments are the S3 keys, and a bucket is an environment.
 //!
-//! `s3s` checks signatures (version 4, in headers, in addresses and chunk by chunk) with the secret that it is given
-//! here. What it does not know is checked afterwards, before anything of the request is looked at: the session token of
-//! a temporary key, the longest life of an address, the bucket.
+//! `s3s` verifies signatures (version 4, in headers, in presigned URLs and per chunk) with the secret that this module
+//! supplies. The remaining checks follow before the request is processed: the session token of a temporary key, the
+//! maximum lifetime of a presigned URL, and the bucket.
 
 use std::sync::Arc;
 use std::time::Instant;

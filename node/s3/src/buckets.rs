@@ -1,4 +1,4 @@
-//! Buckets: the environments that the key opens. They are made and removed with `yunbase env`, not here.
+//! Buckets: the environments that the key can access. They are created and deleted with `yunbase env`, not through S3.
 
 use s3s::dto::{
     Bucket, GetBucketLocationOutput, HeadBucketOutput, ListBucketsInput, ListBucketsOutput, Owner,
@@ -65,7 +65,7 @@ pub(super) fn head() -> HeadBucketOutput {
     }
 }
 
-/// GetBucketLocation: the region whose name is not told.
+/// GetBucketLocation: the default region, which has no location constraint.
 pub(super) fn location() -> GetBucketLocationOutput {
     GetBucketLocationOutput {
         location_constraint: None,

@@ -1,4 +1,4 @@
-//! The checksums of an upload: those that a client has sent, in headers or after the body, against those of what arrived.
+//! Verifies the checksums that a client sends with an upload, in headers or trailers, against those of the received data.
 
 use axum::http::HeaderMap;
 use s3s::checksum::ChecksumHasher;
@@ -69,7 +69,7 @@ pub(super) struct Checksums {
 }
 
 impl Checksums {
-    /// Those that were sent, that the headers promise, and that the client would like to be told.
+    /// The checksums that were sent, that the headers announce, and that the client requests in the response.
     pub(super) fn new(
         sent: Checksum,
         wished: Option<&ChecksumAlgorithm>,
@@ -112,7 +112,7 @@ impl Checksums {
         self.hasher.update(bytes);
     }
 
-    /// Compares, and tells the checksums that were computed.
+    /// Verifies the checksums and returns the computed values.
     pub(super) fn finish(self, trailers: Option<&HeaderMap>) -> Result<Checksum, Fault> {
         let computed = self.hasher.finalize();
         for kind in &KINDS {

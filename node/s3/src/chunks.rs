@@ -1,8 +1,7 @@
-//! Bodies in chunks of S3's own (`aws-chunked`), on their way to `s3s`, which holds a chunk in memory until it has all of
-//! it, whatever its size.
+//! Preprocesses `aws-chunked` bodies for `s3s`, which buffers each chunk completely, regardless of its size.
 //!
-//! Signed chunks must be held, so theirs is bounded. Unsigned ones, which some clients make as large as the object, are
-//! cut into as many small ones as they come in pieces: their frames are in no signature.
+//! Signed chunks must be buffered, so their size is limited. Unsigned chunks, which some clients make as large as the
+//! object, are split into one small chunk per received piece. This is possible because no signature covers their framing.
 
 use std::collections::VecDeque;
 

@@ -1,8 +1,8 @@
-//! CompleteMultipartUpload: parts become an object.
+//! CompleteMultipartUpload: assembles parts into an object.
 //!
-//! What a client names as the parts is compared with what is there before anything changes, so that S3's own codes say
-//! what is wrong. A client whose answer was lost asks again, when the upload is gone and the object there: it is told so
-//! once more, for as long as the object is the one that came of this upload.
+//! The client's part list is compared with the stored parts before anything changes, so that errors have the proper S3
+//! codes. A client that lost the response retries when the upload is gone and the object exists. The retry succeeds as
+//! long as the object is still the one that this upload created.
 
 use s3s::dto::{
     CompleteMultipartUploadInput, CompleteMultipartUploadOutput, CompletedMultipartUpload,

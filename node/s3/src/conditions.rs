@@ -1,4 +1,4 @@
-//! Conditional requests: when an object is answered, copied or replaced.
+//! Conditional requests: preconditions for reading, copying or replacing an object.
 
 use axum::http::{HeaderMap, HeaderValue, header};
 use s3s::dto::{ETag, ETagCondition, Timestamp};

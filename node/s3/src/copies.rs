@@ -1,4 +1,4 @@
-//! CopyObject: another name for a content. Nothing of the content moves.
+//! CopyObject: adds another name for existing content. No data is copied.
 
 use s3s::dto::{
     CopyObjectInput, CopyObjectOutput, CopyObjectResult, CopySource, MetadataDirective,

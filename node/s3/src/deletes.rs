@@ -107,7 +107,7 @@ impl S3Service {
         }
     }
 
-    /// Whether there was one is not told, as in S3. A key that no object can have is one of an object that is not there.
+    /// As in S3, the response does not show whether the object existed. An invalid key is treated as a missing object.
     async fn delete_one(
         &self,
         asked: &Asked,

@@ -1,8 +1,8 @@
-//! The content of an object on its way out: the pieces of the files, with a permit that ends with it, and a watch over
-//! clients that do not take it.
+//! Streams the content of an object to the client. The stream holds a permit until it ends, and a watchdog detects
+//! clients that stop reading.
 //!
-//! What is not taken is not asked for either, so that nobody would notice; the watch lets go of the file and the permit
-//! then. Should the client wake up after all, its connection is cut.
+//! A stream that is not read is not polled, so it cannot detect the stall itself. The watchdog then releases the file and
+//! the permit. If the client resumes reading later, its connection is closed.
 
 use std::pin::Pin;
 use std::sync::{Arc, Weak};

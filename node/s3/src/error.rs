@@ -1,4 +1,4 @@
-//! What S3 clients are told: the codes and statuses of S3 for whatever files can run into.
+//! Maps storage errors to S3 error codes and HTTP statuses.
 
 use axum::http::StatusCode;
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};

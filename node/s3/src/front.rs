@@ -1,8 +1,9 @@
-//! In front of `s3s`: the id of a request, how many there may be, what is refused before a byte of the body is read, and
-//! the bounds of the body.
+//! The layer in front of `s3s`: request ids, the concurrency limit, checks that run before the body is read, and body
+//! limits.
 //!
-//! Ways in are shut that `s3s` has no switch for: signatures of version 2, whose hash is broken; signatures that leave out
-//! what the request is to do (`signed`); and forms and requests to STS, whose bodies it reads before it knows who sends them.
+//! It rejects requests that `s3s` has no option to disable: version 2 signatures, whose hash is broken; signatures that
+//! do not cover the requested operation (`signed`); and form uploads and STS requests, whose bodies `s3s` reads before
+//! authentication.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -86,7 +87,8 @@ impl Front {
             s3_error!(InternalError, "the request failed: {error}")
         })?;
         match arrival.stopped() {
-            // Of XML `s3s` reads all or answers that it failed itself. Whoever reads contents says what was wrong with them.
+            // `s3s` reads an XML body completely or reports a failure of its own. Handlers that read object content
+            // report body errors themselves.
             Some(stop) if is_xml => Err(Fault::Stopped(stop).told()),
             _ => Ok(response),
         }

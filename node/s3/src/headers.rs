@@ -1,8 +1,7 @@
-//! What is said about an object besides its content: the metadata of whoever stored it, and the headers that it is to be
-//! answered with.
+//! Object metadata: the user-defined metadata, and the headers to return with the object.
 //!
-//! Files have one map for both. A name of metadata is part of a header's name and so has no `:` in it; the names of those
-//! headers begin with one.
+//! A file stores both in one map. A metadata name is part of a header name and therefore contains no `:`; the names of
+//! the stored response headers begin with one.
 
 use std::collections::BTreeMap;
 
@@ -96,7 +95,7 @@ impl Shown {
             if name.starts_with(':') {
                 continue;
             }
-            // Other doors let in names that no header can have.
+            // Other endpoints accept names that are not valid in a header.
             if HeaderName::try_from(format!("x-amz-meta-{name}")).is_ok() {
                 metadata.insert(name.clone(), value.clone());
             } else {

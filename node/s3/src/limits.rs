@@ -1,8 +1,8 @@
-//! Every bound of the S3 port, beside those of files and of the port's connections.
+//! All limits of the S3 port, apart from those on files and on the port's connections.
 
 use std::time::Duration;
 
-/// Most requests in progress. Those beyond are told to slow down, which every S3 client does.
+/// The maximum number of requests in progress. Further requests get a SlowDown error, which every S3 client obeys.
 pub(super) const REQUESTS_MAX: usize = 2048;
 /// Largest body that is XML: ten thousand parts with their checksums take two to three MiB, a thousand keys less.
 pub(super) const XML_BODY_BYTES_MAX: usize = 4 << 20;
@@ -12,7 +12,7 @@ pub(super) const DRAINED_BYTES_MAX: usize = 64 << 20;
 pub(super) const DRAIN_TIME_MAX: Duration = Duration::from_secs(10);
 /// Requests with a body that is XML at once: 256 MiB together. Others wait.
 pub(super) const XML_REQUESTS_MAX: usize = 64;
-/// Longest that they wait, before they are told to slow down.
+/// The longest that they wait before they get a SlowDown error.
 pub(super) const XML_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Longest that such a body may take altogether: some MiB, for which others wait.
 pub(super) const XML_BODY_TIME_MAX: Duration = Duration::from_secs(60);

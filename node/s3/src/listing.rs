@@ -1,7 +1,7 @@
-//! ListObjects, version 1 and 2: a page of keys in the order of their bytes, with common prefixes.
+//! ListObjects, versions 1 and 2: a page of keys in byte order, with common prefixes.
 //!
-//! The two say in different ways where a page begins. In version 2 that is a token, which is ours to read. In version 1
-//! it is a key, or a common prefix that has been told, which stands for all keys below it.
+//! The versions specify the start of a page differently. Version 2 uses a token that only the server interprets. Version
+//! 1 uses a key, or a previously returned common prefix, which represents all keys under it.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -114,7 +114,7 @@ impl S3Service {
     }
 }
 
-/// Whoever an object belongs to, to S3 it is its environment.
+/// S3 reports the environment as the owner of every object, regardless of its actual owner.
 pub(super) fn owner(bucket: &str) -> Owner {
     Owner {
         display_name: Some(bucket.to_owned()),
@@ -177,7 +177,7 @@ fn prefixes(prefixes: &[String], spelling: Spelling) -> Vec<CommonPrefix> {
     prefixes.iter().map(prefix).collect()
 }
 
-/// Where a page of version 1 begins. A marker that is a common prefix has been told: all below it is over.
+/// The start of a version 1 page. A marker that is a common prefix was already returned, so all keys under it are skipped.
 fn after_marker(marker: &str, prefix: &str, delimiter: Option<&str>) -> String {
     let below = marker.strip_prefix(prefix);
     let is_told = match (below, delimiter) {

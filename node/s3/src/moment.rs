@@ -1,4 +1,4 @@
-//! Times of files as S3 tells them.
+//! File timestamps in the form that S3 returns.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

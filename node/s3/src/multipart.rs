@@ -1,4 +1,4 @@
-//! Uploads in parts.
+//! Multipart uploads.
 
 use s3s::dto::{
     self, AbortMultipartUploadInput, AbortMultipartUploadOutput, CopyPartResult,

@@ -1,4 +1,4 @@
-//! ListParts and ListMultipartUploads: what has been begun and not completed.
+//! ListParts and ListMultipartUploads: uploads that have been started but not completed.
 
 use s3s::dto::{
     ETag, Initiator, ListMultipartUploadsInput, ListMultipartUploadsOutput, ListPartsInput,

@@ -1,4 +1,4 @@
-//! The S3 port: connections as on the HTTP port, with `s3s` behind.
+//! The S3 port. Connections are handled as on the HTTP port, and requests are passed to `s3s`.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! The operations of S3, each handed to the file that carries it out. What is not here is answered NotImplemented, by
-//! name.
+//! Dispatches each S3 operation to the module that implements it. Any other operation returns a NotImplemented error that
+//! names it.
 
 use s3s::dto::*;
 use s3s::{S3, S3Request, S3Response, S3Result};

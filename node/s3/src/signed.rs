@@ -1,8 +1,8 @@
-//! What of a request its signature covers.
+//! Checks which parts of a request its signature covers.
 //!
-//! `s3s` checks the signature over those headers alone that the request lists as signed, and obeys all others too. So
-//! whoever was given an address to upload one object could add `x-amz-copy-source` to it, and have any object of the
-//! bucket copied to where it can be read. As in S3, every header that tells the server what to do must be signed.
+//! `s3s` verifies the signature only over the headers that the request lists as signed, but also obeys all others. The
+//! holder of a presigned URL for uploading one object could therefore add `x-amz-copy-source` and copy any object in the
+//! bucket to a readable location. As in S3, every header that controls the operation must be signed.
 
 use axum::http::{HeaderMap, Uri, header};
 use s3s::{S3Result, s3_error};

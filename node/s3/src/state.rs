@@ -1,4 +1,4 @@
-//! What the operations of the S3 port share.
+//! The state that the operations of the S3 port share.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ pub struct S3Service {
 }
 
 impl S3Service {
-    /// A door to `files` for the keys of `keys`; `map` lists the environments.
+    /// A service over `files` that accepts the keys in `keys`; `map` lists the environments.
     pub fn new(
         files: Files,
         keys: Arc<dyn KeyDirectory>,

@@ -1,4 +1,5 @@
-//! What a client may ask for beside storing an object, and does not get: refused by name, rather than left out in silence.
+//! Options for storing an object that this server does not support. Each is rejected by name instead of being silently
+//! ignored.
 
 use s3s::{S3Result, s3_error};
 

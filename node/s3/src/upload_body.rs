@@ -1,5 +1,5 @@
-//! The content of an upload on its way from `s3s` to the files: counted, its checksums computed, and compared at its end,
-//! before the files take it for whole.
+//! Streams the content of an upload from `s3s` to file storage. It counts the bytes, computes the checksums, and verifies
+//! them at the end, before file storage treats the content as complete.
 
 use std::io;
 use std::pin::Pin;
@@ -69,7 +69,7 @@ impl Fault {
         error
     }
 
-    /// What an error of `s3s` means. Its types are its own, so that only their text tells them apart.
+    /// Classifies an error of `s3s`. Its error types are private, so only their text distinguishes them.
     fn of_stream(error: &StdError, arrival: &Arrival) -> Self {
         if let Some(stop) = arrival.stopped() {
             return Self::Stopped(stop);

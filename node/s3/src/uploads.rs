@@ -1,4 +1,4 @@
-//! Storing objects: PutObject, and what it shares with parts.
+//! Storing objects: PutObject, and the code that it shares with part uploads.
 
 use axum::http::{Extensions, HeaderMap};
 use base64::Engine as _;

@@ -1,6 +1,6 @@
-//! Requests whose body is XML. `s3s` holds such a body in memory as a whole, so there is room for some of them at once. They
-//! get it when their signature has been found to be right, and before any of the body is read: whoever has no key takes
-//! nobody's place.
+//! Requests with an XML body. `s3s` buffers such a body completely, so only a limited number are admitted at a time. A
+//! request gets its slot after its signature is verified and before its body is read, so unauthenticated clients cannot
+//! occupy slots.
 
 use std::sync::Arc;
 

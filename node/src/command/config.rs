@@ -1,4 +1,4 @@
-//! `yunbase config explain`, and the flags that every configuration key is.
+//! `yunbase config explain`, and the command-line flag for each configuration key.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `yunbase serve`: runs one node until it is told to stop.
+//! `yunbase serve`: runs one node until it receives a signal to stop.
 
 use std::io::{ErrorKind, IsTerminal as _};
 
@@ -72,7 +72,7 @@ pub fn run(matches: &ArgMatches) -> Exit {
     end_as_it_is(exit)
 }
 
-/// Tells supervisors what a restart will not mend.
+/// Chooses the exit code, so that supervisors can recognize errors that a restart will not fix.
 fn exit_of(error: &anyhow::Error) -> Exit {
     let log_lost = matches!(
         error.downcast_ref(),

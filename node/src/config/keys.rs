@@ -1,4 +1,4 @@
-//! The table of configuration keys: the one place where names, defaults and their reasons stand.
+//! The table of configuration keys: the only definition of their names, their defaults and the reasons for those defaults.
 
 /// One configuration key.
 #[derive(Debug)]

@@ -1,4 +1,4 @@
-//! The files of the console, and how they are answered.
+//! The console's static files, and the responses that serve them.
 
 use std::borrow::Cow;
 use std::collections::HashMap;

@@ -1,4 +1,4 @@
-//! How a node comes to be, and its groups are opened.
+//! Creates the identity of a new node, and opens a node's groups.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

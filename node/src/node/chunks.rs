@@ -1,4 +1,4 @@
-//! The node's chunks: its disks for them, the way to those of other nodes, and what goes on by itself.
+//! The node's chunk storage: its disks, access to the chunks of other nodes, and the background tasks.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -66,7 +66,7 @@ pub(super) async fn open_store(config: &Config, data: &DataDir) -> anyhow::Resul
         .context("failed to open the chunk disks")
 }
 
-/// What to tell the cluster of the store's disks.
+/// The description of the store's disks that is reported to the cluster.
 pub(super) async fn disks_of(store: &Store) -> ChunkDisks {
     let status = store.status().await;
     let disks = status.disks.iter().filter(|disk| disk.id.is_some());
@@ -92,7 +92,7 @@ pub(super) fn files(node: &Replication, store: Store) -> Files {
     let limits = BlobLimits {
         audit_interval: config.chunk_audit_interval,
         collect_interval: config.chunk_collect_interval,
-        // Whoever has chunks go soon does not want to wait longer for copies that are too many.
+        // If the grace period for chunks is short, surplus copies should not be kept longer than that.
         layout_calm: usual.layout_calm.min(config.chunk_grace),
         ..usual
     };
@@ -120,7 +120,7 @@ pub(super) fn files(node: &Replication, store: Store) -> Files {
     )
 }
 
-/// Starts what goes on by itself: compaction, scrubbing, repair, audits, collection.
+/// Starts the background tasks: compaction, scrubbing, repair, replica checks and garbage collection.
 pub(super) fn start(
     files: &Files,
     router: &Arc<Router>,

@@ -33,7 +33,7 @@ pub struct FunctionParts {
     pub files: Files,
     /// Knows users.
     pub auth: Arc<Auth>,
-    /// Tells the time.
+    /// The time source.
     pub clock: Arc<dyn Clock>,
     /// How functions run here.
     pub options: EngineOptions,

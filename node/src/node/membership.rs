@@ -27,7 +27,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Writes what the founder of a cluster must write.
+/// Writes the initial records when this node bootstraps a cluster.
 pub async fn found(
     store: &ClusterStore,
     identity: &Identity,

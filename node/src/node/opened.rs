@@ -1,4 +1,4 @@
-//! What a node holds open, and how it lets go of it.
+//! The resources that a node holds open, and their shutdown.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -38,7 +38,7 @@ pub(super) struct Opened {
     pub(super) _lock: DirLock,
 }
 
-/// The functions of a node, and the doors that they use.
+/// The functions of a node, and the endpoints that they use.
 pub(super) struct Functions {
     pub(super) functions: NodeFunctions,
     pub(super) inside: Arc<Inside>,

@@ -1,4 +1,4 @@
-//! What a node writes down about itself in the cluster's documents, and what its configuration asks for.
+//! Registers the node in the cluster's documents, and creates the objects that its configuration requests.
 
 use std::sync::Arc;
 use std::time::Duration;

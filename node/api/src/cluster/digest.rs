@@ -1,6 +1,6 @@
-//! Digests of replicas: equal on all that have applied the log up to the same entry, or one of them is wrong.
+//! Replica digests. Replicas that have applied the log up to the same entry have equal digests, unless one is corrupt.
 //!
-//! A digest reads the whole state of a group once, below all else that the node does, and one is made at a time.
+//! Computing a digest reads the whole state of a group once, at the lowest priority. Only one is computed at a time.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! What of files is left to move before a leaving node may go, put together from what the nodes say.
+//! The file data that must still be moved before a leaving node can be removed, computed from the nodes' reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,8 +21,9 @@ pub struct FilesLeft {
     pub problems: Vec<String>,
 }
 
-/// What is left to do before `node` may go. An audit that has found or made every copy counts whoever tells of it, also when it
-/// leads the group no longer: uploads that it could not see count no copy on the node (`storage::blobs::departures`).
+/// The work that remains before `node` can be removed. A replica check that has verified or created every copy counts
+/// regardless of which node reports it, even one that no longer leads the group: uploads that the check could not see do
+/// not count any copy on the leaving node (`yunbase_files::blobs::departures`).
 pub fn files_left(map: &ClusterMap, statements: &Statements, node: NodeId) -> FilesLeft {
     let reports = |id: &NodeId| statements.get(id)?.as_ref()?.chunks.as_ref();
     let mut looks: BTreeMap<u32, Vec<&GroupFiles>> = BTreeMap::new();
@@ -179,7 +180,7 @@ mod tests {
         let left = of([first(), statement(&[look(2, &[3], 0, 0)]), None, nothing()]);
         assert_eq!(left.groups, [GroupId(2)].into());
         assert!(left.problems[0].starts_with("node 3 is unreachable"));
-        // Told by the leaving node itself, or by another: an audit is an audit.
+        // The report counts whether it comes from the leaving node or from another.
         let second = statement(&[look(2, &[3, 4], 0, 0)]);
         assert_eq!(of([first(), None, nothing(), second]), FilesLeft::default());
     }

@@ -1,6 +1,6 @@
-//! Founding a cluster: its collections, its settings, its first member, and what its configuration asks for.
+//! Bootstraps a cluster: its collections, its settings, its first member, and the objects that its configuration requests.
 //!
-//! Every step may be repeated, so a crash in the middle is finished by the next start.
+//! Every step is idempotent, so the next start completes a bootstrap that a crash interrupted.
 
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::Failure;

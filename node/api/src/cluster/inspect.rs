@@ -1,4 +1,4 @@
-//! What a node says of itself, and the picture of the cluster that these statements make together.
+//! A node's status report, and the cluster status that is assembled from the reports of all nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use yunbase_net::peer_proto::{
 
 use super::files_left::files_left;
 
-/// Whoever knows this node's own state.
+/// Provides this node's own state.
 pub trait Inspect: Send + Sync + 'static {
     /// This node's statement.
     fn inspect(&self) -> InspectResponse;

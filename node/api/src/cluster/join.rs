@@ -1,4 +1,4 @@
-//! Joining a cluster: the serving side on every member, the asking side on a new node.
+//! Joining a cluster: the server side on every member, and the client side on a new node.
 
 use std::sync::Arc;
 

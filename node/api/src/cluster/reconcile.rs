@@ -1,5 +1,5 @@
-//! Keeps each group's members where placement wants them: every leader compares its own group and takes one
-//! step at a time, so no central planner exists that could be lost.
+//! Reconciles the members of each group with its placement. Every leader checks its own group and makes one change at a
+//! time, so there is no central planner that could fail.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,11 +1,11 @@
-//! Taking a node out of the cluster, dead or alive.
+//! Removes a node from the cluster, whether it is running or not.
 //!
-//! It is marked as leaving first: placement leaves it out from then on, so that the leader of each group hands its part to
-//! others, step by step (`reconcile`), and the chunks of files that it has are copied to those that stay (`files_left`). It
-//! serves meanwhile, and follows group 0. When no other group has it for a member and no file needs it, the leader of group 0
-//! puts a record in the place of the node's that shuts its id and its disk out for good. Both marks are commits, so that whoever
-//! dies in between, it goes on; and only one node leaves at a time, or two planners might take away a majority, or all copies of
-//! a chunk, together.
+//! The node is first marked as leaving. Placement then excludes it, so the leader of each group moves its replica to
+//! other nodes step by step (`reconcile`), and its file chunks are copied to the remaining nodes (`files_left`).
+//! Meanwhile it serves requests and follows group 0. When it is a member of no other group and no file depends on it, the
+//! leader of group 0 replaces its record with one that permanently bans its id and its disk. Both marks are committed, so
+//! the removal continues if any node fails in between. Only one node leaves at a time; otherwise two planners together
+//! could remove a majority, or all copies of a chunk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -87,7 +87,7 @@ pub enum RemovalError {
         /// What is missing, rounded up.
         lacking_mib: u64,
     },
-    /// Nobody tells who the members of a group are.
+    /// No node reports the members of a group.
     #[error("group {group} currently has no leader; retry later")]
     NoLeader {
         /// The group.
@@ -103,7 +103,7 @@ pub enum RemovalError {
 pub enum Removal {
     /// It is possible; nothing has been done.
     Possible,
-    /// It goes on.
+    /// The removal is in progress.
     Leaving {
         /// These groups still have the node.
         groups: BTreeSet<GroupId>,
@@ -185,8 +185,8 @@ pub fn check(
     }
 }
 
-/// Begins to take a node out, or tells how far that has come: asking again is how to follow it. Nothing is done on a
-/// dry run. `entry` goes into the audit log by the same commit.
+/// Starts removing a node, or returns the progress of its removal: call it again to poll. A dry run changes nothing.
+/// `entry` is written to the audit log in the same commit.
 pub async fn remove(
     store: &ClusterStore,
     map: &ClusterMap,

@@ -1,4 +1,4 @@
-//! The management door of the public gRPC surface.
+//! The cluster management service of the public gRPC API.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -214,7 +214,7 @@ impl Cluster for ClusterService {
             secret: settings.join_secret.clone(),
             authority: settings.authority_certificate.clone(),
         };
-        // Whoever has it can make a machine of its own a member.
+        // The holder of the token can add any machine to the cluster.
         let act = Act::new("cluster.join_token", "");
         self.audit().record(CLUSTER_ENV, &origin, act, OK).await;
         Ok(Response::new(JoinTokenResponse {
@@ -309,7 +309,7 @@ impl Cluster for ClusterService {
         let access = self
             .admit_to_see(&request, "ListKeys", Action::KeyView)
             .await?;
-        // Whoever has just made or revoked a key looks here whether it is there, maybe on another node.
+        // A client that has just created or revoked a key, possibly on another node, expects to see the change here.
         self.authenticator.catch_up().await;
         let place = |env: &Option<String>| match env {
             Some(env) => access.allows(Action::KeyView, Place::Environment(env)),

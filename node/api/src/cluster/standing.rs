@@ -1,8 +1,8 @@
-//! Whether this node still belongs to its cluster.
+//! Detects that this node has been removed from its cluster.
 //!
-//! A node that was removed need not hear of it through its replicas: it is no member of any group when that is done, or
-//! was dead. So it asks the others whenever it has reason to doubt, and they refuse its certificate if it was removed. It
-//! then writes that down, says so, and ends: it serves nothing, and would answer with what it had when it went.
+//! A removed node may not learn of its removal through its replicas: by then it is a member of no group, or it was down.
+//! It therefore queries the other nodes whenever its membership is in doubt, and they reject its certificate if it was
+//! removed. It then records the removal, logs it and exits, because it has nothing to serve and would return stale data.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use crate::peer::PeerCalls;
 /// Pause between looks.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Runs until `stop` says so, or this node was removed: then it tells through `failed`.
+/// Runs until `stop` is signalled or this node is removed. A removal is reported through `failed`.
 pub fn run(
     node: NodeId,
     data: DataDir,

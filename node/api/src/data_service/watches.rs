@@ -1,8 +1,8 @@
-//! `Data.Watch`: a query whose result follows the data, for operators and keys.
+//! `Data.Watch`: a live query for operators and keys.
 //!
-//! Before anything is told, it is asked once more whether the caller may still read documents. So nothing that is committed
-//! after a sign-in was ended or a role taken reaches whoever held it, nor what is committed after this node has learned that a
-//! key was revoked.
+//! The caller's permission to read documents is checked again before each event is sent. A caller therefore never
+//! receives a change that was committed after its session ended or its role was removed, or after this node learned that
+//! its key was revoked.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -103,7 +103,7 @@ fn query_of(asked: WatchRequest) -> Result<StreamQuery, Failure> {
     })
 }
 
-/// One watch and whoever holds it.
+/// One watch and its caller.
 struct Watch {
     authenticator: Authenticator,
     stopping: watch::Receiver<bool>,
@@ -112,7 +112,7 @@ struct Watch {
 }
 
 impl Watch {
-    /// Tells the caller the result and what becomes of it, until one of them ends.
+    /// Sends the result and its changes to the caller, until the watch ends or the caller disconnects.
     async fn run(
         mut self,
         opened: ResultStream,
@@ -157,7 +157,7 @@ impl Watch {
         }
     }
 
-    /// Whether the caller may still read documents, by what is in force now.
+    /// Checks that the caller's current permissions still allow reading documents.
     async fn check(&mut self) -> Result<(), Failure> {
         let still = self
             .authenticator
@@ -171,7 +171,7 @@ async fn send(events: &mpsc::Sender<WatchEvent>, event: WatchEvent) -> Result<()
     sent.map_err(|_| interrupted("timed out waiting for the client to read events"))
 }
 
-/// Events that tell `changes`: one, or several where they are large. None at all are one event too.
+/// The events for `changes`: one, or several if they are large. An empty list also produces one event.
 fn parts(first: bool, changes: &[ResultChange]) -> impl Iterator<Item = WatchEvent> + Send {
     let mut rest = Some(changes);
     std::iter::from_fn(move || {

@@ -1,4 +1,4 @@
-//! Public protocol messages to operations and back.
+//! Converts between public protocol messages and operations.
 
 use bson::{RawDocumentBuf, rawdoc};
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! The gRPC service `Insight`: what all nodes remember, put together for whoever may see it.
+//! The `Insight` gRPC service: merges the data recorded by all nodes and returns it to authorized callers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,7 +33,8 @@ pub struct InsightService {
 }
 
 impl InsightService {
-    /// A service that lets in who `authenticator` does, tells what `recorder` remembers and the others do, and takes the time from `now_ms`.
+    /// A service that admits callers through `authenticator`, returns the data of `recorder` and of the other nodes, and
+    /// reads the time from `now_ms`.
     pub fn new(
         recorder: Arc<Recorder>,
         others: InsightPeers,
@@ -92,7 +93,7 @@ impl InsightService {
     }
 }
 
-/// How many are told, where `asked` are asked for.
+/// The number of items to return when `asked` are requested.
 fn limit(asked: u32, usual: usize, most: usize) -> usize {
     match asked as usize {
         0 => usual,
@@ -199,7 +200,7 @@ impl Insight for InsightService {
         let mut all: Vec<proto::ClusterEvent> = told.flatten().collect();
         all.extend(self.recorder.events());
         all.extend(events::joined(&self.map.get()));
-        // Whoever sees some environments only learns of nothing that happens in others.
+        // A caller with access to only some environments sees nothing from the others.
         let sees = |env: &str| access.allows(Action::SchemaView, Place::Environment(env));
         all.retain(|event| event.env.is_empty() || sees(&event.env));
         let limit = limit(asked.limit, EVENTS, EVENTS_MAX);

@@ -1,5 +1,5 @@
-//! What goes on by itself: a look at the node each second, and what was counted is kept at each step of the clock. What a look finds
-//! becomes events by comparing it with the look before (`Before`), which is pure.
+//! The background task that samples the node every second and stores the counters at each clock interval. A pure
+//! comparison of each sample with the previous one (`Before`) produces the events.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -166,7 +166,7 @@ impl Before {
                 continue;
             };
             self.terms.insert(*group, *term);
-            // Another node that leads when this one starts may have done so for long, and tells of it itself.
+            // Another node that leads when this one starts may have led for a long time, and reports that itself.
             if known.is_some() || *here {
                 events.push(ClusterEvent {
                     group: Some(*group),

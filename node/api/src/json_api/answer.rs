@@ -1,4 +1,4 @@
-//! The answer of a gRPC service: its messages, then how it went.
+//! The response of a gRPC service: its messages, followed by its status.
 
 use axum::body::Body;
 use axum::response::Response;

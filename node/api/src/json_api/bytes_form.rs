@@ -1,4 +1,4 @@
-//! What the `bytes` fields of the protocol hold, as their options say (`options.proto`).
+//! The content type of the protocol's `bytes` fields, as declared by their options (`options.proto`).
 
 use std::collections::HashMap;
 

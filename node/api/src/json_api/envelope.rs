@@ -1,5 +1,5 @@
-//! The envelope around each message of a stream, which gRPC and Connect have in common: a byte of flags, four of length,
-//! big-endian, and the message.
+//! The envelope that gRPC and Connect both put around each message of a stream: one byte of flags, a four-byte big-endian
+//! length, and the message.
 
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 
@@ -7,7 +7,7 @@ use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 const HEAD_BYTES: usize = 5;
 /// Flag of a message that is compressed.
 pub(super) const COMPRESSED: u8 = 1;
-/// Flag of Connect: the last envelope of an answer, which tells how it went.
+/// The Connect flag for the last envelope of a response, which carries the status.
 pub(super) const END: u8 = 2;
 
 /// A message that is larger than allowed.

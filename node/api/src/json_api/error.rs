@@ -1,5 +1,5 @@
-//! Failures as the Connect protocol tells them: an HTTP status, and an object with the code's name and the message. Ours also
-//! says what the status has in its metadata.
+//! Errors in the Connect protocol: an HTTP status, and an object with the name of the code and the message. This server
+//! also includes the metadata of the gRPC status.
 
 use axum::Json;
 use axum::http::{StatusCode, header};
@@ -67,7 +67,7 @@ fn connect(code: Code) -> (&'static str, u16) {
         Code::Unavailable => ("unavailable", 503),
         Code::DataLoss => ("data_loss", 500),
         Code::Unauthenticated => ("unauthenticated", 401),
-        // `Ok` is no failure; whoever sends it as one does not know what happened.
+        // `Ok` is not an error; if it is sent as one, the cause is unknown.
         Code::Unknown | Code::Ok => ("unknown", 500),
     }
 }

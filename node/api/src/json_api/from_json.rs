@@ -1,4 +1,4 @@
-//! A request in JSON as the message that it means.
+//! Converts a JSON request to a protocol message.
 
 use std::borrow::Cow;
 use std::collections::HashMap;

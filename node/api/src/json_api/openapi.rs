@@ -1,7 +1,8 @@
-//! The JSON face of the management API as OpenAPI 3.1, made from the descriptors of the protocol and their comments.
+//! The OpenAPI 3.1 description of the JSON management API, generated from the protocol's descriptors and their comments.
 //!
-//! A message that both comes and goes has two schemas: in answers every field is there but messages and `optional` ones, in
-//! requests (`…Input`) none has to be. Methods whose requests are streams have no JSON form and are left out.
+//! A message that is used in both directions has two schemas. In responses, every field is present except message fields
+//! and `optional` fields. In requests (`…Input`), no field is required. Methods with streaming requests have no JSON form
+//! and are omitted.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! JSON objects and arrays piece by piece, each value as the text that was sent: nothing is held but what is made of it.
+//! Parses JSON objects and arrays one member at a time. Each value is returned as its source text, so only the converted
+//! result is kept in memory.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! JSON calls against a service that answers by gRPC: both protocols, all kinds of fields, limits and refusals.
+//! Tests of JSON calls to a gRPC service: both protocols, all field types, limits and rejected requests.
 
 use std::pin::Pin;
 

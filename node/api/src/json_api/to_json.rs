@@ -1,4 +1,4 @@
-//! A message of the protocol as JSON, with all its fields.
+//! Converts a protocol message to JSON, including all its fields.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -9,7 +9,7 @@ use yunbase_base::ejson::{Dialect, write_document, write_json_string};
 
 use super::bytes_form::{BytesForm, BytesForms};
 
-/// Why a message cannot be told in JSON.
+/// Why a message cannot be converted to JSON.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unwritable {
     #[error("the response is larger than {0} bytes as JSON; request less data")]

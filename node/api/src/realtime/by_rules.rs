@@ -1,8 +1,9 @@
-//! What end users may watch: what the rules of the collection let them read, as long as those rules and the user's session
-//! are in force.
+//! Access control for the watches of end users. A user can watch the documents that the collection's rules allow the user
+//! to read, for as long as those rules and the user's session remain valid.
 //!
-//! Rules are compiled when a watch opens or resumes: `now` and `get()` in them have the values of that moment. When the
-//! rules of a collection change, the watches of end users end at that place of the change log, and their clients ask anew.
+//! Rules are compiled when a watch opens or resumes, so `now` and `get()` have the values of that moment. When the rules
+//! of a collection change, the watches of end users end at that position of the change log, and their clients subscribe
+//! again.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

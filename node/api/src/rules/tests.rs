@@ -1,4 +1,4 @@
-//! Trials of rules as the service carries them out, over real documents.
+//! Tests of rule evaluation through the service, with real documents.
 
 use yunbase_auth::operators::testing::node;
 use yunbase_base::testing::{ENV, Fixture};

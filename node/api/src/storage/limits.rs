@@ -1,4 +1,4 @@
-//! Bounds of the gRPC service. What is generous here is so for administrators and operators: nobody else gets in.
+//! Limits of the gRPC service. They can be generous because only administrators and operators have access.
 
 use std::time::Duration;
 

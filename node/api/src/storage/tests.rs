@@ -1,4 +1,4 @@
-//! The service as the Rust SDK sees it, over three nodes' real chunks.
+//! Tests of the service through the Rust SDK, with real chunk stores on three nodes.
 
 use std::collections::HashMap;
 use std::sync::atomic::Ordering;
@@ -24,7 +24,7 @@ use super::*;
 
 const SECRET: &str = "hush";
 
-/// Serves the first node of a cluster; tells where.
+/// Serves the first node of a cluster and returns its address.
 async fn serve(bed: &Fixture) -> String {
     let documents = Documents::new();
     let key = |id: &str, env: Option<&str>| {
@@ -327,7 +327,7 @@ async fn the_name_of_a_chunk_does_not_open_it() {
     for proof in [[0; 16], half, proof_of(chunk.hash.as_bytes())] {
         assert_eq!(thief.find(one, chunk, proof).await, None);
     }
-    // Whoever has the content may name it: there, then, and nothing else.
+    // A caller that has the content can reference it, but only that chunk and only in that upload.
     let mut rightful = Caller::new(&url, ENV);
     let proof = proof_of(&secret);
     let of_owner = rightful.find(one, chunk, proof).await.unwrap();

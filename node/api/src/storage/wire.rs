@@ -1,4 +1,4 @@
-//! Files and their failures between the protocol and this crate.
+//! Converts file records and storage errors between protocol messages and internal types.
 
 use std::ops::Range;
 
@@ -19,7 +19,7 @@ use yunbase_files::record::{FileRecord, Piece};
 
 use super::limits::{CONTENT_BYTES_MAX, MESSAGE_CHUNKS_MAX};
 
-/// A file as the protocol tells of it.
+/// Converts a file record to its protocol message.
 pub(super) fn shown(record: FileRecord) -> proto::StoredFile {
     let content_hash = match record.content.pieces.is_empty() && record.size > 0 {
         // A listing leaves the content out.
@@ -39,7 +39,7 @@ pub(super) fn shown(record: FileRecord) -> proto::StoredFile {
     }
 }
 
-/// Likewise without anything that only its content tells.
+/// Like `shown`, but without the fields that are derived from the content.
 pub(super) fn listed(record: FileRecord) -> proto::StoredFile {
     proto::StoredFile {
         content_hash: Bytes::new(),

@@ -1,4 +1,4 @@
-//! What the `db` commands print and refuse, against a stand-in server.
+//! Tests of the output and errors of the `db` commands, against a fake server.
 
 use bson::doc;
 use clap::Parser;
@@ -12,7 +12,7 @@ struct Cli {
     db: DbCommand,
 }
 
-/// A folder whose `dev.json` leads to the stand-in.
+/// A folder whose `dev.json` points to the fake server.
 fn folder(fake: &Fake) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     let dev =

@@ -1,8 +1,10 @@
-//! What npm gets to see of a function: `package.json`, the lock file, and what these name within the function.
+//! The parts of a function that are passed to npm: `package.json`, the lock file, and the files inside the function that
+//! they reference.
 //!
-//! Strangers may have written the function, and npm runs on the machine of whoever deploys it. So what would make npm run git, whose
-//! settings can name programs, or reach out of the function is refused by name. Files are written from what was read of them, so
-//! that npm cannot understand them in another way than the checks here.
+//! The function may be untrusted, and npm runs on the machine that deploys it. Any entry that would make npm run git
+//! (whose settings can name programs) or access a path outside the function is therefore rejected, with an error that
+//! names it. The files are rewritten from their parsed form, so that npm cannot interpret them differently from these
+//! checks.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,5 +1,6 @@
-//! `node_modules` for functions that name packages and bring none. npm gets them in a folder that has nothing else of the function
-//! than what names them, and what it got is kept by that, so that an edit of the code costs no installation.
+//! Installs `node_modules` for functions that declare dependencies but do not include them. npm runs in a folder that
+//! contains only the files that declare them. The result is cached by those files, so editing the code does not cause
+//! another installation.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

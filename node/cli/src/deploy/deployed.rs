@@ -1,5 +1,5 @@
-//! The versions that this project has deployed last, kept in a file of the project. Whoever deploys over a version that is newer
-//! than the one known here would undo somebody's work without having seen it.
+//! The versions that this project last deployed, stored in a file in the project. Deploying over a version newer than the
+//! recorded one would overwrite changes that the user has not seen.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! JSON as people write it into project files: with comments, with a comma after the last member, behind a byte order mark.
+//! Parses the JSON of project files, which may contain comments, trailing commas and a byte order mark.
 
 use std::io::ErrorKind;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Running npm: without scripts, without git, and without what the environment has for other programs.
+//! Runs npm without scripts, without git, and without the environment variables intended for other programs.
 
 use std::ffi::OsString;
 use std::io::ErrorKind;

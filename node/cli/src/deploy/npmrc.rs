@@ -1,5 +1,5 @@
-//! What of a function's own `.npmrc` npm gets: where packages are, and who asks for them. Other settings can name programs that npm
-//! starts, or folders that it writes to.
+//! Filters a function's `.npmrc` down to registry locations and credentials. Other settings can name programs that npm
+//! runs or folders that it writes to.
 
 /// Names of settings that may stand alone.
 const PLAIN: [&str; 6] = [

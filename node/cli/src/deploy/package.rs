@@ -1,5 +1,5 @@
-//! A function's folder as one file, and its way into the cluster: as a file of the environment, of which only those pieces are
-//! sent that the cluster does not have.
+//! Packs a function's folder into one file and uploads it as a file of the environment. Only the chunks that the cluster
+//! does not have are sent.
 
 use std::io::{BufWriter, Write as _};
 

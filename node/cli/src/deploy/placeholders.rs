@@ -1,4 +1,4 @@
-//! `{{env.NAME}}` in `cloudbaserc.json`: values that differ by machine, or that nobody wants in the repository.
+//! `{{env.NAME}}` in `cloudbaserc.json`: values that differ between machines or must stay out of the repository.
 
 use std::collections::HashMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! What differs between a project and what is live.
+//! Compares a project with the live versions of its functions.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub(super) enum Change {
 }
 
 impl Change {
-    /// For the row that tells it.
+    /// The text for the output row.
     pub(super) fn shown(self) -> &'static str {
         match self {
             Self::New => "new",
@@ -52,7 +52,7 @@ impl Change {
     }
 }
 
-/// Settings with the defaults in place of what is left out, as the cluster tells them.
+/// The settings with defaults filled in, as the cluster returns them.
 fn normal(config: &FunctionConfig) -> FunctionConfig {
     let or = |text: &str, default: &str| match text {
         "" => default.to_owned(),

@@ -1,4 +1,4 @@
-//! The cloud functions of a project: each folder below its functions folder is one, under the name of the folder.
+//! Finds the cloud functions of a project. Each subfolder of its functions folder is a function of the same name.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;

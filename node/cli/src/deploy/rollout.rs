@@ -1,4 +1,4 @@
-//! Carrying out a deploy: what has changed is packed and sent, then all of it becomes live by one request, or none.
+//! Executes a deployment: packs and uploads the changed functions, then activates them atomically with one request.
 
 use std::collections::BTreeMap;
 

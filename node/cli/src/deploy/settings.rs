@@ -1,4 +1,4 @@
-//! What a function is to be, from the members that `config.json` and `cloudbaserc.json` have for it.
+//! A function's settings, read from its entries in `config.json` and `cloudbaserc.json`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! What `yunbase deploy` does and refuses, against a stand-in server.
+//! Tests of the behavior and errors of `yunbase deploy`, against a fake server.
 
 use std::path::PathBuf;
 
@@ -14,7 +14,7 @@ struct Cli {
     deploy: DeployCommand,
 }
 
-/// A stand-in, a `dev.json` that leads to it, and a project.
+/// A fake server, a `dev.json` that points to it, and a project.
 struct Fixture {
     fake: Fake,
     folder: tempfile::TempDir,

@@ -1,4 +1,5 @@
-//! What calls a function, as `triggers` of a project's files say it. Timers are those of CloudBase; the rest is ours:
+//! A function's triggers, read from `triggers` in the project files. Timers follow CloudBase; the rest is specific to
+//! yunbase:
 //!
 //! ```json
 //! [{"name": "nightly", "type": "timer", "config": "0 0 3 * * * *", "timeZone": "Asia/Shanghai", "missed": "skip"},

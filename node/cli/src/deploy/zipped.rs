@@ -1,4 +1,4 @@
-//! Functions that come as zip files: unpacked to where nothing else is, then deployed as folders are.
+//! Functions supplied as zip files. Each is unpacked into an empty folder and then deployed like any other folder.
 
 use std::fmt::Display;
 use std::fs::File;

@@ -17,8 +17,8 @@ use crate::environment::Environment;
 use crate::failure::CliError;
 use crate::functions::entry_text;
 
-/// How long nothing must change before a deploy: editors write a file in several steps, within a few milliseconds. Whoever saves waits
-/// for this too, so it is short; a step that comes later is deployed by itself.
+/// The quiet period before a deployment: editors write a file in several steps, within a few milliseconds. It delays
+/// every save, so it is short; a later step is deployed separately.
 const CALM: Duration = Duration::from_millis(20);
 /// Longest wait for calm: something may write without end.
 const CALM_MAX: Duration = Duration::from_secs(2);
@@ -32,7 +32,8 @@ pub(super) async fn deploy_all(folder: &Path, environment: &Environment) -> Resu
     deploy(Project::find(folder)?, environment, Instant::now()).await
 }
 
-/// Deploys all functions of `folder`, then those that change, and prints the logs of all. Goes on after errors, until dropped.
+/// Deploys all functions of `folder`, then those that change, and prints the logs of all. Continues after errors, until
+/// dropped.
 pub(super) async fn follow(folder: &Path, environment: &Environment) {
     tokio::join!(deploy_changes(folder, environment), print_logs(environment));
 }
@@ -126,7 +127,7 @@ impl Changes {
         self.changed.notify_one();
     }
 
-    /// Waits for a change, then until nothing has changed for a moment; tells what has, and since when.
+    /// Waits for a change, then for a quiet period. Returns the changed names and the time of the first change.
     async fn settled(&self) -> (BTreeSet<String>, Instant) {
         self.changed.notified().await;
         let calm = async {

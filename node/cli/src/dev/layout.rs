@@ -1,4 +1,4 @@
-//! What `yunbase dev` keeps in its folder: settings and keys of the cluster, and one folder a node.
+//! The folder layout of `yunbase dev`: the cluster's settings and keys, and one folder per node.
 
 use std::io;
 use std::path::{Path, PathBuf};

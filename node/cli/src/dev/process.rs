@@ -1,4 +1,4 @@
-//! Node processes of a development cluster: start, find again, stop.
+//! Starts, locates and stops the node processes of a development cluster.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -20,7 +20,7 @@ const STOP_POLL: Duration = Duration::from_millis(20);
 pub(super) enum Lifetime {
     /// It ends with the command, however that ends.
     WithParent,
-    /// It goes on.
+    /// It keeps running after the command exits.
     Detached,
 }
 

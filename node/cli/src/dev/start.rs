@@ -268,7 +268,7 @@ fn write_config(
     Ok(())
 }
 
-/// Waits until node `k` says that it is ready; tells why when it ends or takes too long.
+/// Waits until node `k` reports that it is ready. Returns the reason if it exits or times out.
 pub(super) async fn wait_ready(
     layout: &Layout,
     settings: &Settings,

@@ -1,4 +1,4 @@
-//! How far an export has come: a size of the file, and the place in the collection that belongs to it.
+//! The progress of an export: a file size and the corresponding position in the collection.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! The file that an export writes: under another name until it is complete, compressed if asked for, and cut at
-//! places from which a later run can go on.
+//! The output file of an export. It has a temporary name until it is complete, is optionally compressed, and is written
+//! in sections so that a later run can resume at a section boundary.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Seek, SeekFrom, Write};
@@ -74,7 +74,7 @@ impl Output {
                 out.flush()?;
                 Sink::Plain(out)
             }
-            // Gzip can go on only behind the end of a member; a file of several is as good as one of one.
+            // Gzip can resume only at the end of a member; a file with several members is equivalent to a file with one.
             Sink::Gzip(encoder) => {
                 let mut out = encoder.finish()?;
                 out.flush()?;

@@ -1,4 +1,4 @@
-//! Whole exports from a stand-in server: forms, resuming, dumps that go back in.
+//! End-to-end tests of exports from a fake server: formats, resuming, and importing a dump again.
 
 use bson::doc;
 use clap::Parser;

@@ -1,4 +1,4 @@
-//! Documents in the form of a file: JSON lines, one JSON array, CSV, BSON.
+//! Writes documents as JSON lines, one JSON array, CSV or BSON.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -33,7 +33,7 @@ pub(super) struct DocumentWriter {
 }
 
 impl DocumentWriter {
-    /// A writer that goes on behind `count` documents; `columns` may be empty.
+    /// A writer that continues after `count` documents; `columns` may be empty.
     pub(super) fn new(
         format: Format,
         precision: Precision,

@@ -1,4 +1,4 @@
-//! A call as the log has it, in words and as JSON.
+//! Formats the log entry of a call as text or JSON.
 
 use serde_json::{Value, json};
 use yunbase_client::functions::{FunctionLogEntry, OK};

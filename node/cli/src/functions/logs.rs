@@ -1,4 +1,4 @@
-//! `yunbase fn logs`: what calls have printed and come to.
+//! `yunbase fn logs`: the output and outcome of calls.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

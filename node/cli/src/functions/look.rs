@@ -1,4 +1,4 @@
-//! What is deployed: `list`, `versions`.
+//! Commands that show deployed functions: `list`, `versions`.
 
 use serde_json::json;
 

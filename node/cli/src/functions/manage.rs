@@ -1,4 +1,4 @@
-//! What changes a function without new code: `rollback`, `delete`, `config`.
+//! Commands that change a function without new code: `rollback`, `delete`, `config`.
 
 use std::io::Read as _;
 

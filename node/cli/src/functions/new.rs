@@ -1,4 +1,4 @@
-//! `yunbase fn new`: a function to begin with, in the form that the WeChat developer tools make.
+//! `yunbase fn new`: creates a function from a template, in the layout of the WeChat developer tools.
 
 use std::fs;
 use std::path::{Path, PathBuf};

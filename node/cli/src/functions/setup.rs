@@ -1,4 +1,4 @@
-//! `yunbase fn setup`: gets what nodes need to run functions, by npm from wherever npm is set to look.
+//! `yunbase fn setup`: installs the software that nodes need to run functions, using npm and its configured registry.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ const SYSTEM_FOLDER: &str = "/var/lib/yunbase/functions-runtime";
 pub(crate) const RUNTIME_FOLDER: &str = "functions-runtime";
 /// Major version of Node.js.
 const NODE_VERSION: &str = "24";
-/// What nodes load before any function asks for it. `cli::deploy::dependencies` counts on these.
+/// The packages that nodes preload. `crate::deploy::dependencies` relies on this list.
 const PRELOADED: [&str; 2] = ["wx-server-sdk@4", "@cloudbase/node-sdk@3"];
 
 #[derive(Debug, Args)]

@@ -1,4 +1,4 @@
-//! What the `fn` commands do and refuse, against a stand-in server.
+//! Tests of the behavior and errors of the `fn` commands, against a fake server.
 
 use clap::Parser;
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ struct Cli {
     functions: FunctionCommand,
 }
 
-/// A stand-in with two versions of `pay`, and a `dev.json` that leads to it.
+/// A fake server with two versions of `pay`, and a `dev.json` that points to it.
 struct Fixture {
     fake: Fake,
     folder: tempfile::TempDir,

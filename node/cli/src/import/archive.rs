@@ -1,8 +1,8 @@
 //! `mongodump --archive`: all collections in one stream.
 //!
-//! A magic number, a header and a description of each collection, then blocks: the name of a collection, some of its
-//! documents, an end mark. Blocks of several collections alternate. The last one of a collection is empty and has the
-//! checksum of all its documents.
+//! The stream has a magic number, a header and a description of each collection, followed by blocks. A block has the name
+//! of a collection, some of its documents and a terminator. Blocks of different collections are interleaved. The last
+//! block of a collection is empty and carries the checksum of all its documents.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, Read};

@@ -1,7 +1,7 @@
-//! Writes one batch of rows, and settles each row when the batch as a whole is refused.
+//! Writes one batch of rows, and resolves each row separately if the batch is rejected.
 //!
-//! A batch is one insert, all or none. When an `_id` exists already, the documents that are there are looked up
-//! once, the rows that are new go into a second insert, and only what is left is written row by row.
+//! A batch is one atomic insert. If an `_id` already exists, the existing documents are looked up once, the new rows are
+//! written by a second insert, and only the remaining rows are written one at a time.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -182,7 +182,7 @@ impl Writer {
         Ok(())
     }
 
-    /// What a dry run can tell: which `_id`s exist already.
+    /// The check that a dry run can make: which `_id`s already exist.
     async fn foresee(
         &self,
         collection: &Collection<Document>,

@@ -1,4 +1,4 @@
-//! BSON documents one behind the other, as mongodump writes the content of a collection.
+//! Reads concatenated BSON documents, the format in which mongodump writes a collection.
 
 use std::io::{self, BufRead, Read};
 

@@ -1,4 +1,4 @@
-//! How far an import has come: the place in the file before which every row is settled.
+//! The progress of an import: the file position before which every row has been processed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

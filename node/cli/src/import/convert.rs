@@ -1,5 +1,5 @@
-//! `--convert`: values of types that the database does not take, or that are better another way, become others by
-//! a fixed rule. Without it a document that holds such a value is rejected with its reason.
+//! `--convert`: applies fixed rules to values whose type the database does not support, or that are better stored as
+//! another type. Without this option, a document that contains such a value is rejected with the reason.
 
 use bson::{Bson, Document};
 use clap::ValueEnum;

@@ -1,4 +1,4 @@
-//! Records of CSV as documents.
+//! Converts CSV records to documents.
 
 use std::io::{self, Read};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What there is to import: one file, the files of a folder that mongodump wrote, or an archive of it.
+//! Finds the inputs of an import: one file, the files in a mongodump folder, or a mongodump archive.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! How a file is written, as its name or its beginning says.
+//! Detects the format of a file from its name or its first bytes.
 
 use std::io::{self, BufRead};
 use std::path::Path;
@@ -34,7 +34,8 @@ impl Format {
         }
     }
 
-    /// What the first character says that is not white space; nothing is consumed. BSON is told by its name only.
+    /// Detects the format from the first non-whitespace character, without consuming input. BSON is detected only by file
+    /// name.
     pub(super) fn of_beginning(reader: &mut impl BufRead) -> io::Result<Self> {
         let buffer = reader.fill_buf()?;
         let first = buffer

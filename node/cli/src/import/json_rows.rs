@@ -1,4 +1,4 @@
-//! Where rows of JSON begin and end: lines, and the elements of one array.
+//! Splits JSON input into rows: lines, or the elements of one array.
 
 use std::io::{self, BufRead, Read};
 

@@ -1,4 +1,4 @@
-//! What mongodump says about a collection beside its documents: indexes, options, kind.
+//! The metadata that mongodump writes for a collection: indexes, options and type.
 
 use std::fs;
 use std::io::{self, Read};
@@ -33,7 +33,7 @@ const INDEX_MEMBERS: [&str; 10] = [
 pub(super) struct Metadata {
     /// Its name, where the name of the file may be a shortened one.
     pub(super) collection: Option<String>,
-    /// `collection`, `view` or `timeseries`, where it is told.
+    /// `collection`, `view` or `timeseries`, if specified.
     pub(super) kind: Option<String>,
     options: Document,
     indexes: Vec<Document>,

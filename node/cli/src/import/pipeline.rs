@@ -1,4 +1,4 @@
-//! An import under way: batches that are read on one thread, written several at once, and accounted for.
+//! The import pipeline: reads batches on one thread, writes several concurrently, and tracks their results.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -42,7 +42,7 @@ pub(super) struct Import {
     pub(super) bytes_before: u64,
 }
 
-/// Batches on their way from the thread that reads, and the reason when it could not go on.
+/// Batches from the reader thread, or the error that stopped it.
 pub(super) type Batches = mpsc::Receiver<Result<Batch, CliError>>;
 
 /// Reads on a thread of its own: parsing blocks, and is as much work as sending. At most `limit` rows.

@@ -1,7 +1,7 @@
-//! Rows of a file, one after the other, in bounded memory, as documents that the database takes.
+//! Reads the rows of a file sequentially, in bounded memory, as documents that the database accepts.
 //!
-//! Each row knows where it ends in the file, so that a later run can go on behind it. What is wrong with one row is
-//! that row's reason; only a file that cannot be read at all is an error.
+//! Each row records its end offset, so that a later run can resume after it. An invalid row carries its own error;
+//! reading fails only if the file cannot be read at all.
 
 use std::io::{self, BufRead};
 use std::sync::Arc;

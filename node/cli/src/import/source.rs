@@ -1,4 +1,4 @@
-//! Opening what is read: a file or standard input, compressed or not, from its beginning or from a place inside.
+//! Opens the input: a file or standard input, compressed or not, at its start or at an offset.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};

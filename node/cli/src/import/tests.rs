@@ -1,4 +1,4 @@
-//! Whole imports against a stand-in server: conflicts, rejects, resuming.
+//! End-to-end tests of imports against a fake server: conflicts, rejected rows, resuming.
 
 use bson::doc;
 use clap::Parser;
@@ -313,7 +313,7 @@ fn archive() -> Vec<u8> {
     bytes
 }
 
-/// An archive, compressed or not, breaks off in the middle and goes on.
+/// The import of an archive, compressed or not, is interrupted and resumes.
 #[tokio::test]
 async fn an_interrupted_archive_goes_on() {
     use std::io::Write as _;

@@ -1,7 +1,7 @@
-//! JSON text straight to the bytes of BSON, without a tree in between: what an import spends most of its time on.
+//! Converts JSON text directly to BSON bytes, without an intermediate tree. An import spends most of its time on this step.
 //!
-//! Extended JSON inside is read by the `bson` crate, piece by piece. Whatever is unusual (a name that occurs twice, `$` in
-//! the middle of an object) and whatever is wrong goes the long way, which also finds the reason.
+//! Embedded Extended JSON values are parsed individually by the `bson` crate. Unusual input (a duplicate name, or `$` in
+//! the middle of an object) and invalid input take the slow path, which also produces the error message.
 
 use bson::spec::ElementType;
 use bson::{Bson, doc};

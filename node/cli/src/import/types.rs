@@ -1,6 +1,7 @@
-//! `--types`: values that a file carries as text become numbers, truth values, dates, ObjectIds, and whatever JSON is.
+//! `--types`: converts text values to numbers, booleans, dates, ObjectIds or any JSON value.
 //!
-//! Each conversion takes the whole text or says what is wrong with it; a value that is not text stays as it is.
+//! Each conversion either consumes the whole text or returns an error that explains why not. Other values are left
+//! unchanged.
 
 use std::str::FromStr;
 

@@ -1,4 +1,4 @@
-//! The commands against the real services over one database in memory.
+//! Tests of the commands against the real services, with one in-memory database.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -220,7 +220,7 @@ async fn sign_ins_are_kept_renewed_and_ended() {
     let by_key = value(whoami(&mut stage.by_key().await).await.unwrap());
     assert_eq!(by_key["environment"], Value::Null);
 
-    // The bed's clock stands in the past, so for the command every token has ended already.
+    // The fixture's clock is in the past, so the command sees every token as expired.
     let before = stage
         .file
         .find(&stage.target.endpoints, None)

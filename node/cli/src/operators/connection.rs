@@ -1,4 +1,4 @@
-//! The calling side of the gRPC services `Operators` and `Audit`.
+//! The client of the `Operators` and `Audit` gRPC services.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

@@ -1,6 +1,6 @@
-//! The file that keeps sign-ins of operators on this machine, readable by its owner only.
+//! The file that stores operator sessions on this machine. Only its owner can read it.
 //!
-//! Changes are made under a lock, so that commands that run beside each other do not lose each other's tokens.
+//! Changes are made under a lock, so that concurrent commands do not overwrite each other's tokens.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;

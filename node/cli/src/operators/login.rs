@@ -1,4 +1,4 @@
-//! `yunbase login`, `logout` and `whoami`, and how other commands come by the tokens.
+//! `yunbase login`, `logout` and `whoami`, and token retrieval for other commands.
 
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -210,7 +210,7 @@ pub(crate) fn stored(
 ) -> Result<Option<Credentials>, CliError> {
     let file = match CredentialsFile::of_user() {
         Ok(file) => file,
-        // Whoever has no place for sign-ins has none.
+        // A user without a location for the credentials file has no sessions.
         Err(_) if operator.is_none() => return Ok(None),
         Err(error) => return Err(error),
     };

@@ -1,4 +1,4 @@
-//! Notes for the audit log of what a command does by many requests.
+//! Audit log entries for commands that consist of many requests.
 
 pub(crate) use yunbase_client::proto::note_movement_request::Movement;
 
@@ -8,8 +8,8 @@ use yunbase_client::proto::NoteMovementRequest;
 use super::connection::Connection;
 use crate::environment::Environment;
 
-/// Tells the cluster that documents of `collection` begin to move (`None`), or how many have. Only said on standard error
-/// when that fails: the movement itself is what was asked for.
+/// Records in the cluster that a transfer of documents of `collection` starts (`None`), or how many were transferred. A
+/// failure is only printed to standard error, because the transfer itself is what the user requested.
 pub(crate) async fn note(
     target: &Environment,
     movement: Movement,

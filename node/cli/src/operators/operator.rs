@@ -1,4 +1,4 @@
-//! `yunbase operator`: who runs the cluster or builds on it.
+//! `yunbase operator`: manages the accounts that administer the cluster or develop on it.
 
 use std::path::PathBuf;
 

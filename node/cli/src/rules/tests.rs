@@ -1,4 +1,4 @@
-//! What the `rules` commands print and refuse, against a stand-in server.
+//! Tests of the output and errors of the `rules` commands, against a fake server.
 
 use clap::Parser;
 use yunbase_client::testing::fake::Fake;

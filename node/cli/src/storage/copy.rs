@@ -1,4 +1,4 @@
-//! `yunbase storage cp`: from this machine, to it, or within the cluster.
+//! `yunbase storage cp`: uploads files, downloads them, or copies them within the cluster.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,5 @@
-//! One file from the cluster to this machine. What has arrived is kept beside the file until all of it is there: an
-//! interrupted download goes on where it was, as long as the content in the cluster is still the same.
+//! Downloads one file. Received data is kept in a partial file next to the destination until it is complete. An
+//! interrupted download resumes where it stopped, provided that the content in the cluster has not changed.
 
 use std::fs::File;
 use std::io::{self, Seek as _, SeekFrom};
@@ -183,7 +183,7 @@ impl<'a> Arriving<'a> {
         if self.arrived == self.durable {
             return Ok(());
         }
-        // Only a flush tells of a write that has failed in the background.
+        // Only a flush reports a write that failed in the background.
         let synced = match self.part.flush().await {
             Ok(()) => self.part.sync_data().await,
             failed => failed,

@@ -1,5 +1,5 @@
-//! Where a downloaded file goes on this machine. Names come from a server and are not believed: nothing is ever written
-//! outside of the folder that the user named, whatever they are.
+//! Determines the local path of a downloaded file. Names from the server are untrusted: no name can cause a write outside
+//! the folder that the user specified.
 
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};

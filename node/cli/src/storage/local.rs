@@ -1,4 +1,4 @@
-//! The files of a folder of this machine.
+//! Lists the files in a local folder.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! What only looks: `ls`, `url`, `stat`, `usage`, `verify`; and `restore`, which needs what `ls --deleted` tells.
+//! The read-only commands `ls`, `url`, `stat`, `usage` and `verify`; and `restore`, which uses the output of `ls --deleted`.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Shows how far transfers are: a bar on a terminal, a line now and then elsewhere. Standard error only.
+//! Shows the progress of transfers on standard error: a bar on a terminal, and periodic lines otherwise.
 
 use std::io::IsTerminal;
 use std::pin::Pin;

@@ -1,5 +1,5 @@
-//! A plan: what a command does with which files. It is made whole before anything is done, so that it can be shown instead,
-//! and so that what deletes can be refused before anything has changed.
+//! A plan lists the file operations of a command. It is built completely before execution, so that it can be printed
+//! instead, and so that deletions can be rejected before anything has changed.
 
 use futures::StreamExt as _;
 use serde_json::json;
@@ -127,7 +127,7 @@ impl Tally {
                 },
                 _ = lines.tick() => meter.line(),
                 _ = &mut interrupt, if !self.is_interrupted => {
-                    // What is under way ends in an orderly way, so that it can go on later.
+                    // Transfers in progress stop cleanly, so that they can resume later.
                     self.is_interrupted = true;
                     stop.send_replace(true);
                 }

@@ -1,4 +1,4 @@
-//! How places are spelled on the command line: `:dir/a.txt` in the cluster, `./dir/a.txt` on this machine.
+//! Path syntax on the command line: `:dir/a.txt` is in the cluster, and `./dir/a.txt` is on this machine.
 
 use std::path::PathBuf;
 

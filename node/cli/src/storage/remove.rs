@@ -42,7 +42,7 @@ impl RemoveArgs {
                     "this path refers to all files; add -r to delete them",
                 ));
             } else {
-                // Whoever misspells a name wants to know it before other files are gone.
+                // Report a misspelled name before any other file is deleted.
                 let file = existing(&session.storage, &place.path).await?;
                 plan.tasks.push(delete(file.path));
             }

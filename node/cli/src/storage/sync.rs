@@ -1,5 +1,5 @@
-//! `yunbase storage sync`: makes one folder equal to another. Files of equal size are compared by their content, without
-//! moving it: this machine cuts and hashes its file as the cluster would.
+//! `yunbase storage sync`: makes one folder identical to another. Files of equal size are compared by content without a
+//! transfer: the local file is chunked and hashed in the same way as in the cluster.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

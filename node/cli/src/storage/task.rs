@@ -1,4 +1,4 @@
-//! What a command does with one file, in words and in deed.
+//! One operation on one file: its description and its execution.
 
 use std::path::PathBuf;
 

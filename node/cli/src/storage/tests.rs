@@ -1,4 +1,4 @@
-//! What the `storage` commands do and refuse, against a stand-in server.
+//! Tests of the behavior and errors of the `storage` commands, against a fake server.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ struct Cli {
     storage: StorageCommand,
 }
 
-/// A stand-in, a `dev.json` that leads to it, and a folder to work in.
+/// A fake server, a `dev.json` that points to it, and a working folder.
 struct Fixture {
     fake: Fake,
     folder: tempfile::TempDir,

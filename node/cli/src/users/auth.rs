@@ -1,4 +1,4 @@
-//! `yunbase auth`: what the sign-in of an environment's users needs.
+//! `yunbase auth`: the sign-in settings for the users of an environment.
 
 use std::path::PathBuf;
 

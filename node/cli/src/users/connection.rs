@@ -1,4 +1,4 @@
-//! The calling side of the gRPC service `Auth`.
+//! The client of the `Auth` gRPC service.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

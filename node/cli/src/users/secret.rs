@@ -1,4 +1,4 @@
-//! Secrets that a command is given, and passwords that it makes up.
+//! Reads the secrets that are passed to a command, and generates passwords.
 
 use std::io::Read as _;
 use std::path::Path;

@@ -16,7 +16,7 @@ use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 
-/// Users that are printed unless told otherwise.
+/// The number of users that are printed by default.
 const LIST_USERS_DEFAULT: u32 = 100;
 
 /// Manage the end users of an environment.

@@ -1,8 +1,8 @@
-//! Writes with patterns, tried where they are planned.
+//! Dry-runs regex writes on the leader before they are proposed.
 //!
-//! Applying a command is bounded work, but on each replica, in front of everybody's writes. What would exceed the bound
-//! is therefore found out on the leader, beside the apply thread, and not proposed at all. Apply holds to the bound
-//! whatever was found here.
+//! The work of applying a command is bounded, but it runs on every replica and delays all other writes. The leader
+//! therefore detects a write that would exceed the bound, outside the apply thread, and does not propose it. Apply
+//! enforces the bound regardless of the result of the dry run.
 
 use bson::{RawArray, RawBsonRef, RawDocument};
 

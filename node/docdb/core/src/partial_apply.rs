@@ -1,8 +1,9 @@
-//! How far the store is ahead of its `progress`.
+//! Tracks how far the store is ahead of its `progress`.
 //!
-//! A few bytes of commands can change gigabytes of documents, so an apply writes what it has whenever that is much, before
-//! it may store its `progress`. Such a part names its last command. A replica that goes on from there, after a crash or
-//! from a snapshot, is given the same commands again and passes over those that it has.
+//! A few bytes of commands can change gigabytes of documents, so an apply writes its pending changes whenever they grow
+//! large, before it can store its `progress`. Each partial write records its last command. A replica that resumes from
+//! that state, after a crash or from a snapshot, receives the same commands again and skips those that it has already
+//! applied.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! One trigger: follows the change log from where its document says, and moves that on.
+//! One trigger: follows the change log from the position stored in its document, and advances that position.
 
 use std::sync::Arc;
 
@@ -126,7 +126,7 @@ impl Consumer {
                 }
                 changed = news.changed(), if !is_behind => match changed {
                     Ok(()) => is_behind = true,
-                    // The replica has gone; whoever leads now goes on.
+                    // The replica is gone; the new leader continues.
                     Err(_) => ending.cancelled().await,
                 }
             }
@@ -203,7 +203,7 @@ impl Consumer {
         }
     }
 
-    /// Goes on where the log begins now, and leaves a letter about what is gone.
+    /// Resumes at the current start of the log, and writes a dead letter for the lost changes.
     async fn lose(&mut self, after: Position, oldest: Position) {
         let trigger = &self.kept.record.trigger;
         let (after, up_to) = (place::text(after), place::text(oldest));
@@ -249,7 +249,7 @@ impl Consumer {
                 self.has_ended = false;
                 self.passed_bytes = 0;
             }
-            // A deploy has written it, or another node that leads. What is another trigger now begins anew.
+            // A deployment or another leader has written the record. If the trigger has changed, it restarts.
             None => match store.get::<ChangeRecord>(&self.scope, CHANGES, id).await? {
                 Some(kept) if kept.record.trigger == self.kept.record.trigger => self.kept = kept,
                 _ => self.ending.cancel(),

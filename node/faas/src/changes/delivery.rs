@@ -1,4 +1,4 @@
-//! One change on its way to the function: attempts, and what becomes of it when all have failed.
+//! Delivers one change to the function, with retries, and writes a dead letter if all attempts fail.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

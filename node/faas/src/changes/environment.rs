@@ -1,4 +1,4 @@
-//! The triggers of one environment: each has a task of its own, which begins anew when a deploy changes the trigger.
+//! The triggers of one environment. Each has its own task, which restarts when a deployment changes the trigger.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -74,7 +74,7 @@ async fn triggers(
             after,
             ..FindOp::default()
         };
-        // This replica leads. Should it be behind all the same, the trigger's own task reads anew.
+        // This replica is the leader. If it is stale nevertheless, the trigger's own task reads the record again.
         let found = background
             .store
             .find(&scope, CHANGES, find, ReadLevel::Stale);

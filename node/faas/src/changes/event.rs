@@ -1,7 +1,7 @@
-//! What a function is told of a change.
+//! The event that a function receives for a change.
 //!
-//! Documents are Extended JSON v2 in its relaxed form: numbers, texts and lists are plain, a date is
-//! `{"$date":"2026-01-02T03:04:05Z"}` and an ObjectId is `{"$oid":"…"}`. `EJSON.parse` of the package `bson` reads it.
+//! Documents use relaxed Extended JSON v2: numbers, strings and arrays are plain JSON, a date is
+//! `{"$date":"2026-01-02T03:04:05Z"}` and an ObjectId is `{"$oid":"…"}`. `EJSON.parse` from the `bson` package parses it.
 
 use bson::{Bson, Document, RawDocumentBuf};
 use bytes::Bytes;

@@ -1,7 +1,7 @@
-//! Bounds how many changes a trigger takes in the long run.
+//! Limits the sustained rate at which a trigger processes changes.
 //!
-//! A function that writes to the collection that sets it off sets itself off again, for ever, and two functions can do so to each
-//! other. That cannot be told from honest work, but it can be kept from taking all workers.
+//! A function that writes to the collection that triggers it triggers itself indefinitely, and two functions can trigger
+//! each other. Such a loop is indistinguishable from legitimate load, but the limit keeps it from occupying all workers.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ impl Flow {
         (self.full_at - now).saturating_sub(each * CHANGES_BURST)
     }
 
-    /// Whether somebody should be told that the trigger is held back.
+    /// Whether to log a warning that the trigger is throttled.
     pub(super) fn warns(&mut self, now: Instant) -> bool {
         let is_due = self
             .warned_at

@@ -1,8 +1,8 @@
-//! Which changes a trigger has read and not got rid of: a plain value, without time or tasks.
+//! Tracks the changes that a trigger has read but not finished. This is a plain data structure, without clocks or tasks.
 //!
-//! Changes of one document go one after the other, those of different documents beside each other. The position that is durable
-//! lies before the first change that has not ended: whoever goes on from there gives some changes again, under the same request
-//! ids, and misses none.
+//! Changes to one document are processed sequentially, and changes to different documents concurrently. The durable
+//! position precedes the first unfinished change, so a consumer that resumes there redelivers some changes, under the
+//! same request ids, and misses none.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -11,7 +11,7 @@ use yunbase_base::functions::limits::{CHANGES_OPEN_BYTES, CHANGES_OPEN_MAX};
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::Change;
 
-/// A change that a function is to be told of.
+/// A change to be delivered to a function.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Told {
     pub(super) position: Position,

@@ -1,7 +1,7 @@
-//! One reading of a group's change log for all triggers of the group.
+//! A reader of a group's change log that all triggers of the group share.
 //!
-//! Each trigger follows the log at its own pace, so that none waits for another's function. But most of them are at its end, and
-//! what the first one reads there the others find in memory.
+//! Each trigger follows the log at its own pace, so none waits for the function of another. Most triggers are at the end
+//! of the log, however, so the entries that the first one reads are cached in memory for the others.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use yunbase_docdb_core::kv::StorageError;
 /// The change log of a group.
 pub(super) struct SharedLog {
     log: Arc<dyn GroupLog>,
-    /// Whoever reads holds it: others want the same.
+    /// Held during a read, because other triggers need the same entries.
     reads: Mutex<Reads>,
 }
 
@@ -31,9 +31,9 @@ struct Reads {
 /// Changes that were read at once.
 pub(super) struct Read {
     after: Position,
-    /// In order. The first ones may lie before where one wants to go on.
+    /// In order. The first ones may precede the position from which a reader continues.
     pub(super) changes: Vec<(Position, Change)>,
-    /// Go on after this position.
+    /// The next read starts after this position.
     pub(super) next: Position,
     /// Whether there was more.
     pub(super) has_more: bool,

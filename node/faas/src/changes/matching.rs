@@ -1,4 +1,4 @@
-//! Which changes concern a trigger.
+//! Selects the changes that match a trigger.
 
 use bson::{Document, RawDocument, RawDocumentBuf};
 use serde_json::Value;

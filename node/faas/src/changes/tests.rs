@@ -1,4 +1,4 @@
-//! Triggers over restarts, changes of leader and functions that fail: no change is missed or given out of order.
+//! Tests that no change is missed or reordered across restarts, leader changes and function failures.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -86,7 +86,7 @@ async fn bed() -> Arc<Fixture> {
     bed
 }
 
-/// What the function was told in short: what, of which document, and its number after or before.
+/// A summary of the function's event: the operation, the document, and its number after or before the change.
 fn told(run: &Run) -> String {
     let event = &run.event;
     let image = match &event["Document"] {

@@ -1,4 +1,4 @@
-//! Where the code of a version comes from.
+//! The sources of a version's code.
 
 use yunbase_base::call::Failure;
 use yunbase_base::collections::FILES;
@@ -20,7 +20,7 @@ pub(crate) enum Code {
         /// This version of the file; empty = whichever it is.
         version: String,
     },
-    /// A package that was made here. Whoever has stored it keeps it until the deploy is over.
+    /// A package that was built on this node. The caller that stored it keeps it until the deployment ends.
     Made(Package),
 }
 

@@ -1,4 +1,4 @@
-//! Nodes that are ready for a version before it is live, and that know it when it is.
+//! Prepares the nodes for a version before it goes live, and notifies them when it does.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Versions for people without a package: their files to read, and new ones made of what was changed, or of a zip file.
+//! Source access for users without a package: reads the files of a version, and creates versions from edits or a zip file.
 
 use std::collections::BTreeMap;
 
@@ -101,7 +101,7 @@ impl Deployer {
             });
         }
         let deployed = self.deploy(scope, vec![deployment], by, false).await;
-        // Until here the cluster has kept the package for whoever made it.
+        // Up to this point the cluster has retained the package for its creator.
         drop(made);
         let (mut lives, mut warnings) = deployed.map_err(|failure| explained(failure, &missing))?;
         warnings.extend(lacking(&missing));

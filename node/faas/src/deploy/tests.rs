@@ -1,4 +1,5 @@
-//! Deploys over real documents and packages. Workers are the runner's business; which of them a call gets shows in their ids.
+//! Tests of deployments with real documents and packages. Workers belong to the runner; the worker id shows which one a
+//! call would use.
 
 use yunbase_base::collections::FILES;
 use yunbase_base::testing::ENV;

@@ -1,7 +1,7 @@
-//! Packages as people see and change them.
+//! Reads and edits the contents of packages for users.
 //!
-//! They are read out of the cluster, chunk by chunk with its hash, and never out of what lies unpacked here: a version that takes
-//! files over has them as they were deployed.
+//! Packages are read from the cluster, with each chunk checked against its hash, and never from the local unpacked copy.
+//! A version that reuses files therefore has them exactly as they were deployed.
 
 use std::io::{BufWriter, Cursor};
 

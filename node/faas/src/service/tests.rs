@@ -1,4 +1,4 @@
-//! What the door refuses before anything is done.
+//! Tests of the requests that the service rejects before doing any work.
 
 use yunbase_auth::operators::testing::{grant, node};
 use yunbase_base::roles::Role;

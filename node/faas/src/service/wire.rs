@@ -1,4 +1,4 @@
-//! Functions, versions and calls between the protocol and this crate.
+//! Converts functions, versions and calls between protocol messages and internal types.
 
 use tonic::{Code as Class, Status};
 use yunbase_base::call::{Failure, Retry};

@@ -1,6 +1,6 @@
-//! What is due in one environment. Environments have tasks of their own, so that none waits for the functions of another.
+//! Runs the due timers of one environment. Each environment has its own task, so none waits for the functions of another.
 //!
-//! While nothing is written to the environment's group and nothing is due, nothing is read.
+//! The task reads nothing while the environment's group has no writes and no timer is due.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -103,7 +103,7 @@ async fn due(
         ..FindOp::default()
     };
     let scope = Background::scope(env, "timers");
-    // This replica leads. Should it be behind all the same, whose turn it is reads anew.
+    // This replica is the leader. If it is stale nevertheless, each turn reads its timer again.
     let found = background
         .store
         .find(&scope, TIMERS, find, ReadLevel::Stale)

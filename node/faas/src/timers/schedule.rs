@@ -1,11 +1,13 @@
-//! When a timer is due: seven fields on the clocks of a time zone.
+//! Timer schedules: seven fields, evaluated in a time zone.
 //!
-//! The fields are second, minute, hour, day of the month, month, day of the week (0 and 7 are Sunday) and year. With both days
-//! given, either suffices. Only the zones that come with this build are used, so every node reckons alike.
+//! The fields are second, minute, hour, day of the month, month, day of the week (0 and 7 are Sunday) and year. If both
+//! day fields are set, a match of either is sufficient. Only the time zones bundled with this build are used, so all
+//! nodes compute the same times.
 //!
-//! Where clocks are put forward or back, a timer that names its hours runs as often as on any other day: a time that is skipped
-//! is due at the moment of the change (several of them once), and one that comes twice only the first time. A timer of every hour
-//! goes by time that passes instead: it runs through the repeated hour again and knows nothing of the skipped one.
+//! When local time shifts forward or back, a timer with specific hours runs as often as on any other day: a skipped time
+//! is due at the moment of the shift (several skipped times run once), and a repeated time is due only at its first
+//! occurrence. A timer for every hour follows elapsed time instead: it runs again during the repeated hour and ignores
+//! the skipped one.
 
 use std::sync::LazyLock;
 
@@ -68,7 +70,7 @@ impl Schedule {
         Some(next.as_millisecond())
     }
 
-    /// The next time of a timer of every hour: clocks only tell which seconds of an hour are due.
+    /// The next due time of a timer for every hour: local time determines only which seconds of an hour are due.
     fn next_by_time(&self, after: Timestamp) -> Option<Timestamp> {
         let (mut after, mut inclusive) = (after, false);
         loop {

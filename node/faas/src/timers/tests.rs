@@ -1,4 +1,4 @@
-//! Timers while leaders come and go and clocks jump: no due time runs twice or is lost.
+//! Tests that no due time is repeated or lost across leader changes and clock steps.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;

@@ -1,7 +1,8 @@
-//! One due time of a timer, from its taking up to the next one.
+//! Processes one due time of a timer, from claiming it to advancing to the next.
 //!
-//! First the timer's document says that the time is taken up, then the function is called, then the document moves on to the next
-//! time. Whoever finds a time taken up asks for the same call again, however late it is: it may have begun.
+//! The time is first marked as claimed in the timer's document, then the function is called, and then the document
+//! advances to the next time. A node that finds a claimed time repeats the same call, however late it is, because the
+//! call may have started.
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -1,4 +1,4 @@
-//! `database.aggregateDocuments`, the older `database.aggregate` with its result encoded twice, and the REST's own.
+//! `database.aggregateDocuments`, the older `database.aggregate` (whose result is encoded twice), and the REST form.
 
 use bson::RawDocumentBuf;
 use yunbase_base::call::Failure;

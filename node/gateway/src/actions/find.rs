@@ -49,7 +49,7 @@ pub(super) async fn find(action: &Action<'_>) -> Result<Answer, Failure> {
     data.push_str(&format!(",\"offset\":{offset},\"limit\":{limit}"));
     if action.family == Family::Rest {
         let found = documents.len() as u64;
-        // Where the result itself does not tell, its number would cost a second pass over all matches, for a member
+        // If the total cannot be derived from the result, counting would cost a second pass over all matches, for a field
         // that no client reads.
         if found < limit && (found > 0 || offset == 0) {
             data.push_str(&format!(",\"total\":{}", offset.saturating_add(found)));

@@ -1,5 +1,5 @@
-//! Transactions: their begin and end, and the operations of the older clients inside of them. Those of the newer ones
-//! are the ordinary actions with a `transactionId`.
+//! Starting and ending transactions, and the operations that older clients use inside them. Newer clients use the
+//! ordinary actions with a `transactionId`.
 
 use bson::{Bson, RawDocumentBuf};
 use serde_json::{Map, Value, json};

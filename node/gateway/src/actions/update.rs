@@ -1,8 +1,7 @@
 //! `database.modifyDocument`, its older form `database.updateDocument`, and `database.modifyAndReturnDoc`.
 //!
-//! `merge` tells an update by operators from a replacement. An update that carries nothing is a
-//! no-op and must never be taken for a replacement by an empty document: the clients send `{}` for
-//! `update({a: {}})`.
+//! `merge` distinguishes an update with operators from a replacement. An empty update is a no-op and must never be
+//! treated as a replacement with an empty document, because the clients send `{}` for `update({a: {}})`.
 
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf, rawdoc};
 use yunbase_base::call::Failure;

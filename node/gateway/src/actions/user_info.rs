@@ -1,4 +1,4 @@
-//! `auth.getUserInfoForAdmin`: what an administrator may know of an end user.
+//! `auth.getUserInfoForAdmin`: the details of an end user that an administrator can read.
 
 use std::time::Instant;
 

@@ -1,5 +1,5 @@
-//! `/http/{env}/{path}`: a request of any method becomes the event of the function that the path belongs to, and what the function
-//! returns becomes the response.
+//! `/http/{env}/{path}`: converts a request of any method to an event for the function that owns the path, and the
+//! function's result to the response.
 
 use std::time::Instant;
 
@@ -99,8 +99,8 @@ pub(crate) async fn serve(
     Ok(response)
 }
 
-/// The user whose access token comes with the request, if it is in force; a function that is open to all may have other uses for the
-/// header.
+/// The user whose access token is in the request, if the token is valid. A public function may use the header for other
+/// purposes.
 async fn caller(state: &GatewayState, parts: &Parts, env: &str, request_id: &str) -> Caller {
     let token = head::text(&parts.headers, "authorization");
     let token = token.and_then(|value| value.strip_prefix("Bearer "));

@@ -1,4 +1,4 @@
-//! Typed members of actions: what is taken and what is refused, by name.
+//! Tests of action parameters: accepted values, and errors that name the rejected parameter.
 
 use bson::rawdoc;
 use yunbase_net::body::Members;

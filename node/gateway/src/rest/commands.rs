@@ -1,7 +1,8 @@
-//! `POST …/commands`: commands as MongoDB's shell knows them, for administrators.
+//! `POST …/commands`: MongoDB shell commands, for administrators.
 //!
-//! All commands are read before the first is carried out, so that a mistake in one leaves nothing half done; they are
-//! not a transaction all the same. A member that would change what a command does and is not known is refused by name.
+//! All commands are parsed before the first is executed, so a malformed command causes no partial execution. They are not
+//! a transaction, however. An unsupported field that would change the effect of a command is rejected with an error that
+//! names it.
 
 use bson::{RawArray, RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};

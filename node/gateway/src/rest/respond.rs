@@ -1,4 +1,4 @@
-//! Answers of the REST: HTTP statuses that say what happened, and `{code, message, requestId}` for failures.
+//! REST responses: an HTTP status that reflects the outcome, and `{code, message, requestId}` for errors.
 
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Response, StatusCode, header};

@@ -1,7 +1,7 @@
-//! The paths below `/v1/database`, and what each means with which method.
+//! Routes the paths under `/v1/database` by path and method.
 //!
-//! Clients put ids and names into the path as they are; their HTTP libraries encode some characters and leave others.
-//! So a path is split first and its parts decoded then, and an id takes all the rest of the path.
+//! Clients put ids and names into the path unescaped, and their HTTP libraries encode only some characters. A path is
+//! therefore split before its segments are decoded, and an id extends to the end of the path.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! The HMAC-SHA1 signature "v2" of `tcb-admin-node`: all of it travels in the body member `authorization`.
+//! The HMAC-SHA1 signature "v2" of `tcb-admin-node`. It is sent entirely in the body field `authorization`.
 
 use hmac::{Hmac, Mac};
 use sha1::{Digest, Sha1};

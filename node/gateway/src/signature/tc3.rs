@@ -1,5 +1,5 @@
-//! TC3-HMAC-SHA256, in the flavour of the action protocol (named members of the body are signed) and
-//! in that of the Cloud API (the whole body is signed).
+//! TC3-HMAC-SHA256, in the variant of the action protocol (named fields of the body are signed) and that of the Cloud API
+//! (the whole body is signed).
 
 use hmac::{Hmac, Mac};
 use sha2::{Digest, Sha256};

@@ -1,6 +1,6 @@
-//! `storage.*`: the actions of files, from the members of a request to an answer with one entry for each file.
+//! `storage.*`: the file actions. Each response has one entry per file.
 //!
-//! The generations of clients agree on the names of members but for their case, so each is taken in all of its spellings.
+//! Client versions use the same parameter names with different capitalization, so all spellings are accepted.
 
 use axum::http::request::Parts;
 use futures::future::join_all;

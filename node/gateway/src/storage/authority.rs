@@ -1,6 +1,6 @@
-//! `storage.getFileAuthority`: what a user may do with files, for servers that ask on its behalf.
+//! `storage.getFileAuthority`: returns a user's file permissions to a server that acts on the user's behalf.
 //!
-//! The official description of the answer is not public; this one says for each file whether what was asked for is allowed.
+//! The official response format is not public. This one states for each file whether the requested access is allowed.
 
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -1,16 +1,16 @@
-//! The bucket API of `@cloudbase/js-sdk` 3: `app.storage.from(bucket)` and `app.storage.listBuckets()` and its kin.
+//! The bucket API of `@cloudbase/js-sdk` 3: `app.storage.from(bucket)`, `app.storage.listBuckets()` and related calls.
 //!
-//! An environment has one bucket, which has its name. It comes and goes with the environment, so nobody makes, changes or
-//! deletes one here, and a request that names another is refused rather than answered as if that were empty. Who may do
-//! what with which file is decided by [`FileCalls`](super::FileCalls), as for all other doors.
+//! An environment has one bucket, with the same name. The bucket is created and deleted with the environment, so this API
+//! cannot create, change or delete buckets. A request for any other bucket is rejected instead of being treated as a
+//! request for an empty one. [`FileCalls`](super::FileCalls) checks file permissions, as for all other endpoints.
 //!
-//! | file | owns |
+//! | module | purpose |
 //! |---|---|
-//! | `route` | what a method and a path mean |
-//! | `calls` | calls that are answered with JSON |
-//! | `listing` | lists of files |
-//! | `rows` | files and the bucket as the package reads them |
-//! | `content` | requests that carry content, or are answered with it |
+//! | `route` | routing by method and path |
+//! | `calls` | calls that return JSON |
+//! | `listing` | file listings |
+//! | `rows` | files and the bucket in the format of the SDK |
+//! | `content` | requests that upload or download content |
 
 #[cfg(test)]
 mod bucket_test;

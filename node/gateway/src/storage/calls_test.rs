@@ -1,4 +1,4 @@
-//! What the doors do with files, over the files of one node: by action as users and administrators, and by REST.
+//! Tests of the file endpoints with the files of one node: actions as users and as administrators, and REST calls.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -183,7 +183,7 @@ async fn copies_and_moves_ask_at_both_ends() {
                 .remove(0)
         }
     };
-    // A copy belongs to whoever made it.
+    // A copy belongs to the user that made it.
     assert_eq!(copy(bob.clone(), one("a", "b", json!({}))).await, "SUCCESS");
     assert_eq!(read(&stage, &ann, "b").await, "hers");
     assert_eq!(copy(ann.clone(), one("a", "b", json!({}))).await, DENIED);

@@ -1,6 +1,7 @@
-//! `POST /v1/storages/…`: files for `@cloudbase/js-sdk` 3. A list of elements in, a list of the same order out.
+//! `POST /v1/storages/…`: file operations for `@cloudbase/js-sdk` 3. A request is a list, and the response is a list in
+//! the same order.
 //!
-//! What is below `bucket` and `object` is the bucket API of version 3, which [`super::bucket`] carries out.
+//! Paths under `bucket` and `object` belong to the bucket API of version 3, which [`super::bucket`] implements.
 
 use std::time::Instant;
 

@@ -1,4 +1,4 @@
-//! What needs no files: refusals, and what clients may say in several ways.
+//! Tests that need no files: rejected requests, and the alternative request forms that clients use.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Bodies that arrive slowly, too late, or not at all.
+//! Tests of bodies that arrive slowly, too late, or never.
 
 use std::convert::Infallible;
 

@@ -1,4 +1,4 @@
-//! Who holds a key of the S3 port.
+//! Tests of authentication on the S3 port.
 
 use super::*;
 

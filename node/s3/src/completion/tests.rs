@@ -1,4 +1,4 @@
-//! Uploads in parts that are completed once, twice, or wrongly.
+//! Tests of multipart uploads that are completed once, twice, or with invalid requests.
 
 use s3s::dto::{CompletedPart, ETag};
 use yunbase_files::record::Content;

@@ -1,4 +1,4 @@
-//! The port as its clients see it, with real signatures.
+//! Tests of the port as clients use it, with real signatures.
 
 use std::convert::Infallible;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -168,7 +168,7 @@ async fn an_address_for_one_upload_copies_nothing_else() {
     let read = || presigned("GET", "/demo/mine", "", &[]);
     assert_eq!(send(&port, read(), "").await, (404, "NoSuchKey".to_owned()));
 
-    // Whoever holds the key may say so.
+    // The holder of the key can request a copy by signing the header.
     let copies = [
         presigned("PUT", "/demo/mine", "", &[(name, value)]).header(name, value),
         signed("PUT", "/demo/mine", "", &[(name, value)]),

@@ -1,4 +1,4 @@
-//! Operations over the files of one node, without the protocol before them.
+//! Tests of the operations with the files of one node, without the protocol layer.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -414,7 +414,7 @@ async fn parts_become_an_object_once() {
             .as_deref(),
         Some("NoSuchUpload")
     );
-    // A client that has waited too long asks again, while the first request goes on or when it has done its work.
+    // A client that has timed out retries, either while the first request is still running or after it has finished.
     let if_absent = || CompleteMultipartUploadInput {
         if_none_match: Some(ETagCondition::Any),
         ..complete("big")

@@ -1,4 +1,4 @@
-//! Contents that are compared with what was said of them.
+//! Tests that verify uploaded content against the values that the client declared.
 
 use futures::stream;
 use tokio::io::AsyncReadExt as _;

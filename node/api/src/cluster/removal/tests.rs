@@ -1,4 +1,4 @@
-//! When a node may be taken out, and when not.
+//! Tests of the conditions under which a node can be removed.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -102,7 +102,7 @@ fn a_dead_node_may_go_and_a_living_one_that_its_group_needs_may_not() {
             "{refused:?}"
         );
     }
-    // Without a majority nothing can be changed any more, whoever is to go.
+    // Without a majority no change is possible, regardless of which node is to be removed.
     for node in 1..=3 {
         let refused = picture(3, &[1, 2, 3]).without(&[2, 3]).check(node);
         assert!(

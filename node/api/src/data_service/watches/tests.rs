@@ -1,4 +1,4 @@
-//! Watches as callers get them, and everything that ends one.
+//! Tests of watches as callers see them, and of every condition that ends a watch.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -103,7 +103,7 @@ async fn next(events: &mut Events) -> Result<WatchEvent, Status> {
     next.await.expect("in time").expect("a reason for the end")
 }
 
-/// Why a watch has ended that has told nothing since.
+/// The reason why a watch ended, given that it sent no further events.
 async fn end(mut events: Events) -> (Code, String) {
     let status = next(&mut events).await.expect_err("the end");
     assert!(events.next().await.is_none());
@@ -184,7 +184,7 @@ async fn a_result_does_not_reach_whoever_lost_the_right_while_it_was_read() {
     let stage = Stage::new().await;
     stage.data.insert(&[doc! { "_id": "secret" }]);
     let events = stage.open("AK.s", all()).await.unwrap();
-    // Nothing was told yet: this test has the only thread.
+    // Nothing has been sent yet: this test holds the only thread.
     stage.keys.0.store(true, Ordering::Relaxed);
     let revoked = (Code::Unauthenticated, "INVALID_ACCESS_TOKEN".to_owned());
     assert_eq!(end(events).await, revoked);

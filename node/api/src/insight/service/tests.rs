@@ -1,4 +1,4 @@
-//! The service of one node, with others that answer, are not there, or say nothing.
+//! Tests of the service on one node, with peers that respond, are unreachable, or never respond.
 
 use std::time::{Duration, Instant};
 

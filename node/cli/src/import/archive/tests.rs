@@ -1,4 +1,4 @@
-//! Archives as mongodump writes them, whole and damaged.
+//! Tests with intact and corrupt mongodump archives.
 
 use std::io::Cursor;
 

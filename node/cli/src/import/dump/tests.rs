@@ -1,4 +1,4 @@
-//! What is found in a folder that mongodump wrote.
+//! Tests of input discovery in a mongodump folder.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! How rows are read: each format, its limits, and what is wrong with a row.
+//! Tests of row parsing: each format, its limits, and invalid rows.
 
 use std::io::{BufReader, Cursor, Seek, SeekFrom};
 

@@ -1,4 +1,4 @@
-//! Versions that are made of edits and zip files, over real documents and packages.
+//! Tests of versions created from edits and zip files, with real documents and packages.
 
 use yunbase_base::call::Retry;
 use yunbase_base::testing::zip;
@@ -27,7 +27,7 @@ fn edits(written: &[(&str, &str)], removed: &[&str]) -> SourceDeployment {
 }
 
 impl Kit {
-    /// Deploys; tells the number of the new version, and what is said about dependencies.
+    /// Deploys, and returns the number of the new version and the messages about dependencies.
     async fn save(&self, asked: SourceDeployment) -> Result<(i64, Vec<String>), Failure> {
         let saved = self.deployer.deploy_source(&scope(), asked, "tester").await;
         let (live, mut said) = saved?;

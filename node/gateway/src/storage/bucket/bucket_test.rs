@@ -1,4 +1,4 @@
-//! The bucket API as the package speaks it, over the files of one node.
+//! Tests of the bucket API as the SDK uses it, with the files of one node.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -157,7 +157,7 @@ async fn forms_say_more_about_the_file() {
     ] {
         assert_eq!(info[member], value, "{member}");
     }
-    // A copy says the same, or what it is told to say.
+    // A copy has the same metadata, or the metadata that the request specifies.
     let copy = |more: Value| {
         let mut body = json!({ "bucketId": ENV, "sourceKey": "a", "destinationKey": "b" });
         for (name, value) in more.as_object().unwrap() {

@@ -1,4 +1,4 @@
-//! Calls of the bucket API that are answered with JSON.
+//! Calls of the bucket API that return JSON.
 
 use axum::extract::Query;
 use axum::http::request::Parts;
@@ -168,7 +168,7 @@ async fn remove_one(calls: &FileCalls<'_>, path: &str) -> StorageResult<Value> {
     calls.delete_at(&path).await?;
     match may_read {
         true => rows::removed(calls, &record),
-        // Who may only delete is told no more than it has said.
+        // A caller that can delete but not read gets back only the information that it sent.
         false => Ok(json!({ "id": calls.id_of(&path), "name": record.path })),
     }
 }

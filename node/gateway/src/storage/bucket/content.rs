@@ -1,7 +1,7 @@
-//! Requests that carry the content of a file, or are answered with it.
+//! Requests that upload or download the content of a file.
 //!
-//! What they need of this door is the same decision that other calls put into a ticket or an address. The content itself
-//! goes between the client and [`TransferState`], within its bounds, and is never held here.
+//! The gateway makes the same authorization decision that other calls encode in a ticket or URL. The content itself is
+//! streamed between the client and [`TransferState`], within the limits of the latter, and is never buffered here.
 
 use std::time::Instant;
 

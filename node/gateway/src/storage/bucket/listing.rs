@@ -1,7 +1,7 @@
-//! Lists of files, by name and page by page.
+//! Paginated file listings, by name.
 //!
-//! Administrators see all. An end user sees the files that belong to it, as far as it may read them: that everyone may read
-//! a file whose name it knows is no reason to tell everyone all names.
+//! Administrators see all files. End users see only the files that they own and can read: a rule that lets everyone read
+//! a file by name does not justify disclosing all names.
 
 use futures::future::join_all;
 use serde::Deserialize;

@@ -1,7 +1,7 @@
-//! What a method and a path below `/v1/storages/bucket` and `/v1/storages/object` mean.
+//! Routes the requests under `/v1/storages/bucket` and `/v1/storages/object` by method and path.
 //!
-//! A path `object/{bucket}/{name}` cannot be told from `object/info/…` where the bucket is called `info`. The package sends
-//! both, and here as there the fixed word wins.
+//! For a bucket named `info`, `object/{bucket}/{name}` is indistinguishable from `object/info/…`. The SDK sends both;
+//! here, as there, the keyword takes precedence.
 
 use percent_encoding::percent_decode_str;
 use yunbase_base::call::{Failure, Retry};

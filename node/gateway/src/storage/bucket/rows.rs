@@ -1,4 +1,4 @@
-//! Files and the bucket as the package reads them.
+//! Files and the bucket in the format that the SDK expects.
 
 use std::collections::BTreeMap;
 
