@@ -182,9 +182,8 @@ impl Store {
     /// Finishes what was begun, makes the indexes durable and refuses changes from then on. Without it nothing is
     /// lost; the next start only reads more.
     pub async fn close(&self) {
-        for disk in &self.inner.disks {
-            disk.queue.close().await;
-        }
+        // All at once: if the caller gives up on a stuck disk, no queue is left for `drop` to wait for.
+        join_all(self.inner.disks.iter().map(|disk| disk.queue.close())).await;
     }
 
     /// Runs a blocking call.

@@ -50,6 +50,18 @@ pub(crate) struct WriterQueue {
     running: Mutex<Option<Running>>,
 }
 
+/// The writer holds its volume open. Left running, it would close the volume's RocksDB while the process exits and
+/// RocksDB's globals are being destroyed, which aborts the process.
+impl Drop for WriterQueue {
+    fn drop(&mut self) {
+        self.requests.get_mut().take();
+        if let Some(Running::Thread(thread)) = self.running.get_mut().take() {
+            // A writer that panicked has already let go of the volume.
+            let _ = thread.join();
+        }
+    }
+}
+
 impl WriterQueue {
     /// Starts the writer of `volume`.
     pub(crate) fn start(
