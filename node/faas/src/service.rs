@@ -448,7 +448,7 @@ impl Functions for FunctionService {
                         Ok(calls) => return Some((shown(calls), Some((standing, followed)))),
                         // A new leader, perhaps: nothing is lost by looking again.
                         Err(failure) => {
-                            tracing::debug!(%failure, "failed to follow the function log")
+                            tracing::debug!(%failure, "failed to follow the function log");
                         }
                     }
                 }

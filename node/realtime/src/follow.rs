@@ -188,7 +188,7 @@ impl Follower {
                         tracing::info!("the change log was truncated before watches had read it");
                     }
                     ChangesError::Storage(error) => {
-                        tracing::warn!(%error, "failed to read the change log")
+                        tracing::warn!(%error, "failed to read the change log");
                     }
                 }
                 // Their subscribers drop, so all are asked to resume.

@@ -136,7 +136,7 @@ pub fn run(
                     look(free, reserve, &host, &mut hand_overs).await;
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "failed to check the free space of the data folder")
+                    tracing::warn!(%error, "failed to check the free space of the data folder");
                 }
             }
             tokio::select! {

@@ -307,7 +307,7 @@ pub fn run(
                     // Another leader was faster, or will be.
                     Ok(false) => {}
                     Err(failure) => {
-                        tracing::debug!(node, %failure, "failed to complete a node removal")
+                        tracing::debug!(node, %failure, "failed to complete a node removal");
                     }
                 }
             }

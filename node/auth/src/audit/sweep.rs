@@ -46,7 +46,7 @@ pub fn run(
                 match audit.remove_older(&env, days).await {
                     Ok(0) => {}
                     Ok(removed) => {
-                        tracing::info!(env, removed, "removed expired audit log entries")
+                        tracing::info!(env, removed, "removed expired audit log entries");
                     }
                     Err(failure) => {
                         tracing::warn!(env, %failure, "failed to remove expired audit log entries");

@@ -16,20 +16,20 @@ export interface AddOperatorResponse {
   operator?: Operator | undefined;
 }
 
-/** Sends the documents of a collection through a pipeline. Answered with `Found`, in one piece. */
+/** Runs an aggregation pipeline on a collection. Returns the whole result in one `Found`. */
 export interface Aggregate {
   collection?: string | undefined;
-  /** One BSON document a stage, such as `{$match: {..}}`; none = whole documents. */
+  /** One BSON document per stage, such as `{$match: {..}}`; no stages = return the documents unchanged. */
   pipeline?: BsonDocument[] | undefined;
 }
 
-/** What came of the attacks that a node has tried inside its own sandbox. */
+/** Results of a node's sandbox self-test, which attempts attacks from inside the sandbox. */
 export interface AttacksStatus {
   tried: number;
   stopped: number;
-  /** The others. With less isolation than `namespaces` some get through. */
+  /** Attacks that were not stopped. Some succeed at isolation levels below `namespaces`. */
   succeeded: SucceededAttack[];
-  /** Why they could not be tried. */
+  /** Why the self-test could not run. */
   problem: string;
 }
 
@@ -41,14 +41,14 @@ export interface AuditEntry {
   from: string;
   action: string;
   target: string;
-  /** `ok`, or the code of the refusal. */
+  /** `ok`, or the error code. */
   outcome: string;
   requestId: string;
   detail: string;
 }
 
 export interface BeginScanRequest {
-  /** What the browser calls itself, for whoever confirms; at most 200 characters. */
+  /** A description of the browser, shown to the operator who confirms; at most 200 characters. */
   browser?: string | undefined;
 }
 
@@ -66,9 +66,9 @@ export interface ChangeTrigger {
   collection: string;
   /** Any of `insert`, `update`, `delete`; empty = all. */
   kinds: string[];
-  /** A query in Extended JSON that the document has to match: after the change, or before it where it was deleted. */
+  /** A query in Extended JSON that the document must match: after the change or, for a delete, before it. */
   filter: string;
-  /** Runs after the first one when the function fails; then the change goes to the dead letters. 0 = 5. */
+  /** Number of retries when the function fails; the change then goes to the dead-letter queue. 0 = 5. */
   retries: number;
 }
 
@@ -77,48 +77,51 @@ export interface ChangeTriggerInput {
   collection?: string | undefined;
   /** Any of `insert`, `update`, `delete`; empty = all. */
   kinds?: string[] | undefined;
-  /** A query in Extended JSON that the document has to match: after the change, or before it where it was deleted. */
+  /** A query in Extended JSON that the document must match: after the change or, for a delete, before it. */
   filter?: string | undefined;
-  /** Runs after the first one when the function fails; then the change goes to the dead letters. 0 = 5. */
+  /** Number of retries when the function fails; the change then goes to the dead-letter queue. 0 = 5. */
   retries?: number | undefined;
 }
 
-/** What a node has of the contents of files. */
+/** Status of the file content stored on a node. */
 export interface ChunksStatus {
   chunks: number;
-  /** Of their content, and as they are stored. */
+  /** Total size of the chunks: uncompressed (`plain_bytes`) and as stored (`stored_bytes`). */
   plainBytes: number;
   storedBytes: number;
   freeBytes: number;
   totalBytes: number;
-  /** Found damaged and not repaired yet. */
+  /** Chunks found corrupt and not yet repaired. */
   damagedChunks: number;
-  /** Copies, on any node, that this one knows to be missing. */
+  /** Chunk replicas, on any node, that this node knows to be missing. */
   missingCopies: number;
-  /** Copies that this node has had made since its start. */
+  /** Chunk replicas that this node has restored since it started. */
   repairedCopies: number;
-  /** Searches for missing copies that have been through since its start, and files that the one under way has looked at. */
+  /**
+   * Scans for missing replicas completed since the node started (`audits`), and files checked by the current scan
+   * (`audited_files`).
+   */
   audits: number;
   auditedFiles: number;
-  /** Chunks without any copy, as the last search has found. */
+  /** Chunks with no replica, as of the last scan. */
   lostChunks: number;
-  /** What is wrong with disks, one sentence each. */
+  /** Disk problems, one sentence each. */
   problems: string[];
 }
 
 export interface ClusterEvent {
   atMs: number;
-  /** The node that noticed it first. */
+  /** The node that first observed the event. */
   node: number;
   /** `election`, `node_joined`, `node_left`, `node_unreachable`, `node_back`, `disk_low`, `deploy`, `started`. */
   kind: string;
-  /** Where it concerns one. */
+  /** The group that the event concerns, if any. */
   group?: number | undefined;
-  /** The node that it is about: the new leader, or who came or went. 0 = none. */
+  /** The node that the event concerns: the new leader, or the node that joined or left. 0 = none. */
   about: number;
-  /** The term of an election, the name of a function, what is wrong with a disk, the version that was started. */
+  /** The election term, function name, disk problem or started version, depending on `kind`. */
   detail: string;
-  /** Of a deploy. */
+  /** The environment of a deploy. */
   env: string;
 }
 
@@ -137,7 +140,7 @@ export interface ConfigureFunctionResponse {
 
 export interface ConfirmScanRequest {
   code?: string | undefined;
-  /** Refuse it instead: nobody else can confirm it then. */
+  /** Refuse the sign-in instead; it can then no longer be confirmed. */
   refuse?: boolean | undefined;
 }
 
@@ -146,10 +149,10 @@ export type ConfirmScanResponse = Record<string, never>;
 export interface CopyFileRequest {
   env?: string | undefined;
   from?: string | undefined;
-  /** Copy this version only; empty = the one that is there. */
+  /** Copy only this version; empty = the current version. */
   fromVersion?: string | undefined;
   to?: NewStoredFile | undefined;
-  /** Take content type, metadata and owner from the source, whatever `to` says. */
+  /** Copy the content type, metadata and owner from the source, ignoring those in `to`. */
   keepProperties?: boolean | undefined;
 }
 
@@ -184,27 +187,27 @@ export interface CreateIndex {
   name?: string | undefined;
   fields?: IndexField[] | undefined;
   unique?: boolean | undefined;
-  /** Leaves out documents that have none of the fields. */
+  /** Omits documents that have none of the indexed fields. */
   sparse?: boolean | undefined;
-  /** A filter; only documents that match it are in the index. */
+  /** A filter; only matching documents are indexed. */
   partial?: BsonDocument | undefined;
-  /** Documents are removed when the date at the only field is this long past. */
+  /** Documents are removed this many seconds after the date in the index's single field. */
   expireAfterSeconds?: number | undefined;
 }
 
 export interface CreateKeyRequest {
-  /** The one environment that the key opens; empty = all. */
+  /** The environment that the key is authorized for; empty = all. */
   env?: string | undefined;
-  /** Life of a temporary key, up to a week; 0 = the key is permanent. */
+  /** Lifetime of a temporary key, up to one week; 0 = the key is permanent. */
   temporaryHours?: number | undefined;
 }
 
 export interface CreateKeyResponse {
   secretId: string;
   secretKey: string;
-  /** Of a temporary key: what must come with each request made with it. Told once, here. */
+  /** Temporary keys only: the token to send with each request. Returned only in this response. */
   sessionToken: string;
-  /** Of a temporary key: its end, in milliseconds since 1970. */
+  /** Temporary keys only: expiry time, in milliseconds since 1970. */
   expiresAtMs: number;
 }
 
@@ -296,44 +299,56 @@ export interface Denial {
 export interface DeployFunctionsRequest {
   env?: string | undefined;
   functions?: DeployedFunction[] | undefined;
-  /** Check everything, change nothing. */
+  /** Validate the request without changing anything. */
   dryRun?: boolean | undefined;
 }
 
 export interface DeployFunctionsResponse {
   functions: FunctionInfo[];
-  /** Nodes that do not have them ready yet, and what else is to be known, one sentence each. */
+  /** Nodes where the functions are not ready yet, and other warnings, one sentence each. */
   warnings: string[];
 }
 
 export interface DeploySourceRequest {
   env?: string | undefined;
   name?: string | undefined;
-  /** A whole package, as zip: takes the place of all files. A folder at its top that holds everything is looked into. At most 10 MiB. */
+  /**
+   * A complete package as a zip file, which replaces all files. If a single top-level folder contains everything, it is used
+   * as the root. At most 10 MiB.
+   */
   zip?: string | undefined;
   /**
-   * Or what changes: files to write, each with its text, and paths to remove, each with everything below it. Of a new function, all
-   * files. What npm has installed stays; nothing is installed here, and the answer warns of dependencies that are missing.
+   * Alternatively, changes: files to write, with their text, and paths to remove recursively. For a new function, all of its
+   * files. Files installed by npm are kept. Nothing is installed, and the response warns about missing dependencies.
    */
   files?: SourceFileInput[] | undefined;
   removed?: string[] | undefined;
-  /** Absent = as the live version has it, or the defaults of a new one. */
+  /** Absent = the live version's settings, or the defaults for a new function. */
   config?: FunctionConfigInput | undefined;
-  /** The live version that the caller knows; 0 = there is no such function yet. Another one is a conflict, unless `force`. */
+  /**
+   * The live version that the caller expects; 0 = the function does not exist yet. A mismatch is a conflict unless `force`
+   * is set.
+   */
   base?: number | undefined;
   force?: boolean | undefined;
 }
 
 export interface DeployedFunction {
   name?: string | undefined;
-  /** A file of the environment: the package as tar. It is removed when the deploy has succeeded. Empty = the code stays as it is. */
+  /**
+   * Path of the package, a tar file stored in the environment. It is deleted after a successful deploy. Empty = keep the
+   * current code.
+   */
   packagePath?: string | undefined;
   packageVersion?: string | undefined;
   config?: FunctionConfigInput | undefined;
-  /** Take the place of all that there are when `replaces_variables`; else they are added. */
+  /** Replace all existing variables if `replaces_variables` is set; otherwise they are added. */
   variables?: Record<string, string> | undefined;
   replacesVariables?: boolean | undefined;
-  /** The live version that the caller knows; 0 = there is no such function yet. Another one is a conflict, unless `force`. */
+  /**
+   * The live version that the caller expects; 0 = the function does not exist yet. A mismatch is a conflict unless `force`
+   * is set.
+   */
   base?: number | undefined;
   force?: boolean | undefined;
 }
@@ -350,12 +365,12 @@ export interface DescribeFileResponse {
   uniqueBytes: number;
   /** On one node, after compression. */
   storedBytes: number;
-  /** Copies that the chunk with the fewest of them has, and how many there should be. */
+  /** The lowest replica count of any chunk (`replicas_min`), and the target count (`replicas_wanted`). */
   replicasMin: number;
   replicasWanted: number;
-  /** Chunks by node. */
+  /** Number of chunks on each node. */
   holders: Record<string, number>;
-  /** Files of the environment with the same content, this one among them, of which it is stored once; 0 = not known. */
+  /** Files in the environment with the same content, including this one; the content is stored once. 0 = unknown. */
   filesWithSameContent: number;
 }
 
@@ -366,7 +381,7 @@ export interface DescribeFunctionRequest {
 
 export interface DescribeFunctionResponse {
   function?: FunctionInfo | undefined;
-  /** The newest first. */
+  /** Newest first. */
   versions: FunctionVersion[];
 }
 
@@ -376,7 +391,7 @@ export interface DescribeScanRequest {
 
 export interface DescribeScanResponse {
   browser: string;
-  /** The address that it came from. */
+  /** The address that the sign-in request came from. */
   from: string;
   begunAtMs: number;
   untilMs: number;
@@ -412,7 +427,7 @@ export interface EndUser {
   uid: string;
   username: string;
   name: string;
-  /** How the user came to be: ANONYMOUS, USERNAME, CUSTOM or WECHAT. */
+  /** How the user was created: ANONYMOUS, USERNAME, CUSTOM or WECHAT. */
   createdFrom: string;
   customId: string;
   openid: string;
@@ -459,19 +474,19 @@ export interface Explain {
   aggregate?: Aggregate | undefined;
 }
 
-/** A typed failure. `code` is the text the CloudBase clients know. */
+/** A typed failure. `code` is the error code that CloudBase clients recognize. */
 export interface Failure {
   code: string;
   message: string;
   requestId: string;
   retry: Retry;
-  /** HTTP address of a node that can serve it, when this one knows better. */
+  /** HTTP address of a node that can serve the request, if known. */
   hint: string;
 }
 
 /** At most one of `absent`, `version`, `etag` may be set. */
 export interface FileCondition {
-  /** There is no file of this name. */
+  /** No file exists at this path. */
   absent?: boolean | undefined;
   version?: string | undefined;
   /** `*` = any. */
@@ -482,14 +497,14 @@ export interface FileUsageRequest {
   env?: string | undefined;
 }
 
-/** All of one moment. Bytes are those of the contents, as if nothing were shared or compressed. */
+/** All values are from one point in time. Byte counts are content sizes before deduplication and compression. */
 export interface FileUsageResponse {
   files: number;
   bytes: number;
-  /** Of deleted files that can be restored still. */
+  /** Deleted files that can still be restored. */
   deletedFiles: number;
   deletedBytes: number;
-  /** Of uploads in parts that have not been completed. */
+  /** Parts of incomplete multipart uploads. */
   unfinishedParts: number;
   unfinishedBytes: number;
 }
@@ -501,7 +516,7 @@ export interface Find {
   sort?: BsonDocument | undefined;
   skip?: number | undefined;
   limit?: number | undefined;
-  /** `Found.next` of the page before. */
+  /** `Found.next` of the previous page. */
   after?: string | undefined;
 }
 
@@ -516,7 +531,7 @@ export interface Found {
   next: string;
 }
 
-/** What a version is, beside its code. */
+/** The settings of a function version. */
 export interface FunctionConfig {
   /** `module.member`; empty = `index.main`. */
   handler: string;
@@ -524,17 +539,17 @@ export interface FunctionConfig {
   timeoutS: number;
   /** 0 = 256; at most 3072. */
   memoryMib: number;
-  /** Calls at once in one process; 0 = 1. */
+  /** Concurrent calls per process; 0 = 1. */
   concurrency: number;
   timers: TimerTrigger[];
   changes: ChangeTrigger[];
-  /** Paths below `/http/<env>` that call the function over HTTP; each also answers everything below it. */
+  /** Paths under `/http/<env>` that invoke the function over HTTP; each also matches its subpaths. */
   httpPaths: string[];
-  /** Hosts that it may reach, as `host`, `*.host` or `host:port`; empty = all that the nodes' policy allows. */
+  /** Hosts that the function may connect to, as `host`, `*.host` or `host:port`; empty = all that the nodes' policy allows. */
   allowedHosts: string[];
 }
 
-/** What a version is, beside its code. */
+/** The settings of a function version. */
 export interface FunctionConfigInput {
   /** `module.member`; empty = `index.main`. */
   handler?: string | undefined;
@@ -542,13 +557,13 @@ export interface FunctionConfigInput {
   timeoutS?: number | undefined;
   /** 0 = 256; at most 3072. */
   memoryMib?: number | undefined;
-  /** Calls at once in one process; 0 = 1. */
+  /** Concurrent calls per process; 0 = 1. */
   concurrency?: number | undefined;
   timers?: TimerTriggerInput[] | undefined;
   changes?: ChangeTriggerInput[] | undefined;
-  /** Paths below `/http/<env>` that call the function over HTTP; each also answers everything below it. */
+  /** Paths under `/http/<env>` that invoke the function over HTTP; each also matches its subpaths. */
   httpPaths?: string[] | undefined;
-  /** Hosts that it may reach, as `host`, `*.host` or `host:port`; empty = all that the nodes' policy allows. */
+  /** Hosts that the function may connect to, as `host`, `*.host` or `host:port`; empty = all that the nodes' policy allows. */
   allowedHosts?: string[] | undefined;
 }
 
@@ -559,7 +574,7 @@ export interface FunctionFigures {
   coldStarts: number;
   p50Ms: number | null;
   p99Ms: number | null;
-  /** Code of the last error, and when it was; empty = none that is remembered. */
+  /** Code and time of the last error; empty = none recorded. */
   lastError: string;
   lastErrorAtMs: number;
 }
@@ -567,8 +582,8 @@ export interface FunctionFigures {
 export interface FunctionFiguresRequest {
   env?: string | undefined;
   /**
-   * Since when, to five minutes within the last hour and to an hour within the last day, which is as far as it goes;
-   * 0 = the last hour.
+   * Start time, at a resolution of five minutes within the last hour and one hour within the last day. Older data is not
+   * kept. 0 = the last hour.
    */
   sinceMs?: number | undefined;
 }
@@ -579,10 +594,10 @@ export interface FunctionFiguresResponse {
 
 export interface FunctionInfo {
   name: string;
-  /** The live one. */
+  /** The live version. */
   version?: FunctionVersion | undefined;
   variables: Record<string, string>;
-  /** Names only: nobody can read a secret back. */
+  /** Names only; secret values cannot be read back. */
   secrets: string[];
   updatedAtMs: number;
 }
@@ -593,7 +608,7 @@ export interface FunctionLogEntry {
   number: number;
   startedAtMs: number;
   tookUs: number;
-  /** `ok`, or the code of the error. */
+  /** `ok`, or the error code. */
   outcome: string;
   message: string;
   /** `call`, `http`, `timer`, `change`, `invoke`. */
@@ -614,12 +629,12 @@ export interface FunctionLogLine {
 
 export interface FunctionLogsRequest {
   env?: string | undefined;
-  /** Empty = of all functions. */
+  /** Empty = all functions. */
   name?: string | undefined;
   sinceMs?: number | undefined;
   /** Only calls that ended with an error. */
   failures?: boolean | undefined;
-  /** Only calls that printed a line that holds this. */
+  /** Only calls that printed a line containing this text. */
   text?: string | undefined;
   requestId?: string | undefined;
   /** 0 = 100; at most 1000. */
@@ -630,24 +645,24 @@ export interface FunctionLogsRequest {
 export interface FunctionSourceRequest {
   env?: string | undefined;
   name?: string | undefined;
-  /** 0 = the live one. */
+  /** 0 = the live version. */
   number?: number | undefined;
 }
 
 export interface FunctionSourceResponse {
   number: number;
-  /** In the order of their paths, 5000 at most. */
+  /** Sorted by path; at most 5000. */
   files: SourceFile[];
-  /** Left out: files below `node_modules`. */
+  /** Omitted files under `node_modules`. */
   installedFiles: number;
   installedBytes: number;
-  /** Left out since there are too many files. */
+  /** Files omitted because there are too many. */
   moreFiles: number;
 }
 
 export interface FunctionVersion {
   number: number;
-  /** Of the package's content: equal for equal code. */
+  /** Digest of the package content; identical code has the same digest. */
   digest: string;
   bytes: number;
   files: number;
@@ -657,26 +672,26 @@ export interface FunctionVersion {
   createdBy: string;
 }
 
-/** How a node runs functions. */
+/** Status of the function runtime on a node. */
 export interface FunctionsStatus {
   /**
-   * What lies between a function and the machine: `none`, `process`, `namespaces` or `full`; empty = nothing has needed a function yet,
-   * or there is a problem.
+   * Isolation between functions and the host: `none`, `process`, `namespaces` or `full`; empty = no function has been needed
+   * yet, or there is a problem.
    */
   isolation: string;
   protections: ProtectionStatus[];
-  /** Why functions do not run there. */
+  /** Why functions cannot run on the node. */
   problem: string;
-  /** Workers without a function, and with one; calls that run, and that wait for a worker. */
+  /** Counts of prewarmed workers (no function loaded), assigned workers, running calls, and calls waiting for a worker. */
   prewarmed: number;
   assigned: number;
   running: number;
   waiting: number;
-  /** Absent = the node has not attacked its sandbox yet: it does so once, soon after its first function. */
+  /** Absent = the node has not run its sandbox self-test yet. It runs once, soon after the first function. */
   attacks?: AttacksStatus | undefined;
 }
 
-/** Described by one document, `{version, access}`; `access` is empty when none was set. */
+/** Returns one document, `{version, access}`; `access` is empty if it was never set. */
 export interface GetAccess {
   collection?: string | undefined;
 }
@@ -685,21 +700,21 @@ export interface GetFileRequest {
   env?: string | undefined;
   path?: string | undefined;
   from?: number | undefined;
-  /** Not with it; absent = to the end. */
+  /** End offset, exclusive; absent = to the end. */
   until?: number | undefined;
-  /** This version or none; empty = the one that is there. */
+  /** Read only this version; empty = the current version. */
   version?: string | undefined;
 }
 
 export interface GetFileResponse {
-  /** In the first answer only. */
+  /** Set in the first response only. */
   file?: StoredFile | undefined;
   content: string;
 }
 
 export interface GroupStatus {
   id: number;
-  /** 0 while there is none. */
+  /** 0 while there is no leader. */
   leader: number;
   term: number;
   committed: number;
@@ -710,13 +725,13 @@ export interface GroupStatus {
 export interface IndexField {
   path?: string | undefined;
   descending?: boolean | undefined;
-  /** The field holds GeoJSON; at most one of an index. */
+  /** The field contains GeoJSON; at most one such field per index. */
   geo?: boolean | undefined;
 }
 
 export interface Insert {
   collection?: string | undefined;
-  /** BSON documents; the node makes an `_id` where one is missing. */
+  /** BSON documents; the node generates an `_id` where one is missing. */
   documents?: BsonDocument[] | undefined;
 }
 
@@ -730,18 +745,18 @@ export interface InvokeFunctionRequest {
   name?: string | undefined;
   /** JSON; empty = `{}`. */
   event?: unknown | undefined;
-  /** 0 = the live one. */
+  /** 0 = the live version. */
   number?: number | undefined;
   /**
-   * A finished call of this id is not run again: its result is answered. At most 128 letters, digits, `-`, `_`, `.` and `:`; empty =
-   * a new id.
+   * If a call with this id has finished, its result is returned and the function is not run again. At most 128 letters,
+   * digits, `-`, `_`, `.` and `:`; empty = generate a new id.
    */
   requestId?: string | undefined;
 }
 
 export interface InvokeFunctionResponse {
   result?: unknown | undefined;
-  /** The call as the log has it, without the result. */
+  /** The call's log entry, without the result. */
   entry?: FunctionLogEntry | undefined;
 }
 
@@ -754,19 +769,19 @@ export interface JoinTokenResponse {
 export interface Key {
   secretId: string;
   env: string;
-  /** Of a temporary key: its end, in milliseconds since 1970; 0 = the key is permanent. */
+  /** Expiry time of a temporary key, in milliseconds since 1970; 0 = the key is permanent. */
   expiresAtMs: number;
 }
 
 export interface LinkFileRequest {
   env?: string | undefined;
   path?: string | undefined;
-  /** 0 = what the node gives by default. */
+  /** 0 = the node's default. */
   lifeS?: number | undefined;
 }
 
 export interface LinkFileResponse {
-  /** Path and query; they follow the address of any node. */
+  /** Path and query; append them to the address of any node. */
   pathAndQuery: string;
   /** Seconds since 1970. */
   untilS: number;
@@ -776,11 +791,11 @@ export type ListCollections = Record<string, never>;
 
 export interface ListDeletedRequest {
   env?: string | undefined;
-  /** Only paths that begin with this. */
+  /** Only paths with this prefix. */
   prefix?: string | undefined;
-  /** Begin after this: `next` of the page before. */
+  /** Continue after this cursor: `next` of the previous page. */
   after?: string | undefined;
-  /** 0 = as many as a page can hold. */
+  /** 0 = the maximum page size. */
   limit?: number | undefined;
 }
 
@@ -801,9 +816,9 @@ export interface ListFilesRequest {
   prefix?: string | undefined;
   /** Empty = list everything below the prefix. */
   delimiter?: string | undefined;
-  /** Begin after this: `next` of the page before. */
+  /** Continue after this cursor: `next` of the previous page. */
   after?: string | undefined;
-  /** 0 = as many as a page can hold. */
+  /** 0 = the maximum page size. */
   limit?: number | undefined;
 }
 
@@ -823,9 +838,9 @@ export interface ListFunctionsResponse {
 }
 
 /**
- * Described by one document for each: its definition, `state` (`building`, `ready` or `failed`, with `error`), `progress` of a
- * build from 0 to 1 where it is known, `sizeEstimate` in bytes, and `usedCount`: how many queries it has served on the node
- * that answered, since that started.
+ * Returns one document per index: its definition, `state` (`building`, `ready` or `failed`, with `error`), build
+ * `progress` from 0 to 1 if known, `sizeEstimate` in bytes, and `usedCount`, the number of queries that it has served on
+ * the responding node since that node started.
  */
 export interface ListIndexes {
   collection?: string | undefined;
@@ -837,7 +852,7 @@ export interface ListKeysResponse {
   keys: Key[];
 }
 
-/** Empty `name` = the caller itself. */
+/** Empty `name` = the caller. */
 export interface ListOperatorSessionsRequest {
   name?: string | undefined;
 }
@@ -871,10 +886,10 @@ export interface ListTicketKeysResponse {
   keys: TicketKey[];
 }
 
-/** Every request names the user by id (`uid`) or, where it is empty, by `username`. */
+/** Requests identify the user by `uid` or, if that is empty, by `username`. */
 export interface ListUsersRequest {
   env?: string | undefined;
-  /** Only the user of this name; empty = all. */
+  /** Only the user with this name; empty = all. */
   username?: string | undefined;
   /** Continue after this id. */
   after?: string | undefined;
@@ -884,7 +899,7 @@ export interface ListUsersRequest {
 
 export interface ListUsersResponse {
   users: EndUser[];
-  /** Whether there are more. */
+  /** Whether more users follow this page. */
   more: boolean;
 }
 
@@ -898,13 +913,14 @@ export interface ListWechatResponse {
 
 export interface MissingChunksRequest {
   env?: string | undefined;
-  /** 16 random bytes that name the upload. */
+  /** 16 random bytes that identify the upload. */
   upload?: string | undefined;
   /** 32 bytes each: the BLAKE3 hash of each chunk. */
   hashes?: string | undefined;
   /**
-   * 16 bytes for each hash, which only the content of its chunk tells: the first half of what BLAKE3 derives from it in the
-   * mode `derive_key`, under the context `yunbase 2026-12-18 possession of a chunk v1`.
+   * 16 bytes for each hash, proving possession of the chunk: the first half of the BLAKE3 output for the chunk's content in
+   * `derive_key` mode, with the context
+   * `yunbase 2026-12-18 possession of a chunk v1`.
    */
   proofs?: string | undefined;
 }
@@ -912,14 +928,14 @@ export interface MissingChunksRequest {
 export interface MissingChunksResponse {
   /** One for each hash. */
   missing: boolean[];
-  /** 16 bytes for each chunk that is not missing, in their order: the right to commit it, in this upload only. */
+  /** 16 bytes for each chunk that is not missing, in order: a ticket to commit that chunk, valid only for this upload. */
   tickets: string;
 }
 
-/** A file to be. */
+/** A file to create. */
 export interface NewStoredFile {
   path?: string | undefined;
-  /** Empty = by the ending of the path. */
+  /** Empty = derived from the file extension. */
   contentType?: string | undefined;
   metadata?: Record<string, string> | undefined;
   owner?: string | undefined;
@@ -932,12 +948,12 @@ export interface NodeStatus {
   peerAddress: string;
   zone: string;
   reachable: boolean;
-  /** The rest is empty while the node is not reachable. */
+  /** The remaining fields are empty while the node is unreachable. */
   version: string;
   uptimeS: number;
   residentBytes: number;
   groupsLed: number;
-  /** It is being removed. */
+  /** Whether the node is being removed. */
   leaving: boolean;
   chunks?: ChunksStatus | undefined;
   functions?: FunctionsStatus | undefined;
@@ -947,7 +963,7 @@ export interface NoteMovementRequest {
   env?: string | undefined;
   collection?: string | undefined;
   movement?: NoteMovementRequestMovement | undefined;
-  /** How many there were; nothing while the movement only begins. */
+  /** Number of documents; unset when the operation is only beginning. */
   documents?: number | undefined;
   begins?: boolean | undefined;
 }
@@ -980,7 +996,7 @@ export interface ProtectionStatus {
   state: string;
   /** How it is degraded, or why it is absent. */
   why: string;
-  /** What to do about it. */
+  /** How to fix it. */
   fix: string;
 }
 
@@ -1006,15 +1022,15 @@ export interface PutFileResponse {
 }
 
 export interface ReadAuditRequest {
-  /** The environment; empty = the log of the cluster. */
+  /** The environment; empty = the cluster's audit log. */
   env?: string | undefined;
-  /** Only from this time on, in milliseconds since 1970; 0 = from the beginning. */
+  /** Only entries at or after this time, in milliseconds since 1970; 0 = from the beginning. */
   sinceMs?: number | undefined;
-  /** Only before this time; 0 = to the end. */
+  /** Only entries before this time; 0 = to the end. */
   untilMs?: number | undefined;
-  /** Only what this one did: `operator:<name>`, `key:<public half>`, or either without what is before the colon. */
+  /** Only entries by this actor: `operator:<name>` or `key:<secret id>`; the prefix is optional. */
   by?: string | undefined;
-  /** Only this action, or all that begin with it and a dot. */
+  /** Only this action, or actions that begin with it followed by a dot. */
   action?: string | undefined;
   /** 0 = 100; at most 1000. */
   limit?: number | undefined;
@@ -1026,15 +1042,15 @@ export interface ReadAuditResponse {
 
 /**
  * * `LINEARIZABLE`: Sees every write acknowledged before the read began. The default.
- * * `LEASE`: Served by the leader under its lease: trusts clock rates, saves a round trip.
- * * `STALE`: Served at once by whichever node was asked; may lag.
+ * * `LEASE`: Served by the leader under its lease. Relies on bounded clock drift and saves a round trip.
+ * * `STALE`: Served immediately by the receiving node; may return stale data.
  */
 export type ReadLevel = 'LINEARIZABLE' | 'LEASE' | 'STALE';
 
 export interface RecentDenialsRequest {
-  /** The one environment to tell of; empty = all. */
+  /** Only this environment; empty = all. */
   env?: string | undefined;
-  /** At most this many; 0 = all that are remembered. */
+  /** Maximum number of entries; 0 = all retained entries. */
   countMax?: number | undefined;
 }
 
@@ -1054,25 +1070,25 @@ export interface Remove {
 
 export interface RemoveNodeRequest {
   node?: number | undefined;
-  /** Only say whether it would be possible. */
+  /** Only check whether the removal is possible. */
   dryRun?: boolean | undefined;
 }
 
 export interface RemoveNodeResponse {
   state: RemoveNodeResponseState;
-  /** While it is leaving: the groups that still have it. */
+  /** While the node is leaving: the groups that it is still a member of. */
   groups: number[];
-  /** While it is leaving: the groups whose files are not known to have all their copies on other nodes. */
+  /** While the node is leaving: the groups whose files are not yet known to be fully replicated on other nodes. */
   groupsWithFiles: number[];
-  /** Copies of chunks of these files that could not be made yet, as the last search has found. */
+  /** Chunk replicas of those files that could not be created yet, as of the last scan. */
   missingCopies: number;
-  /** Uploads that began before it was leaving, and whose files may still need it. */
+  /** Uploads that began before the removal, and whose files may still depend on the node. */
   olderUploads: number;
-  /** What may stand in the way of the files, one sentence each. */
+  /** Problems that may block moving the files, one sentence each. */
   problems: string[];
 }
 
-/** * `POSSIBLE`: Of a dry run. */
+/** * `POSSIBLE`: Result of a successful dry run. */
 export type RemoveNodeResponseState = 'STATE_UNSPECIFIED' | 'POSSIBLE' | 'LEAVING' | 'REMOVED';
 
 export interface RemoveOperatorRequest {
@@ -1105,31 +1121,31 @@ export interface ReplicaStatus {
   voter: boolean;
   reachable: boolean;
   applied: number;
-  /** Log entries that it has yet to apply. */
+  /** Log entries that the replica has not applied yet. */
   lag: number;
 }
 
 /** At most one of `openSession`, `createCollection`, `dropCollection`, `listCollections`, `insert`, `find`, `count`, `update`, `remove`, `createIndex`, `dropIndex`, `listIndexes`, `explain`, `aggregate`, `setAccess`, `getAccess`, `setValidator`, `renameCollection` may be set. */
 export interface Request {
-  /** Unique on its stream; repeated in the answer. */
+  /** Unique within its stream; echoed in the response. */
   id?: number | undefined;
   /** The environment to act on. */
   env?: string | undefined;
   /**
-   * Exactly-once: a request that changes something and is sent again with the same session and sequence
-   * takes effect once and gets the first outcome. 0 = no protection: a retry may act twice.
+   * Exactly-once execution: a mutating request that is resent with the same session and sequence takes effect once and
+   * returns the original outcome. 0 = no deduplication: a retry may be applied twice.
    */
   session?: number | undefined;
-  /** Grows by one with each new mutating request of the session; at most `window` of them may be unanswered. */
+  /** Increases by one with each new mutating request of the session; at most `window` of them may be outstanding. */
   sequence?: number | undefined;
-  /** How long the caller waits. The node answers by then, if only with UNAVAILABLE. 0 = the node's default. */
+  /** How long the caller waits. The node responds within this time, with UNAVAILABLE if necessary. 0 = the node's default. */
   deadlineMs?: number | undefined;
   readLevel?: ReadLevel | undefined;
-  /** For logs and error reports; made by the node when empty. */
+  /** Used in logs and error reports; generated by the node when empty. */
   requestId?: string | undefined;
   /**
-   * The caller can turn to another node: one that is cut off from the majority gives the request back instead of holding
-   * it until its deadline.
+   * Whether the caller can fail over to another node. If so, a node that is cut off from the majority rejects the request
+   * instead of holding it until its deadline.
    */
   hasOtherNodes?: boolean | undefined;
   openSession?: OpenSession | undefined;
@@ -1176,15 +1192,15 @@ export interface Response {
   removed?: Removed | undefined;
   described?: Described | undefined;
   /**
-   * HTTP address of the leader of the request's environment, when the request changed something and came to another
-   * node: the next one sent there spares a hop. A preference only; every node takes every request.
+   * HTTP address of the leader for the request's environment, set when a mutating request was received by another node.
+   * Sending the next request there saves a hop. This is only a hint; every node accepts every request.
    */
   leader: string;
 }
 
 export interface RestoreFileRequest {
   env?: string | undefined;
-  /** Of the deleted file. */
+  /** The version of the deleted file. */
   version?: string | undefined;
 }
 
@@ -1193,15 +1209,15 @@ export interface RestoreFileResponse {
 }
 
 /**
- * * `NEVER`: Sending it again gives the same answer.
- * * `SAFE`: Nothing happened; send it again, after a pause.
- * * `SAME_SEQUENCE`: It may have happened: only a retry with the same session and sequence settles it.
+ * * `NEVER`: A retry returns the same error.
+ * * `SAFE`: The request had no effect; retry after a delay.
+ * * `SAME_SEQUENCE`: The request may have taken effect; only a retry with the same session and sequence determines the outcome.
  */
 export type Retry = 'NEVER' | 'SAFE' | 'SAME_SEQUENCE';
 
 export interface RevokeOperatorSessionsRequest {
   name?: string | undefined;
-  /** One sign-in; empty = all. */
+  /** The session to revoke; empty = all. */
   session?: string | undefined;
 }
 
@@ -1213,7 +1229,7 @@ export interface RevokeSessionsRequest {
   env?: string | undefined;
   uid?: string | undefined;
   username?: string | undefined;
-  /** One session; empty = all of the user. */
+  /** The session to revoke; empty = all of the user's sessions. */
   session?: string | undefined;
 }
 
@@ -1221,26 +1237,26 @@ export interface RevokeSessionsResponse {
   revoked: number;
 }
 
-/** A role and where it holds. */
+/** A role and its scope. */
 export interface Role {
   /** owner, developer or viewer */
   role: string;
-  /** The one environment; empty = all. */
+  /** The environment that the role applies to; empty = all. */
   env: string;
 }
 
-/** A role and where it holds. */
+/** A role and its scope. */
 export interface RoleInput {
   /** owner, developer or viewer */
   role?: string | undefined;
-  /** The one environment; empty = all. */
+  /** The environment that the role applies to; empty = all. */
   env?: string | undefined;
 }
 
 export interface RollbackFunctionRequest {
   env?: string | undefined;
   name?: string | undefined;
-  /** 0 = the one before the live one. */
+  /** 0 = the version before the live one. */
   number?: number | undefined;
 }
 
@@ -1259,10 +1275,10 @@ export interface RotateSigningKeyResponse {
 export interface RulePart {
   /** `document`, `document before`, `document after` or `new document`. */
   subject: string;
-  /** How deep it stands in the expression; 0 is the whole. */
+  /** Nesting depth in the expression; 0 is the whole expression. */
   depth: number;
   text: string;
-  /** `{"": value}`; empty when there is none, or none that could be shown. */
+  /** `{"": value}`; empty if there is no value, or it cannot be shown. */
   value?: BsonDocument | undefined;
   /** Why it has no value. */
   problem: string;
@@ -1270,33 +1286,34 @@ export interface RulePart {
 
 export interface Series {
   /**
-   * Rates are a second: `requests` of apps and `errors` among them, `reads` and `writes` of documents, `function_calls`,
+   * Rates, per second: `requests` from apps and `errors` among them, document `reads` and `writes`, `function_calls`,
    * `function_errors`, `function_cold_starts`.
-   * Times are milliseconds, right to an eighth: `latency_p50` and `latency_p99` of requests, `function_p50`, `function_p99`.
-   * Others are what there was at the worst moment of a step, and only told of all environments: `watches`, `resident_bytes`,
-   * `disk_free_bytes` where the database is, `lag` (log entries that the furthest behind of the followers lacks; of a node, of
+   * Latencies, in milliseconds, accurate to one eighth: `latency_p50` and `latency_p99` of requests, `function_p50`,
+   * `function_p99`.
+   * Gauges, with the worst value in each step, reported only for all environments together: `watches`, `resident_bytes`,
+   * `disk_free_bytes` on the database disk, `lag` (log entries by which the slowest follower is behind; for a node, among
    * the followers that it leads).
    */
   name: string;
   /** 0 = all nodes together. */
   node: number;
-  /** NaN (in JSON null) where nothing is known. */
+  /** NaN (null in JSON) where there is no data. */
   values: (number | null)[];
 }
 
 export interface SeriesRequest {
   /**
-   * Figures of requests and functions of this environment only; empty = of all, which takes a role for the whole cluster.
-   * The 16 oldest environments have figures of their own; of others nothing is known but what they add to those of all.
+   * Only request and function metrics of this environment; empty = all environments, which requires a cluster-wide role.
+   * Only the 16 oldest environments have their own metrics; the others are included only in the totals.
    */
   env?: string | undefined;
-  /** 0 = an hour before the end. */
+  /** 0 = one hour before `until_ms`. */
   sinceMs?: number | undefined;
   /** 0 = now. */
   untilMs?: number | undefined;
-  /** 0 = 120; at most 720. There may be fewer: nothing is told more finely than it was kept. */
+  /** 0 = 120; at most 720. Fewer points are returned if the data is stored at a coarser resolution. */
   pointsMax?: number | undefined;
-  /** Also a series for each node, beside their sum. */
+  /** Also return a series for each node, in addition to the total. */
   byNode?: boolean | undefined;
 }
 
@@ -1316,27 +1333,27 @@ export interface Session {
 }
 
 export interface SessionOpened {
-  /** Counted up from 1, so it never comes near 2^53, where numbers of JavaScript end. */
+  /** Assigned sequentially from 1, so it stays far below 2^53, the limit of exact integers in JavaScript. */
   session: number;
-  /** Most unanswered sequences at once. */
+  /** Maximum number of outstanding sequences. */
   window: number;
 }
 
-/** Says what end users may do with a collection; in force with its commit. */
+/** Sets what end users may do with a collection. Takes effect when it commits. */
 export interface SetAccess {
   collection?: string | undefined;
   /**
    * BSON `{mode: "READONLY" | "PRIVATE" | "ADMINWRITE" | "ADMINONLY"}` or
-   * `{mode: "CUSTOM", rule: {read, write, create, update, delete}}`; empty = as if it had never been set (PRIVATE).
+   * `{mode: "CUSTOM", rule: {read, write, create, update, delete}}`; empty = reset to the default (PRIVATE).
    */
   access?: BsonDocument | undefined;
 }
 
 export interface SetOperatorPasswordRequest {
-  /** Empty = the caller itself. */
+  /** Empty = the caller. */
   name?: string | undefined;
   password?: string | undefined;
-  /** The caller's own present password; only where it changes its own. */
+  /** The caller's current password; required only to change the caller's own password. */
   presentPassword?: string | undefined;
 }
 
@@ -1374,7 +1391,7 @@ export interface SetWechatRequest {
   appid?: string | undefined;
   /** The app's secret; empty removes the appid. */
   secret?: string | undefined;
-  /** Where WeChat is reached; empty = https://api.weixin.qq.com. */
+  /** Base URL of the WeChat API; empty = https://api.weixin.qq.com. */
   baseUrl?: string | undefined;
 }
 
@@ -1389,7 +1406,7 @@ export interface SignInResponse {
   name: string;
   roles: Role[];
   accessToken: string;
-  /** End of the access token, in milliseconds since 1970. */
+  /** Expiry time of the access token, in milliseconds since 1970. */
   accessUntilMs: number;
   refreshToken: string;
 }
@@ -1409,26 +1426,29 @@ export interface SlowQueriesResponse {
   queries: SlowQuery[];
 }
 
-/** Queries of one form that took 50 ms or more, or looked at a thousand documents and a hundred times as many as they found. */
+/**
+ * Queries of one shape that took at least 50 ms, or examined at least 1,000 documents and 100 times as many as they
+ * returned.
+ */
 export interface SlowQuery {
   env: string;
   collection: string;
   /** `find`, `count`, `aggregate`, `update` or `remove`. */
   operation: string;
-  /** Its filter or pipeline as JSON, with `"?"` in the place of each value: what was asked for is nobody's business. */
+  /** The filter or pipeline as JSON, with each value replaced by `"?"` for privacy. */
   form: string;
-  /** The index that served the last one; empty = the whole collection was read. */
+  /** The index used by the most recent query; empty = a full collection scan. */
   index: string;
   count: number;
-  /** Of updates and removes only what finding the documents took. */
+  /** For updates and removes, includes only the time to find the documents. */
   totalUs: number;
   maxUs: number;
-  /** Of the last one. */
+  /** For the most recent query. */
   examined: number;
   returned: number;
   lastAtMs: number;
   lastRequestId: string;
-  /** The order that was asked for, as JSON such as `{"at":-1}`; empty = none. */
+  /** The requested sort order, as JSON such as `{"at":-1}`; empty = none. */
   sort: string;
 }
 
@@ -1436,8 +1456,8 @@ export interface SourceFile {
   path: string;
   bytes: number;
   /**
-   * The content; absent when it is no text (UTF-8), or too long to be changed by hand: 256 KiB, and 4 MiB for all texts together. Such
-   * a file can be kept, replaced and removed like any other.
+   * The content; absent if it is not UTF-8 text or is too large to edit (limits: 256 KiB per file, 4 MiB for all files).
+   * Such a file can still be kept, replaced or removed.
    */
   text?: string | undefined;
 }
@@ -1446,8 +1466,8 @@ export interface SourceFileInput {
   path?: string | undefined;
   bytes?: number | undefined;
   /**
-   * The content; absent when it is no text (UTF-8), or too long to be changed by hand: 256 KiB, and 4 MiB for all texts together. Such
-   * a file can be kept, replaced and removed like any other.
+   * The content; absent if it is not UTF-8 text or is too large to edit (limits: 256 KiB per file, 4 MiB for all files).
+   * Such a file can still be kept, replaced or removed.
    */
   text?: string | undefined;
 }
@@ -1468,7 +1488,7 @@ export interface StatusResponse {
   clusterId: string;
   /** Whether every group has a leader and a quorum of reachable voters. */
   healthy: boolean;
-  /** The same in one sentence. */
+  /** A one-sentence summary of the cluster's health. */
   sentence: string;
   nodes: NodeStatus[];
   groups: GroupStatus[];
@@ -1485,11 +1505,11 @@ export interface StorageParametersResponse {
   chunkBytesAverage: number;
   chunkBytesMax: number;
   normalizationLevel: number;
-  /** Largest content of `Put`. */
+  /** Maximum content size for `Put`. */
   smallFileBytesMax: number;
-  /** Pieces that a manifest names itself; more are named in lists. */
+  /** Maximum number of pieces listed inline in a manifest; more are stored in piece lists. */
   inlinePiecesMax: number;
-  /** Pieces that such a list names. */
+  /** Maximum number of pieces in one piece list. */
   listPiecesMax: number;
 }
 
@@ -1501,19 +1521,19 @@ export interface StoredFile {
   etag: string;
   /** Changes with each put and copy. */
   version: string;
-  /** The openid of the user that it belongs to; empty = an administrator stored it. */
+  /** The openid of the user who owns the file; empty = stored by an administrator. */
   owner: string;
   metadata: Record<string, string>;
   /** Milliseconds since 1970. */
   modifiedAtMs: number;
-  /** BLAKE3 of what its manifest says of its chunks: equal for equal content that was cut equally. Empty in listings. */
+  /** BLAKE3 of the chunk list in the file's manifest: equal for identical content with identical chunking. Empty in listings. */
   contentHash: string;
 }
 
 export interface SucceededAttack {
-  /** What was tried, as in "read a file of the machine". */
+  /** The attempted action, such as reading a file on the host. */
   name: string;
-  /** What it got. */
+  /** What the attack obtained. */
   detail: string;
 }
 
@@ -1523,11 +1543,11 @@ export interface TakeScanRequest {
 
 export interface TakeScanResponse {
   state: TakeScanResponseState;
-  /** Once, with `SIGNED_IN`. */
+  /** Returned once, with `SIGNED_IN`. */
   signedIn?: SignInResponse | undefined;
 }
 
-/** * `REFUSED`: Or whoever has confirmed it is not signed in any more. */
+/** * `REFUSED`: The sign-in was refused, or the operator who confirmed it is no longer signed in. */
 export type TakeScanResponseState = 'STATE_UNSPECIFIED' | 'WAITING' | 'REFUSED' | 'SIGNED_IN';
 
 export interface TicketKey {
@@ -1536,32 +1556,32 @@ export interface TicketKey {
 }
 
 export interface TimerTrigger {
-  /** Letters, digits, `-` and `_`, beginning with a letter, at most 60. */
+  /** At most 60 letters, digits, `-` and `_`, beginning with a letter. */
   name: string;
   /** `second minute hour day month weekday year`; 0 and 7 are Sunday. */
   cron: string;
   /** IANA name; empty = Asia/Shanghai, as in CloudBase. */
   timeZone: string;
-  /** What becomes of times that passed while nobody could run the function: `skip`, or `once` = one run for all of them (default). */
+  /** How to handle runs missed while no node could run the function: `skip`, or `once` = one run for all of them (default). */
   missed: string;
-  /** Given to the function as `Message`. */
+  /** Passed to the function as `Message`. */
   message: string;
-  /** The next times, in milliseconds since 1970; only in answers. */
+  /** The next scheduled times, in milliseconds since 1970; set only in responses. */
   nextMs: number[];
 }
 
 export interface TimerTriggerInput {
-  /** Letters, digits, `-` and `_`, beginning with a letter, at most 60. */
+  /** At most 60 letters, digits, `-` and `_`, beginning with a letter. */
   name?: string | undefined;
   /** `second minute hour day month weekday year`; 0 and 7 are Sunday. */
   cron?: string | undefined;
   /** IANA name; empty = Asia/Shanghai, as in CloudBase. */
   timeZone?: string | undefined;
-  /** What becomes of times that passed while nobody could run the function: `skip`, or `once` = one run for all of them (default). */
+  /** How to handle runs missed while no node could run the function: `skip`, or `once` = one run for all of them (default). */
   missed?: string | undefined;
-  /** Given to the function as `Message`. */
+  /** Passed to the function as `Message`. */
   message?: string | undefined;
-  /** The next times, in milliseconds since 1970; only in answers. */
+  /** The next scheduled times, in milliseconds since 1970; set only in responses. */
   nextMs?: number[] | undefined;
 }
 
@@ -1572,10 +1592,10 @@ export interface TransferLeaderRequest {
 
 export type TransferLeaderResponse = Record<string, never>;
 
-/** Whoever asks; all empty = somebody who has not signed in. */
+/** The user making the request; all fields empty = a user who is not signed in. */
 export interface TrialUser {
   uid?: string | undefined;
-  /** Empty = the same as `uid`, as it is for all but those of WeChat. */
+  /** Empty = the same as `uid`, as for all users except WeChat users. */
   openid?: string | undefined;
   /** ANONYMOUS, USERNAME, EMAIL, PHONE, CUSTOM or WECHAT; empty = USERNAME. */
   loginType?: string | undefined;
@@ -1585,23 +1605,26 @@ export interface TryRulesRequest {
   env?: string | undefined;
   /** `_sys.files` stands for all files. */
   collection?: string | undefined;
-  /** Rules to try, as in `SetAccess`; empty = those that are in force. */
+  /** Rules to test, as in `SetAccess`; empty = the current rules. */
   access?: BsonDocument | undefined;
   /** `read`, `create`, `update` or `delete`. */
   action?: string | undefined;
   user?: TrialUser | undefined;
-  /** The document before: given, or taken from the collection by its id (`{"": _id}`), but for files. Not for `create`. */
+  /**
+   * The document before the operation: given here or, except for files, read from the collection by its id (`{"": _id}`).
+   * Not used for `create`.
+   */
   before?: BsonDocument | undefined;
   beforeId?: BsonDocument | undefined;
-  /** The document after, for `create` and `update`. */
+  /** The document after the operation, for `create` and `update`. */
   after?: BsonDocument | undefined;
-  /** `request.data`; empty = the document after. */
+  /** `request.data`; empty = the same as `after`. */
   data?: BsonDocument | undefined;
 }
 
 export interface TryRulesResponse {
   allowed: boolean;
-  /** In one sentence. */
+  /** A one-sentence explanation. */
   reason: string;
   parts: RulePart[];
 }
@@ -1609,7 +1632,7 @@ export interface TryRulesResponse {
 export interface Update {
   collection?: string | undefined;
   filter?: BsonDocument | undefined;
-  /** Update operators, or the new document when `replace`. */
+  /** Update operators, or the replacement document if `replace` is set. */
   update?: BsonDocument | undefined;
   replace?: boolean | undefined;
   upsert?: boolean | undefined;
@@ -1627,44 +1650,44 @@ export interface Updated {
 
 /**
  * * `WARN`: A document that does not satisfy the schema is stored and counted.
- * * `STRICT`: It is refused.
+ * * `STRICT`: A document that does not satisfy the schema is rejected.
  */
 export type ValidationLevel = 'OFF' | 'WARN' | 'STRICT';
 
 export interface VerifyFilesReport {
-  /** So far, or in all when this is the last report. */
+  /** Whether this is the last report. Counts are running totals until then. */
   isFinal: boolean;
   files: number;
   bytes: number;
   chunks: number;
   missingCopies: number;
   damagedCopies: number;
-  /** Chunks without any intact copy. */
+  /** Chunks with no intact replica. */
   lostChunks: number;
-  /** The first of the files that need them. */
+  /** The first files found that contain lost chunks. */
   lostFiles: string[];
-  /** Chunks that nothing names, kept past the grace period. */
+  /** Unreferenced chunks kept past the grace period. */
   unnamedChunks: number;
   repairedCopies: number;
-  /** Nodes that could not be asked. */
+  /** Nodes that could not be reached. */
   unreachable: number[];
 }
 
 export interface VerifyFilesRequest {
   env?: string | undefined;
-  /** Read and hash every copy, instead of asking the holders whether they have it. */
+  /** Read and hash every replica, instead of only checking that each node has it. */
   deep?: boolean | undefined;
 }
 
 /**
- * What happened to the result with one commit, or with several that were stored as one; the first is the result as it was
- * found. An event without changes says only that the watch goes on.
+ * Changes to the result from one commit, or from several commits stored as one. The first event carries the initial
+ * result. An event without changes is a keep-alive.
  */
 export interface WatchEvent {
-  /** Of the result as it was found. */
+  /** Whether this event carries the initial result. */
   first: boolean;
   changes: WatchedChange[];
-  /** The next event has more of the same: what is large comes in parts. */
+  /** Whether the next event continues this one. Large events are sent in parts. */
   more: boolean;
 }
 
@@ -1673,7 +1696,7 @@ export interface WatchRequest {
   collection?: string | undefined;
   filter?: BsonDocument | undefined;
   sort?: BsonDocument | undefined;
-  /** 0 = without a limit; the result has at most 5,000 documents all the same. */
+  /** 0 = no explicit limit; the result is still limited to 5,000 documents. */
   limit?: number | undefined;
 }
 
@@ -1681,201 +1704,211 @@ export interface WatchedChange {
   kind: WatchedChangeKind;
   /** `{"": _id}`. */
   id?: BsonDocument | undefined;
-  /** The whole document; not of one that left. */
+  /** The whole document; absent for `LEFT`. */
   document?: BsonDocument | undefined;
 }
 
 /**
- * * `ENTERED`: It matches now: it was inserted, or changed so.
- * * `LEFT`: It matches no more, or is gone.
+ * * `ENTERED`: The document now matches: it was inserted, or updated to match.
+ * * `LEFT`: The document no longer matches, or was deleted.
  */
 export type WatchedChangeKind = 'KIND_UNSPECIFIED' | 'ENTERED' | 'CHANGED' | 'LEFT';
 
 export interface WechatApp {
   appid: string;
-  /** Where WeChat is reached. */
+  /** Base URL of the WeChat API. */
   baseUrl: string;
-  /** When its secret was set last. */
+  /** When the secret was last set. */
   updatedAtMs: number;
 }
 
 export type WhoAmIRequest = Record<string, never>;
 
 export interface WhoAmIResponse {
-  /** One of the two is set. */
+  /** Exactly one of `operator` and `secret_id` is set. */
   operator: string;
   secretId: string;
-  /** Of an operator. */
+  /** For an operator: their roles. */
   roles: Role[];
-  /** Of a key: the one environment that it opens; empty = all. */
+  /** For a key: the environment that it is authorized for; empty = all. */
   env: string;
-  /** Of an operator: its sign-in. */
+  /** For an operator: the current session. */
   session: string;
 }
 
 /** Methods with one answer. */
 export interface Methods {
-  /** The newest entries that match, oldest first. */
+  /** Returns the newest matching entries, oldest first. */
   'Audit/ReadAudit': { request: ReadAuditRequest; answer: ReadAuditResponse };
   /**
-   * Writes down that documents were moved in bulk, which is many requests for the node. Entries say of themselves that
-   * the caller has told so.
+   * Records a bulk operation on documents, which the node otherwise sees as many separate requests. The entry is marked as
+   * reported by the caller.
    */
   'Audit/NoteMovement': { request: NoteMovementRequest; answer: NoteMovementResponse };
-  /** A page of users, in order of their ids. */
+  /** Returns a page of users, ordered by id. */
   'Auth/ListUsers': { request: ListUsersRequest; answer: ListUsersResponse };
   /** Creates a user with a name and a password. */
   'Auth/CreateUser': { request: CreateUserRequest; answer: CreateUserResponse };
-  /** Lets a user sign in or not. Disabling also ends all sessions of the user, on every node, with the commit. */
+  /** Disables or enables sign-in for a user. Disabling also revokes all of the user's sessions on every node when it commits. */
   'Auth/SetUserDisabled': { request: SetUserDisabledRequest; answer: SetUserDisabledResponse };
-  /** Removes a user with all sessions and all ways to sign in. Documents of the user stay. */
+  /** Deletes a user with all sessions and sign-in methods. The user's documents are kept. */
   'Auth/DeleteUser': { request: DeleteUserRequest; answer: DeleteUserResponse };
-  /** Sets a new password and ends all sessions of the user. */
+  /** Sets a new password and revokes all of the user's sessions. */
   'Auth/ResetPassword': { request: ResetPasswordRequest; answer: ResetPasswordResponse };
-  /** The sessions of a user that are in force. */
+  /** Lists a user's active sessions. */
   'Auth/ListSessions': { request: ListSessionsRequest; answer: ListSessionsResponse };
-  /** Ends one session of a user, or all. */
+  /** Revokes one or all of a user's sessions. */
   'Auth/RevokeSessions': { request: RevokeSessionsRequest; answer: RevokeSessionsResponse };
-  /** Makes a key pair for custom login. The private half is told once, here. */
+  /** Creates a key pair for custom login. The private key is returned only in this response. */
   'Auth/CreateTicketKey': { request: CreateTicketKeyRequest; answer: CreateTicketKeyResponse };
   'Auth/ListTicketKeys': { request: ListTicketKeysRequest; answer: ListTicketKeysResponse };
-  /** Withdraws a ticket key: tickets that were signed with it open nothing any more. */
+  /** Revokes a ticket key. Tickets signed with it are no longer accepted. */
   'Auth/DeleteTicketKey': { request: DeleteTicketKeyRequest; answer: DeleteTicketKeyResponse };
-  /** Sets how Mini Program users of one appid are looked up at WeChat; replaces what was set for it. */
+  /** Configures how Mini Program users of one appid are looked up at WeChat. Replaces any previous settings for that appid. */
   'Auth/SetWechat': { request: SetWechatRequest; answer: SetWechatResponse };
-  /** The Mini Programs whose users can sign in, without their secrets. */
+  /** Lists the Mini Programs whose users can sign in. Secrets are not returned. */
   'Auth/ListWechat': { request: ListWechatRequest; answer: ListWechatResponse };
-  /** Withdraws the key that access tokens are signed with: all access tokens lose their force and are fetched anew. */
+  /** Replaces the key that signs access tokens. All existing access tokens become invalid, and clients must fetch new ones. */
   'Auth/RotateSigningKey': { request: RotateSigningKeyRequest; answer: RotateSigningKeyResponse };
-  /** How the cluster is, as the asked node sees it and as each member it reaches says of itself. */
+  /** Returns the cluster status as seen by the receiving node, with the status reported by each reachable member. */
   'Cluster/Status': { request: StatusRequest; answer: StatusResponse };
-  /** The line that lets a new node join. */
+  /** Returns the token that a new node uses to join the cluster. */
   'Cluster/JoinToken': { request: JoinTokenRequest; answer: JoinTokenResponse };
-  /** Creates an environment; creating one that exists changes nothing. */
+  /** Creates an environment. Has no effect if it already exists. */
   'Cluster/CreateEnvironment': { request: CreateEnvironmentRequest; answer: CreateEnvironmentResponse };
   'Cluster/ListEnvironments': { request: ListEnvironmentsRequest; answer: ListEnvironmentsResponse };
-  /** Creates a secret key. The secret half is told once, here. */
+  /** Creates a secret key. The secret is returned only in this response. */
   'Cluster/CreateKey': { request: CreateKeyRequest; answer: CreateKeyResponse };
   'Cluster/ListKeys': { request: ListKeysRequest; answer: ListKeysResponse };
-  /** Revokes a key: in force on every node as soon as the commit has reached it. */
+  /** Revokes a key. Takes effect on each node as soon as the commit reaches it. */
   'Cluster/DeleteKey': { request: DeleteKeyRequest; answer: DeleteKeyResponse };
-  /** Hands the leadership of a group to another of its voters. */
+  /** Transfers the leadership of a group to another voter. */
   'Cluster/TransferLeader': { request: TransferLeaderRequest; answer: TransferLeaderResponse };
-  /** Takes a node out of the cluster, or tells how far that has come: it is asked again until it says that it is done. */
+  /** Removes a node from the cluster, or reports the progress of its removal. Repeat the call until it reports completion. */
   'Cluster/RemoveNode': { request: RemoveNodeRequest; answer: RemoveNodeResponse };
-  /** Has every replica of a group hash its state; replicas at the same log index must have the same digest. */
+  /** Computes a hash of the state on every replica of a group. Replicas at the same log index must have the same digest. */
   'Cluster/Digest': { request: DigestRequest; answer: DigestResponse };
-  /** The last requests of end users that access rules refused on the asked node, newest first. */
+  /** Lists recent end-user requests that access rules denied on the receiving node, newest first. */
   'Cluster/RecentDenials': { request: RecentDenialsRequest; answer: RecentDenialsResponse };
-  /** One request, for callers that make few. */
+  /** Sends a single request. For callers that make few requests. */
   'Data/Execute': { request: Request; answer: Response };
-  /** Makes versions of several functions live together, or none of them. Answers when every node that can has them ready. */
+  /** Atomically makes new versions of several functions live. Returns when they are ready on every node that can run them. */
   'Functions/Deploy': { request: DeployFunctionsRequest; answer: DeployFunctionsResponse };
   'Functions/List': { request: ListFunctionsRequest; answer: ListFunctionsResponse };
   'Functions/Describe': { request: DescribeFunctionRequest; answer: DescribeFunctionResponse };
-  /** The files of a version, to be read and changed by people. What npm installed is counted and left out. */
+  /** Returns the source files of a version for viewing and editing. Files installed by npm are counted but omitted. */
   'Functions/Source': { request: FunctionSourceRequest; answer: FunctionSourceResponse };
   /**
-   * Makes a version of files that come with the request, or that change those of the live one; else as `Deploy`. For callers
-   * that cannot make a package themselves, as a browser.
+   * Like `Deploy`, but creates the version from files in the request, or from changes to the live version's files. For
+   * callers that cannot build a package, such as a browser.
    */
   'Functions/DeploySource': { request: DeploySourceRequest; answer: DeployFunctionsResponse };
   /** Makes an earlier version live again. */
   'Functions/Rollback': { request: RollbackFunctionRequest; answer: RollbackFunctionResponse };
-  /** Removes a function with its versions, triggers, variables and secrets; its logs stay until their time is over. */
+  /** Deletes a function with its versions, triggers, variables and secrets. Its logs are kept until they expire. */
   'Functions/Delete': { request: DeleteFunctionRequest; answer: DeleteFunctionResponse };
-  /** Sets variables and secrets without a new version of the code. What is not named stays as it is. */
+  /** Sets variables and secrets without creating a new code version. Those not listed are unchanged. */
   'Functions/Configure': { request: ConfigureFunctionRequest; answer: ConfigureFunctionResponse };
   'Functions/Invoke': { request: InvokeFunctionRequest; answer: InvokeFunctionResponse };
-  /** Figures of a span of time, at even steps. */
+  /** Returns metrics for a time range, at regular intervals. */
   'Insight/Series': { request: SeriesRequest; answer: SeriesResponse };
-  /** Queries that took long, those of one form together, the costliest first. */
+  /** Returns slow queries, grouped by query shape, most expensive first. */
   'Insight/SlowQueries': { request: SlowQueriesRequest; answer: SlowQueriesResponse };
-  /** Functions that were called, the most often called first. */
+  /** Returns metrics for each function that was called, most frequently called first. */
   'Insight/FunctionFigures': { request: FunctionFiguresRequest; answer: FunctionFiguresResponse };
-  /** Elections, members that came and went, shortages, deploys; the newest first. */
+  /** Returns elections, membership changes, resource shortages and deploys, newest first. */
   'Insight/Events': { request: EventsRequest; answer: EventsResponse };
-  /** Proves an operator by its password. Counted against guessing by name and by address. */
+  /** Authenticates an operator by password. Attempts are rate-limited by name and by address. */
   'Operators/SignIn': { request: SignInRequest; answer: SignInResponse };
-  /** The next pair of tokens for a refresh token, which is used once: one that is used again later ends its sign-in. */
+  /** Exchanges a refresh token for a new token pair. A refresh token is single-use; reusing it later revokes its session. */
   'Operators/Refresh': { request: RefreshRequest; answer: SignInResponse };
-  /** Whether the cluster still waits for its first operator. */
+  /** Returns whether the cluster is still waiting for its first operator. */
   'Operators/FirstRun': { request: FirstRunRequest; answer: FirstRunResponse };
   /**
-   * Makes the first operator, an owner, and signs it in. Takes the set-up code, which one node, the first that found no
-   * operator, has written into its log and its data folder (`setup-code`).
+   * Creates the first operator, as an owner, and signs them in. Requires the setup code, which the first node that found no
+   * operator wrote to its log and its data directory (`setup-code`).
    */
   'Operators/AddFirstOperator': { request: AddFirstOperatorRequest; answer: SignInResponse };
   /**
-   * Sign-in by a phone that is signed in already. The browser begins it and shows `code` as a QR code; the phone looks at it
-   * and confirms; the browser, which alone knows `secret`, takes the sign-in, once. To begin and to take need no authorization.
+   * Starts a QR code sign-in, confirmed from a phone that is already signed in. The browser shows `code` as a QR code, and
+   * the phone scans and confirms it. The browser, which alone knows `secret`, then claims the session once. `BeginScan` and
+   * `TakeScan` require no authorization.
    */
   'Operators/BeginScan': { request: BeginScanRequest; answer: BeginScanResponse };
-  /** Whom a confirmation would let in. */
+  /** Describes the browser that a confirmation would sign in. */
   'Operators/DescribeScan': { request: DescribeScanRequest; answer: DescribeScanResponse };
   'Operators/ConfirmScan': { request: ConfirmScanRequest; answer: ConfirmScanResponse };
-  /** Answers as soon as somebody has confirmed or refused it, or after 20 seconds that nobody has yet: ask again then. */
+  /**
+   * Returns as soon as the sign-in is confirmed or refused. If it is still pending after 20 seconds, returns `WAITING`; call
+   * again.
+   */
   'Operators/TakeScan': { request: TakeScanRequest; answer: TakeScanResponse };
-  /** Ends the sign-in of the access token that comes with the call. */
+  /** Revokes the session of the access token used for the call. */
   'Operators/SignOut': { request: SignOutRequest; answer: SignOutResponse };
-  /** Who the caller is and what it may do. */
+  /** Returns the caller's identity and permissions. */
   'Operators/WhoAmI': { request: WhoAmIRequest; answer: WhoAmIResponse };
   'Operators/ListOperators': { request: ListOperatorsRequest; answer: ListOperatorsResponse };
   'Operators/AddOperator': { request: AddOperatorRequest; answer: AddOperatorResponse };
-  /** Gives an operator other roles in the place of those that it has. The last owner stays one. */
+  /** Replaces an operator's roles. The last owner cannot lose the owner role. */
   'Operators/SetOperatorRoles': { request: SetOperatorRolesRequest; answer: SetOperatorRolesResponse };
-  /** Sets a password and ends all sign-ins of the operator. Operators set their own by giving the present one. */
+  /**
+   * Sets a password and revokes all of the operator's sessions. Operators who change their own password must supply the
+   * current one.
+   */
   'Operators/SetOperatorPassword': { request: SetOperatorPasswordRequest; answer: SetOperatorPasswordResponse };
-  /** Removes an operator and ends all its sign-ins. The last owner stays. */
+  /** Removes an operator and revokes all of their sessions. The last owner cannot be removed. */
   'Operators/RemoveOperator': { request: RemoveOperatorRequest; answer: RemoveOperatorResponse };
   'Operators/ListOperatorSessions': { request: ListOperatorSessionsRequest; answer: ListOperatorSessionsResponse };
-  /** Ends one sign-in of an operator, or all. */
+  /** Revokes one or all of an operator's sessions. */
   'Operators/RevokeOperatorSessions': { request: RevokeOperatorSessionsRequest; answer: RevokeOperatorSessionsResponse };
   /**
-   * What rules say of a request, and the value of each part of their expressions. Nothing is written. `get()` in rules reads
-   * the documents of the environment.
+   * Evaluates the rules for a request, and returns the decision and the value of each subexpression. Nothing is written.
+   * `get()` in rules reads the environment's documents.
    */
   'Rules/Try': { request: TryRulesRequest; answer: TryRulesResponse };
-  /** How files are cut and named, so that no client has to know it by heart. */
+  /** Returns the parameters for chunking and naming file content, so that clients need not hard-code them. */
   'Storage/Parameters': { request: StorageParametersRequest; answer: StorageParametersResponse };
   'Storage/Stat': { request: StatFileRequest; answer: StatFileResponse };
-  /** A page of files and common prefixes, in the order of the bytes of their paths. */
+  /** Returns a page of files and common prefixes, in byte order of their paths. */
   'Storage/List': { request: ListFilesRequest; answer: ListFilesResponse };
   'Storage/Delete': { request: DeleteFileRequest; answer: DeleteFileResponse };
-  /** A page of deleted files that can be restored still. */
+  /** Returns a page of deleted files that can still be restored. */
   'Storage/ListDeleted': { request: ListDeletedRequest; answer: ListDeletedResponse };
-  /** Brings a deleted file back under its path, unless there is another one by now. */
+  /** Restores a deleted file to its path, unless another file now has that path. */
   'Storage/Restore': { request: RestoreFileRequest; answer: RestoreFileResponse };
-  /** Gives the content of a file another name as well; no content moves. */
+  /** Copies a file to another path. The content is shared, not transferred. */
   'Storage/Copy': { request: CopyFileRequest; answer: CopyFileResponse };
-  /** An address that opens one file for a while, to anybody who has it. */
+  /** Returns a temporary URL that gives anyone who has it access to one file. */
   'Storage/Link': { request: LinkFileRequest; answer: LinkFileResponse };
   /** Stores a small file in one message. */
   'Storage/Put': { request: PutFileRequest; answer: PutFileResponse };
   /**
-   * Which chunks of an upload have to be sent. The others are there, and stay for as long as the upload goes on. A chunk that
-   * the caller does not prove to have counts as missing, whether it is there or not.
+   * Returns which chunks of an upload must be sent. The others are already stored, and are retained for the duration of the
+   * upload. A chunk without a valid proof of possession is reported as missing, even if it is stored.
    */
   'Storage/Missing': { request: MissingChunksRequest; answer: MissingChunksResponse };
   'Storage/PutChunks': { request: PutChunksRequest; answer: PutChunksResponse };
-  /** How many files there are, and how large they are together. Costs the same however many there are. */
+  /** Returns the number and total size of files. The cost does not depend on the number of files. */
   'Storage/Usage': { request: FileUsageRequest; answer: FileUsageResponse };
-  /** Where the content of a file is, and what of it is shared. */
+  /** Returns where a file's content is stored and how much of it is shared. */
   'Storage/Describe': { request: DescribeFileRequest; answer: DescribeFileResponse };
 }
 
 /** Methods that answer with any number of messages. */
 export interface StreamMethods {
   /**
-   * A query whose result follows the data: what matches, then every change of that, each once and in order. Ends when the
-   * caller goes, or with an error. WATCH_INTERRUPTED (retry: safe) says that it has to be opened anew: the caller took nothing
-   * for too long, the change log was cut before it had been read, or the node stops.
+   * A live query: returns the matching documents, then every change to that result, exactly once and in order. Ends when the
+   * caller disconnects, or with an error. WATCH_INTERRUPTED (retry: safe) means that the watch must be reopened: the caller
+   * stopped reading for too long, the change log was truncated before it was read, or the node is shutting down.
    */
   'Data/Watch': { request: WatchRequest; answer: WatchEvent };
-  /** What calls have printed and come to, oldest first; with `follow` also what comes later, until the caller goes. */
+  /**
+   * Returns the output and outcome of calls, oldest first. With `follow`, also streams new entries until the caller
+   * disconnects.
+   */
   'Functions/Logs': { request: FunctionLogsRequest; answer: FunctionLogEntry };
-  /** The first answer is the file, the others are its content in order. */
+  /** The first response carries the file's metadata; the following ones carry its content in order. */
   'Storage/Get': { request: GetFileRequest; answer: GetFileResponse };
-  /** Checks every file of an environment; reports now and then how far that has come. */
+  /** Verifies every file of an environment, with periodic progress reports. */
   'Storage/Verify': { request: VerifyFilesRequest; answer: VerifyFilesReport };
 }

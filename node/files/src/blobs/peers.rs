@@ -426,7 +426,7 @@ mod tests {
         assert_eq!(sent.len(), 2);
         assert_eq!(decode_puts(sent.clone()), Ok(puts));
         sent[0].chunks[0].bytes = Bytes::from_static(b"b");
-        assert!(decode_puts(sent).unwrap_err().contains("damaged"));
+        assert!(decode_puts(sent).unwrap_err().contains("corrupted"));
         let hashes: Vec<ChunkHash> = [b"a", b"b"].iter().map(|b| ChunkHash::of(*b)).collect();
         let encoded = encode_hashes(&hashes);
         assert_eq!(decode_hashes(&encoded, 2), Some(hashes));

@@ -174,7 +174,7 @@ mod tests {
             (json!({ "limit": 0 }), "`limit`"),
         ] {
             let refused = query(asked).unwrap_err();
-            assert!(refused.starts_with(name), "{refused}");
+            assert!(refused.contains(name), "{refused}");
         }
     }
 }
