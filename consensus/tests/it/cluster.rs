@@ -249,7 +249,10 @@ async fn open_log(dir: &Path) -> LogEngine {
                 .await
                 .unwrap();
         match opened {
-            Ok(log) => return log,
+            Ok(log) => {
+                crate::exit::skip_global_destructors();
+                return log;
+            }
             Err(error) => assert!(Instant::now() < deadline, "{error}"),
         }
         tokio::time::sleep(Duration::from_millis(20)).await;

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod cluster;
+mod exit;
 mod kv;
 mod t10_propose_and_read;
 mod t20_failover;

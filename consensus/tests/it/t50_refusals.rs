@@ -211,6 +211,7 @@ async fn strangers_are_refused() {
         ("node", CLUSTER, 9, "this is node 1, not 9"),
     ] {
         let log = LogEngine::open(&dir.path().join(name), LogOptions::default()).unwrap();
+        crate::exit::skip_global_destructors();
         let endings = Arc::default();
         let network = Arc::new(Overheard {
             network: GrpcNetwork::new(plain_endpoints()),

@@ -124,8 +124,7 @@ impl MembershipService {
 impl Membership for MembershipService {
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
         let from = request.remote_addr().map(|from| from.ip().to_string());
-        check_protocol(request.metadata())?;
-        let request = request.into_inner();
+        let (metadata, _, request) = request.into_parts();
         let map = self.map.get();
         let settings = map
             .settings
@@ -148,6 +147,7 @@ impl Membership for MembershipService {
                 "a joining node must specify its disk and its peer address",
             ));
         }
+        check_protocol(&metadata)?;
         let unavailable = |failure: Failure| Status::unavailable(failure.to_string());
         let removed = bson::doc! { "disk_id": &request.disk_id };
         let removed = self.store.kept::<RemovedNode>(REMOVED_NODES, removed);
