@@ -43,7 +43,9 @@ impl PeerHandler for Counted {
 async fn leader(dir: &Path) -> (Host, Group) {
     let log = LogEngine::open(&dir.join("log"), LogOptions::default()).unwrap();
     let network = Arc::new(GrpcNetwork::new(plain_endpoints()));
-    let options = HostOptions::new(1, ClusterId(OURS), network, dir.join("snapshots"));
+    let mut options = HostOptions::new(1, ClusterId(OURS), network, dir.join("snapshots"));
+    // On a runtime of its own the host could still be closing its RocksDB when the process exits.
+    options.runtime = crate::RaftRuntime::Current;
     let host = Host::start(options, log).unwrap();
     let state = Arc::new(TestStateMachine::open(&dir.join("state")).unwrap());
     let group = host.open_group(GROUP, state).await.unwrap();

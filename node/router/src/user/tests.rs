@@ -41,6 +41,8 @@ async fn side(id: u64, folder: &Path, forward: ForwardPool) -> Side {
     let log = LogEngine::open(&folder.join("log"), LogOptions::default()).expect("a log");
     let network = Arc::new(GrpcNetwork::new(plain_endpoints()));
     let mut options = HostOptions::new(id, ClusterId([7; 16]), network, folder.join("snapshots"));
+    // On a runtime of its own the host could still be closing its RocksDB when the process exits.
+    options.runtime = yunbase_consensus::RaftRuntime::Current;
     options.raft = RaftOptions {
         heartbeat: Duration::from_millis(100),
         election_min: Duration::from_millis(300),
