@@ -135,7 +135,7 @@ mod tests {
                 Family::Meta,
                 keys::collection(collection.id),
                 collection.encode().unwrap(),
-            )
+            );
         })
     }
 
