@@ -1,0 +1,20 @@
+/*! yunbase wx-cloud 0.2.0 */
+export interface InstallOptions {
+    /** The address of the cluster, such as `https://api.example.com`. */
+    url?: string;
+    /** The addresses of several nodes. A request that fails at one is repeated at the next. */
+    urls?: readonly string[];
+    /** The environment to use instead of the one given to `wx.cloud.init`. */
+    env?: string;
+    /** The user to sign in as on a development cluster, which makes the openid `dev-` followed by this name. */
+    devUser?: string;
+}
+/** Replaces `wx.cloud` and returns the replacement. Call it before anything else in the entry file. */
+export declare function install(options: InstallOptions): WxCloud;
+/** The URL of a `cloud://` file id. Any other value is returned unchanged. */
+export declare function fileUrl<T>(id: T): T | string;
+declare const yunbase: {
+    install: typeof install;
+    fileUrl: typeof fileUrl;
+};
+export default yunbase;

@@ -1,0 +1,72 @@
+// The object that replaces `wx.cloud`.
+
+import { api, callable } from './api';
+import type { Client, SessionOf } from './client';
+import { createDatabase, type DatabaseConfig } from './database/database';
+import { unsupported } from './errors';
+import { fileApis } from './files';
+import { Cdn, CloudId, functionApis } from './functions';
+import type { Views } from './views/state';
+
+const refusedCall = (name: string) => api<IAPIParam, never>(`cloud.${name}`, () => Promise.reject(unsupported(`wx.cloud.${name}`)));
+
+const refused = (name: string) => (): never => {
+  throw unsupported(`wx.cloud.${name}`);
+};
+
+/** The calls that `wx.cloud` and instances of `wx.cloud.Cloud` have in common. */
+function services(sessionOf: SessionOf): Omit<WxCloud, 'init'> {
+  const bot = refused('extend.AI.bot');
+  return {
+    ...functionApis(sessionOf),
+    ...fileApis(sessionOf),
+    database: (config?: DatabaseConfig) => createDatabase(sessionOf, config ?? {}),
+    CloudID: callable(CloudId),
+    CDN: callable(Cdn),
+    callContainer: refusedCall('callContainer'),
+    connectContainer: refusedCall('connectContainer'),
+    services: { Gateway: refused('services.Gateway') },
+    extend: {
+      AI: {
+        createModel: refused('extend.AI.createModel'),
+        bot: {
+          get: bot,
+          list: bot,
+          create: bot,
+          update: bot,
+          delete: bot,
+          getChatRecords: bot,
+          sendFeedback: bot,
+          getFeedBack: bot,
+          getRecommendQuestions: bot,
+          sendMessage: bot,
+        },
+      },
+    },
+  };
+}
+
+export function createCloud(client: Client, views: Views): WxCloud {
+  let initialized = false;
+
+  // Also callable with `new`. The environment belongs to the same cluster, whatever `resourceAppid` says.
+  function Cloud(options?: { resourceEnv?: string }) {
+    const init = () => Promise.resolve();
+    return { init, ...services((service, config) => client.session(service, config?.env ?? options?.resourceEnv)) };
+  }
+
+  const cloud = {
+    ...services((service, config) => client.session(service, config?.env)),
+    Cloud,
+    // As in the native API, only the first call has an effect.
+    init(config?: IInitCloudConfig): unknown {
+      if (!initialized) {
+        initialized = true;
+        client.defaultEnv = config?.env;
+        views.start();
+      }
+      return Promise.resolve();
+    },
+  };
+  return cloud;
+}

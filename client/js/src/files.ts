@@ -1,0 +1,152 @@
+// Uploading, downloading, signing and deleting files.
+//
+// File URLs are built on the address that the app was configured with, because only that is on WeChat's list of
+// allowed domains.
+
+import { api, taskApi } from './api';
+import type { SessionOf } from './client';
+import { failure, type Failure, requireText, serverFailure, wrongType } from './errors';
+import { flatten, isList, isObject } from './objects';
+import type { Attempt, Session } from './session';
+import { Task } from './task';
+import { READ_ROUNDS } from './transport';
+import { storagePath } from './views/file-url.wxs';
+
+/** The most files that the server accepts in one request. */
+const BATCH_FILES_MAX = 50;
+const CONTENT_TIMEOUT_MS = 60_000;
+const TRANSFER_CODES: Record<number, number | undefined> = { 403: -503002, 404: -503003 };
+
+/** A file id, or an object with `fileID` and optionally `maxAge` in seconds. */
+type Wanted = string | { fileID: string; maxAge?: unknown };
+
+interface Row {
+  fileID: string;
+  code: string;
+  message?: string;
+}
+
+interface Link {
+  fileID: string;
+  url: string;
+  maxAge: number;
+  failure?: Failure;
+}
+
+type FileApis = Pick<WxCloud, 'uploadFile' | 'downloadFile' | 'getTempFileURL' | 'deleteFile'>;
+
+export function fileApis(sessionOf: SessionOf): FileApis {
+  const newTask = () => new Task();
+  return {
+    uploadFile: taskApi('cloud.uploadFile', newTask, (options: Partial<ICloud.UploadFileParam>, task) => {
+      const cloudPath = requireText('cloudPath', options.cloudPath);
+      const filePath = requireText('filePath', options.filePath);
+      const uploaded = uploadPath(sessionOf('storage', options.config), cloudPath, filePath, task);
+      return task.unlessAborted(uploaded).then((fileID) => ({ fileID, statusCode: 204 }));
+    }),
+
+    downloadFile: taskApi('cloud.downloadFile', newTask, ({ fileID, config }: Partial<ICloud.DownloadFileParam>, task) =>
+      task.unlessAborted(download(sessionOf('storage', config), requireText('fileID', fileID), task)),
+    ),
+
+    getTempFileURL: api('cloud.getTempFileURL', ({ fileList, config }: Partial<ICloud.GetTempFileURLParam>) =>
+      signFiles(sessionOf('storage', config), wantedOf(fileList)).then((links) => ({
+        fileList: links.map((link) => ({ fileID: link.fileID, tempFileURL: link.url, maxAge: link.maxAge, ...statusOf(link.failure) })),
+      })),
+    ),
+
+    deleteFile: api('cloud.deleteFile', ({ fileList, config }: Partial<ICloud.DeleteFileParam>) =>
+      deleteFiles(sessionOf('storage', config), wantedOf(fileList)).then((rows) => ({
+        fileList: rows.map((row) => ({ fileID: row.fileID, ...statusOf(failureOfRow(row)) })),
+      })),
+    ),
+  };
+}
+
+function wantedOf(fileList: unknown): Wanted[] {
+  if (!isList(fileList)) throw wrongType('fileList', 'an array');
+  return fileList.map((item) => {
+    if (typeof item === 'string') return item;
+    if (isObject(item) && typeof item.fileID === 'string') return { fileID: item.fileID, maxAge: item.maxAge };
+    throw wrongType('each element of fileList', 'a file id or { fileID, maxAge }');
+  });
+}
+
+const statusOf = (failed?: Failure) => ({ status: failed?.errCode ?? 0, errMsg: failed?.message ?? 'ok' });
+const failureOfRow = (row: Row) => (row.code === 'SUCCESS' ? undefined : serverFailure(row.code, row.message));
+
+function inBatches<T>(session: Session, files: Wanted[], work: (attempt: Attempt, batch: Wanted[]) => Promise<T[]>): Promise<T[]> {
+  const batches: Promise<T[]>[] = [];
+  for (let from = 0; from < files.length; from += BATCH_FILES_MAX) {
+    batches.push(session.run(READ_ROUNDS, (attempt) => work(attempt, files.slice(from, from + BATCH_FILES_MAX))));
+  }
+  return Promise.all(batches).then(flatten);
+}
+
+export function deleteFiles(session: Session, files: Wanted[]): Promise<Row[]> {
+  return inBatches(session, files, (attempt, batch) =>
+    attempt.action<{ delete_list: Row[] }>('storage.batchDeleteFile', { fileid_list: batch }).then((data) => data.delete_list),
+  );
+}
+
+export function signFiles(session: Session, files: Wanted[]): Promise<Link[]> {
+  return inBatches(session, files, sign);
+}
+
+function sign(attempt: Attempt, files: Wanted[]): Promise<Link[]> {
+  type Signed = Row & { tempFileURL: string; maxAge?: number };
+  const linkOf = (row: Signed) => {
+    const failed = failureOfRow(row);
+    const signature = row.tempFileURL.slice(row.tempFileURL.lastIndexOf('?'));
+    const url = failed ? '' : attempt.base + storagePath(row.fileID, attempt.credentials.env) + signature;
+    return { fileID: row.fileID, url, maxAge: row.maxAge ?? 0, failure: failed };
+  };
+  const signed = attempt.action<{ download_list: Signed[] }>('storage.batchGetDownloadUrl', { file_list: files });
+  return signed.then((data) => data.download_list.map(linkOf));
+}
+
+function download(session: Session, fileID: string, task: Task) {
+  return session.run(READ_ROUNDS, async (attempt) => {
+    const [link] = await sign(attempt, [fileID]);
+    if (link?.failure) throw link.failure;
+    const { statusCode, tempFilePath } = await task.transfer<WechatMiniprogram.DownloadFileSuccessCallbackResult>((options) =>
+      wx.downloadFile({ ...options, url: String(link?.url) }),
+    );
+    checkTransfer(statusCode, '');
+    return { tempFilePath, statusCode };
+  });
+}
+
+type SendFile = (attempt: Attempt, path: string, header: Record<string, string>) => Promise<{ status: number; text: string }>;
+
+/** Obtains a ticket for `cloudPath`, has `sendFile` present it with the content, and returns the file id. */
+function upload(session: Session, cloudPath: string, sendFile: SendFile): Promise<string> {
+  return session.run(READ_ROUNDS, async (attempt) => {
+    const ticket = await attempt.action<{ fileId: string; token: string }>('storage.getUploadMetadata', { path: cloudPath });
+    const { status, text } = await sendFile(attempt, storagePath(ticket.fileId, attempt.credentials.env), { authorization: ticket.token });
+    checkTransfer(status, text);
+    return ticket.fileId;
+  });
+}
+
+export function uploadPath(session: Session, cloudPath: string, filePath: string, task = new Task()): Promise<string> {
+  return upload(session, cloudPath, ({ base }, path, header) => {
+    const sent = task.transfer<WechatMiniprogram.UploadFileSuccessCallbackResult>((options) =>
+      wx.uploadFile({ ...options, url: base + path, header, filePath, name: 'file' }),
+    );
+    return sent.then(({ statusCode, data }) => ({ status: statusCode, text: data }));
+  });
+}
+
+export function uploadContent(session: Session, cloudPath: string, body: string | ArrayBuffer): Promise<string> {
+  const type = typeof body === 'string' ? 'text/plain; charset=utf-8' : 'application/octet-stream';
+  return upload(session, cloudPath, (attempt, path, header) =>
+    attempt.send({ method: 'PUT', path, body, header: { ...header, 'content-type': type }, timeoutMs: CONTENT_TIMEOUT_MS }),
+  );
+}
+
+function checkTransfer(status: number, xml: string): void {
+  if (status >= 200 && status < 300) return;
+  const message = /<Message>([^<]*)/.exec(xml)?.[1] ?? `the transfer failed with HTTP status ${status}`;
+  throw failure(TRANSFER_CODES[status] ?? -503001, message, { transient: status >= 502 && status <= 504 });
+}

@@ -1,0 +1,70 @@
+// The package's entry point: replaces `wx.cloud` with a client of a yunbase cluster.
+
+import { Client } from './client';
+import { createCloud } from './cloud';
+import { invalid } from './errors';
+import { isObject, replaceMember } from './objects';
+import { wrapMediaCalls } from './views/media';
+import { wrapPages } from './views/pages';
+import { Views } from './views/state';
+
+export interface InstallOptions {
+  /** The address of the cluster, such as `https://api.example.com`. */
+  url?: string;
+  /** The addresses of several nodes. A request that fails at one is repeated at the next. */
+  urls?: readonly string[];
+  /** The environment to use instead of the one given to `wx.cloud.init`. */
+  env?: string;
+  /** The user to sign in as on a development cluster, which makes the openid `dev-` followed by this name. */
+  devUser?: string;
+}
+
+let views: Views | undefined;
+
+/** Replaces `wx.cloud` and returns the replacement. Call it before anything else in the entry file. */
+export function install(options: InstallOptions): WxCloud {
+  const client = new Client(urlsOf(options), options.env, devUserOf(options));
+  if (!views) {
+    views = new Views(client);
+    wrapPages(views);
+    wrapMediaCalls(views);
+  } else {
+    views.use(client);
+  }
+  const cloud = createCloud(client, views);
+  publish(cloud);
+  return cloud;
+}
+
+/** The URL of a `cloud://` file id. Any other value is returned unchanged. */
+export function fileUrl<T>(id: T): T | string {
+  if (!views) throw invalid('fileUrl() was called before install()');
+  return views.url(id);
+}
+
+const yunbase: { install: typeof install; fileUrl: typeof fileUrl } = { install, fileUrl };
+export default yunbase;
+
+function urlsOf(options: InstallOptions | undefined): string[] {
+  const urls: unknown = options?.urls ?? [options?.url];
+  if (!Array.isArray(urls) || urls.length === 0) throw invalid('install: `urls` must be a list of at least one address');
+  return urls.map((url: unknown) => {
+    if (typeof url === 'string' && /^https?:\/\/[^\s/?#]+[^\s?#]*$/.test(url)) return url.replace(/\/+$/, '');
+    throw invalid(`install: \`url\` must be an address such as https://api.example.com, not ${String(url)}`);
+  });
+}
+
+function devUserOf({ devUser }: InstallOptions): string | undefined {
+  if (devUser === undefined || /^[\w-]{1,48}$/.test(devUser)) return devUser;
+  throw invalid('install: `devUser` must be 1 to 48 letters, digits, hyphens or underscores');
+}
+
+function publish(cloud: WxCloud): void {
+  // Taro and uni-app keep a reference to the original object, so its members are replaced too.
+  const original: unknown = wx.cloud;
+  const patched =
+    isObject(original) && Object.entries(cloud).every(([name, member]) => replaceMember(original, name, member));
+  if (!replaceMember(wx, 'cloud', cloud) && !patched) {
+    console.warn('yunbase: wx.cloud is read-only here; use the object that install() returns instead');
+  }
+}

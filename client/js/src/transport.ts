@@ -1,0 +1,142 @@
+// HTTP requests to the cluster, and their repetition across its addresses.
+
+import { asFailure, failure, type Failure, serverFailure, unreachable } from './errors';
+import { requests } from './limiter';
+import { isObject, type Members } from './objects';
+import { load, save } from './store';
+
+/** The server remembers a write's idempotency key for two minutes, so every repetition is sent well within that. */
+const RETRY_MS_MAX = 60_000;
+/** Longer than the server's own deadline of 14 seconds, whose error says more than a timeout does. */
+const REQUEST_TIMEOUT_MS = 16_000;
+/** The pause after every address has failed once. It doubles with each round. */
+const FIRST_PAUSE_MS = 200;
+
+export const READ_ROUNDS = 3;
+/** About six seconds of pauses, which covers an election or the restart of a node. */
+export const WRITE_ROUNDS = 6;
+
+export interface Request {
+  path: string;
+  body: string | ArrayBuffer;
+  method?: 'POST' | 'PUT';
+  header?: Record<string, string>;
+  timeoutMs?: number;
+}
+
+export interface Response {
+  status: number;
+  text: string;
+  requestID?: string;
+}
+
+/** The limits that all attempts of one call share. */
+export class Budget {
+  private deadline?: number;
+  lastFailure?: Failure;
+
+  /** `rounds` is how often each address may be tried. */
+  constructor(readonly rounds: number) {}
+
+  /** The clock starts with the first request, so time in the queue before that does not count. */
+  remainingMs(): number {
+    this.deadline ??= Date.now() + RETRY_MS_MAX;
+    return this.deadline - Date.now();
+  }
+}
+
+export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(() => resolve(), ms));
+
+export class Transport {
+  /** The address that answered last. */
+  working: string;
+  onWorkingChange?: () => void;
+  /** Distinguishes the stored values of this cluster from those of others that the app has used. */
+  readonly name: string;
+  private next: string;
+
+  constructor(readonly urls: string[]) {
+    this.name = urls.join(' ');
+    const stored = load(`url:${this.name}`);
+    this.working = this.next = urls.find((url) => url === stored) ?? String(urls[0]);
+  }
+
+  /** Runs `attempt` until it succeeds, fails for a lasting reason, or has used up the budget. */
+  async retry<T>(budget: Budget, attempt: (base: string) => Promise<T>): Promise<T> {
+    const count = this.urls.length;
+    let base = this.next;
+    for (let tried = 1; ; tried++) {
+      try {
+        const result = await attempt(base);
+        this.answered(base);
+        return result;
+      } catch (error) {
+        const failed = (budget.lastFailure = asFailure(error));
+        if (!failed.transient) {
+          if (failed.code) this.answered(base);
+          throw failed;
+        }
+        const following = this.urls[(this.urls.indexOf(base) + 1) % count] ?? base;
+        if (this.next === base) this.next = following;
+        base = following;
+        if (tried >= budget.rounds * count || budget.remainingMs() <= 0) throw failed;
+        if (tried % count === 0) await pause(FIRST_PAUSE_MS * 2 ** (tried / count - 1));
+      }
+    }
+  }
+
+  private answered(base: string): void {
+    // A slow response from an address that has failed since then does not bring it back.
+    if (base !== this.next || base === this.working) return;
+    this.working = base;
+    save(`url:${this.name}`, base);
+    this.onWorkingChange?.();
+  }
+}
+
+export function send(base: string, budget: Budget, request: Request): Promise<Response> {
+  const start = (resolve: (response: Response) => void, reject: (error: Failure) => void) => {
+    const remainingMs = budget.remainingMs();
+    if (remainingMs <= 0) throw budget.lastFailure ?? failure(-501002, `no response within ${RETRY_MS_MAX} ms`);
+    wx.request({
+      url: base + request.path,
+      method: request.method ?? 'POST',
+      header: { 'content-type': 'application/json', ...request.header },
+      data: request.body,
+      dataType: '其他',
+      timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS, remainingMs),
+      success: ({ statusCode, data, header }) => {
+        const name = Object.keys(header).find((one) => one.toLowerCase() === 'x-request-id');
+        resolve({ status: statusCode, text: data as string, requestID: name && String(header[name]) });
+      },
+      fail: ({ errMsg }) => reject(unreachable(`cannot reach ${base}: ${errMsg}`)),
+    });
+  };
+  return requests.run(() => new Promise(start));
+}
+
+/** The JSON object of a successful response. Throws the failure that any other response describes. */
+export function bodyOf(response: Response): Members {
+  const body = parseObject(response.text);
+  if (response.status !== 200 || !body || body.code) throw failureOf(response);
+  return body;
+}
+
+export function failureOf({ status, text, requestID }: Response): Failure {
+  const { code, message, error, error_description: description } = parseObject(text) ?? {};
+  if (typeof code === 'string') return serverFailure(code, String(message), requestID);
+  // A proxy in front of a stopped node answers with one of these.
+  const transient = [502, 503, 504].includes(status);
+  if (typeof error !== 'string') return failure(-1, `unexpected response with HTTP status ${status}; check the URL`, { transient });
+  const errCode = /environment.* does not exist/.test(String(description)) ? -501005 : -1;
+  return failure(errCode, `sign-in failed: ${String(description)}`, { code: error, requestID, transient });
+}
+
+function parseObject(text: string): Members | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isObject(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

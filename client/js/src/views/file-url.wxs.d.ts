@@ -1,0 +1,14 @@
+// Views and scripts share one implementation: the WXS module is also valid JavaScript.
+
+/** The value of `yunbaseFiles` in a page's data. */
+export interface ViewData {
+  /** The address of a working node. */
+  url: string;
+  env: string;
+  aliases: string[];
+  /** Opens the files that the user may read. Empty if files are public. */
+  token: string;
+}
+
+export function url<T>(id: T, files: ViewData): T | string;
+export function storagePath(id: string, env: string): string;

@@ -1,0 +1,104 @@
+// Wraps `Page` and `Component`, so that every instance has `yunbaseFiles` in its data. The app's definitions are
+// copied and never modified, because they may be frozen or shared.
+
+import { classOf, isObject, type Members } from '../objects';
+import { VIEW_DATA, type View, type Views } from './state';
+
+type Register = (definition: unknown, ...rest: unknown[]) => unknown;
+type Method = (this: View, ...args: unknown[]) => unknown;
+
+declare let Page: Register | undefined;
+declare let Component: Register | undefined;
+
+const SHARE_HANDLERS = ['onShareAppMessage', 'onShareTimeline', 'onAddToFavorites'];
+
+export function wrapPages(views: Views): void {
+  try {
+    if (typeof Page === 'function') Page = wrapped(Page, (definition) => pageOf(definition, views));
+    if (typeof Component === 'function') Component = wrapped(Component, (definition) => componentOf(definition, views));
+  } catch {
+    console.warn('yunbase: Page or Component is read-only here; convert cloud:// ids with fileUrl()');
+  }
+}
+
+function wrapped(register: Register, adapt: (definition: Members) => Members): Register {
+  const wrapper: Register = (definition, ...rest) => register(isObject(definition) ? adapt(definition) : definition, ...rest);
+  // Frameworks keep marks and helpers on the function.
+  return Object.assign(wrapper, register);
+}
+
+/** A copy with other values for some members. Accessors and inherited members are preserved. */
+function amended(original: unknown, changes: Members): Members {
+  if (!isObject(original)) return changes;
+  const descriptors: PropertyDescriptorMap = {};
+  for (const source of [original, changes]) {
+    for (const name of Object.getOwnPropertyNames(source)) {
+      const descriptor = Object.getOwnPropertyDescriptor(source, name) ?? {};
+      descriptors[name] = { ...descriptor, configurable: true, ...('value' in descriptor && { writable: true }) };
+    }
+  }
+  return Object.create(Object.getPrototypeOf(original) as object | null, descriptors) as Members;
+}
+
+function preceded(original: unknown, first: (view: View) => void): Method {
+  return function (...args) {
+    first(this);
+    return typeof original === 'function' ? (original as Method).apply(this, args) : undefined;
+  };
+}
+
+/** Only handlers that exist are wrapped: their presence enables the entries of the share menu. */
+function shareHandlers(methods: unknown, views: Views): Members {
+  const withUrl = (content: unknown): unknown => {
+    if (!isObject(content)) return content;
+    if (typeof content.then === 'function') return Promise.resolve(content).then(withUrl);
+    const changes: Members = {};
+    if (content.imageUrl) changes.imageUrl = views.url(content.imageUrl);
+    if (content.promise) changes.promise = withUrl(content.promise);
+    return amended(content, changes);
+  };
+  const handlers: Record<string, Method> = {};
+  for (const name of SHARE_HANDLERS) {
+    const handler = isObject(methods) && methods[name];
+    if (typeof handler !== 'function') continue;
+    handlers[name] = function (...args) {
+      return withUrl((handler as Method).apply(this, args));
+    };
+  }
+  return handlers;
+}
+
+function dataChanges({ data, options }: Members, views: Views): Members {
+  const changes: Members = {};
+  // Data of any other type is left to its framework; the member is then set when the instance is attached.
+  if (!data || isObject(data)) changes.data = amended(data, { [VIEW_DATA]: views.data() });
+  const pure = isObject(options) && (options.pureDataPattern as RegExp | undefined);
+  if (pure && classOf(pure) === 'RegExp' && VIEW_DATA.search(pure) >= 0) {
+    // Pure data does not reach the view.
+    changes.options = amended(options, { pureDataPattern: new RegExp(`^(?!${VIEW_DATA}$).*?(?:${pure.source})`, pure.flags) });
+  }
+  return changes;
+}
+
+function pageOf(page: Members, views: Views): Members {
+  return amended(page, {
+    ...dataChanges(page, views),
+    ...shareHandlers(page, views),
+    onLoad: preceded(page.onLoad, (view) => views.attach(view)),
+    onUnload: preceded(page.onUnload, (view) => views.detach(view)),
+  });
+}
+
+function componentOf(component: Members, views: Views): Members {
+  const changes = dataChanges(component, views);
+  if (isObject(component.methods)) changes.methods = amended(component.methods, shareHandlers(component.methods, views));
+  const hook = (name: string, first: (view: View) => void) => {
+    // A function in `lifetimes` overrides the one at the top level.
+    const lifetimes = changes.lifetimes ?? component.lifetimes;
+    if (isObject(lifetimes) && lifetimes[name]) changes.lifetimes = amended(lifetimes, { [name]: preceded(lifetimes[name], first) });
+    else changes[name] = preceded(component[name], first);
+  };
+  hook('attached', (view) => views.attach(view));
+  hook('detached', (view) => views.detach(view));
+  return amended(component, changes);
+}

@@ -1,0 +1,150 @@
+// What a view needs to convert file ids to URLs, kept current in every page and component.
+
+import type { Client } from '../client';
+import { asFailure } from '../errors';
+import { isList, isObject, type Members } from '../objects';
+import { load, save } from '../store';
+import { READ_ROUNDS } from '../transport';
+import { url, type ViewData } from './file-url.wxs';
+
+/**
+ * The member of each page's data. Apps often store `this.data` whole, so members of this name are left out of
+ * documents and function calls: the token must not reach other users.
+ */
+export const VIEW_DATA = 'yunbaseFiles';
+
+const RETRY_MS = 15_000;
+/** Also how long a change from public to private files may go unnoticed. */
+const RENEW_MS_MAX = 30 * 60_000;
+
+export interface View {
+  data?: Members;
+  setData(data: Members): void;
+}
+
+interface Grant extends Omit<ViewData, 'url'> {
+  expiresAt: number;
+  signInId: string;
+}
+
+export class Views {
+  private readonly attached = new Set<View>();
+  private grant?: Grant;
+  /** Infinite until the environment is known. */
+  private renewAt = Infinity;
+  private renewal?: Promise<void>;
+  private timer?: number;
+  private lastWarning?: string;
+
+  constructor(private client: Client) {
+    this.use(client);
+    // Timers do not run while the app is in the background.
+    (wx as Partial<typeof wx>).onAppShow?.(() => void this.renewIfDue());
+  }
+
+  use(client: Client): void {
+    this.client = client;
+    this.renewAt = Infinity;
+    this.renewal = undefined;
+    const stored = load(this.key());
+    this.grant = isObject(stored) && isList(stored.aliases) ? (stored as unknown as Grant) : undefined;
+    client.transport.onWorkingChange = () => this.publish();
+    this.publish();
+  }
+
+  /** Signs in and obtains the token in the background. */
+  start(): void {
+    this.renewAt = 0;
+    void this.renewIfDue();
+  }
+
+  data(): ViewData {
+    const { env = '', aliases = [], token = '', expiresAt = 0 } = this.grant ?? {};
+    return { url: this.client.transport.working, env, aliases, token: Date.now() < expiresAt ? token : '' };
+  }
+
+  url<T>(id: T): T | string {
+    return url(id, this.data());
+  }
+
+  /** A promise to wait for if URLs would lack a token that is on its way. It never rejects. */
+  pending(): Promise<void> | undefined {
+    const renewal = this.renewIfDue();
+    return this.grant && Date.now() < this.grant.expiresAt ? undefined : renewal;
+  }
+
+  attach(view: View): void {
+    this.attached.add(view);
+    this.update(view);
+    void this.renewIfDue();
+  }
+
+  detach(view: View): void {
+    this.attached.delete(view);
+  }
+
+  private key(): string {
+    return `files:${this.client.transport.name}:${this.client.deviceId}`;
+  }
+
+  private publish(): void {
+    this.attached.forEach((view) => this.update(view));
+  }
+
+  private update(view: View): void {
+    const data = this.data();
+    const shown = view.data?.[VIEW_DATA] as ViewData | undefined;
+    const fingerprint = (one: ViewData) => [one.url, one.env, one.token, one.aliases].join(' ');
+    if (!shown || fingerprint(shown) !== fingerprint(data)) view.setData({ [VIEW_DATA]: data });
+  }
+
+  private renewIfDue(): Promise<void> | undefined {
+    if (Date.now() >= this.renewAt) this.renewal ??= this.renew(this.client);
+    return this.renewal;
+  }
+
+  private async renew(client: Client): Promise<void> {
+    let delayMs = RETRY_MS;
+    let grant: Grant | undefined;
+    try {
+      grant = await fetchGrant(client);
+    } catch (error) {
+      const { message } = asFailure(error);
+      if (message !== this.lastWarning) console.warn(`yunbase: files that are not public cannot be shown: ${message}`);
+      this.lastWarning = message;
+    }
+    if (client !== this.client) return;
+    if (grant) {
+      const lifeMs = grant.expiresAt - Date.now();
+      const old = this.grant;
+      // A new token changes every URL and so reloads every image. The old one is kept while it has enough life left.
+      if (old?.token && grant.token && old.signInId === grant.signInId && old.expiresAt - Date.now() > lifeMs / 2) {
+        grant = { ...grant, token: old.token, expiresAt: old.expiresAt };
+      }
+      this.grant = grant;
+      save(this.key(), grant);
+      delayMs = Math.max(RETRY_MS, Math.min(RENEW_MS_MAX, lifeMs / 4));
+    }
+    this.renewal = undefined;
+    this.schedule(delayMs);
+    this.publish();
+  }
+
+  private schedule(delayMs: number): void {
+    this.renewAt = Date.now() + delayMs;
+    if (this.timer !== undefined) clearTimeout(this.timer);
+    this.timer = setTimeout(() => {
+      if (this.renewAt !== Infinity) this.start();
+    }, delayMs);
+    // When an app's tests run on Node.js, this timer must not keep the process alive.
+    (this.timer as { unref?: () => void }).unref?.();
+  }
+}
+
+function fetchGrant(client: Client): Promise<Grant> {
+  return client.session('storage').run(READ_ROUNDS, (attempt) =>
+    attempt.action<Grant & { expiresIn: number }>('storage.getViewToken', {}).then(({ env, aliases, token, expiresIn }) => {
+      return { env, aliases, token, expiresAt: Date.now() + expiresIn * 1000, signInId: attempt.credentials.signInId };
+    }),
+  );
+}
