@@ -53,6 +53,7 @@
 //! | `collection`, `find`, `aggregate`, `catalog`, `filter`, `update`, `wire` | the typed face |
 //! | `call`, `decision` | one request about files or functions: its attempts, and what follows from a failed one |
 //! | `functions` | cloud functions: deploying, calling, logs |
+//! | `sites` | the static site: deploying, versions, rollback |
 //! | `storage` | files: cut here, asked about by hash, sent where they are missing |
 //! | `status` | failures as gRPC statuses, for both sides |
 //! | `testing` | a stand-in server and a starter of real ones, for tests |
@@ -79,6 +80,7 @@ mod limits;
 mod link;
 mod retry;
 mod session;
+pub mod sites;
 pub mod status;
 pub mod storage;
 #[doc(hidden)]
@@ -97,6 +99,7 @@ pub use crate::find::{Find, Page};
 pub use crate::functions::Functions;
 pub use crate::limits::Options;
 pub use crate::proto::ReadLevel;
+pub use crate::sites::Sites;
 pub use crate::storage::Storage;
 pub use bson;
 
