@@ -128,8 +128,9 @@ export function failureOf({ status, text, requestID }: Response): Failure {
   // A proxy in front of a stopped node answers with one of these.
   const transient = [502, 503, 504].includes(status);
   if (typeof error !== 'string') return failure(-1, `unexpected response with HTTP status ${status}; check the URL`, { transient });
-  const errCode = /environment.* does not exist/.test(String(description)) ? -501005 : -1;
-  return failure(errCode, `sign-in failed: ${String(description)}`, { code: error, requestID, transient });
+  const why = String(description).replace('pass `client_id`', 'pass `env` to install() or wx.cloud.init()');
+  const errCode = /environment does not exist|not specify an environment/.test(why) ? -501005 : -1;
+  return failure(errCode, `sign-in failed: ${why}`, { code: error, requestID, transient });
 }
 
 function parseObject(text: string): Members | undefined {

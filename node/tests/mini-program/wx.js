@@ -64,7 +64,7 @@ function createPlayer() {
   const native = { src: '', coverImgUrl: '', title: '', paused: true };
   const player = {};
   for (const name of Object.keys(native)) {
-    Object.defineProperty(player, name, { enumerable: true, get: () => native[name], set: (value) => (native[name] = value) });
+    Object.defineProperty(player, name, { enumerable: true, get: () => native[name], set(value) { native[name] = value; } });
   }
   for (const name of ['play', 'pause', 'stop']) Object.defineProperty(player, name, { value: () => void (native.paused = name !== 'play') });
   return { player, native };

@@ -6,7 +6,7 @@ import type { Members } from '../objects';
 import { watch, type WatchQuery } from '../watch/watch';
 import { type Collection, PAGE_DOCUMENTS } from './collection';
 import { encodeDocument, encodeFilter, encodeProjection, encodeUpdate } from './encode';
-import { decode } from './values';
+import { parse } from './values';
 
 const NOT_FOUND_ADVICE = 'please make sure that the document exists and you have the corresponding access permission';
 
@@ -36,8 +36,8 @@ function orderOf({ order = [] }: Clauses): WatchQuery['order'] {
 
 function find(collection: Collection, parameters: Members, fields: unknown, options: IAPIParam): Promise<DB.IDocumentData[]> {
   const projection = fields === undefined ? undefined : encodeProjection(fields);
-  const found = collection.read<{ list: unknown[] }>('queryDocument', { ...parameters, projection }, options);
-  return found.then(({ list }) => decode(list) as DB.IDocumentData[]);
+  const found = collection.read<{ list: string[] }>('getDocument', { ...parameters, projection }, options);
+  return found.then(({ list }) => list.map(parse) as DB.IDocumentData[]);
 }
 
 /** The calls that queries and document references share. `kind` begins their `errMsg`. */

@@ -84,7 +84,7 @@ export function encode(value: unknown, depth = 0, encodeOperator: EncodeOperator
 }
 
 /** Converts a parsed response in place. */
-export function decode(value: unknown): unknown {
+function decode(value: unknown): unknown {
   if (isList(value)) return value.map(decode);
   if (!isObject(value)) return value;
   const number = value.$numberInt ?? value.$numberLong ?? value.$numberDouble;

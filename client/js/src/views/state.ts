@@ -14,6 +14,8 @@ import { url, type ViewData } from './file-url.wxs';
 export const VIEW_DATA = 'yunbaseFiles';
 
 const RETRY_MS = 15_000;
+/** A failed attempt may include `wx.login`, which WeChat rations. */
+const RETRY_MS_MAX = 120_000;
 /** Also how long a change from public to private files may go unnoticed. */
 const RENEW_MS_MAX = 30 * 60_000;
 
@@ -34,7 +36,7 @@ export class Views {
   private renewAt = Infinity;
   private renewal?: Promise<void>;
   private timer?: number;
-  private lastWarning?: string;
+  private failures = 0;
 
   constructor(private client: Client) {
     this.use(client);
@@ -104,14 +106,12 @@ export class Views {
   }
 
   private async renew(client: Client): Promise<void> {
-    let delayMs = RETRY_MS;
+    let delayMs = Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** this.failures);
     let grant: Grant | undefined;
     try {
       grant = await fetchGrant(client);
     } catch (error) {
-      const { message } = asFailure(error);
-      if (message !== this.lastWarning) console.warn(`yunbase: files that are not public cannot be shown: ${message}`);
-      this.lastWarning = message;
+      if (this.failures++ === 0) console.warn(`yunbase: files that are not public cannot be shown: ${asFailure(error).message}`);
     }
     if (client !== this.client) return;
     if (grant) {
@@ -122,6 +122,7 @@ export class Views {
         grant = { ...grant, token: old.token, expiresAt: old.expiresAt };
       }
       this.grant = grant;
+      this.failures = 0;
       save(this.key(), grant);
       delayMs = Math.max(RETRY_MS, Math.min(RENEW_MS_MAX, lifeMs / 4));
     }
