@@ -1,0 +1,63 @@
+//! Selects the Mini Program whose credentials a call uses.
+
+use std::time::Instant;
+
+use yunbase_auth::records::WechatRecord;
+
+use crate::error::{Error, Result, excerpt};
+use crate::{Context, Wechat};
+
+/// WeChat's own address, the default base URL of a Mini Program.
+pub(crate) const BASE_URL: &str = "https://api.weixin.qq.com";
+
+/// The credentials of a Mini Program. It has no `Debug`, so the secret cannot be logged.
+#[derive(Clone)]
+pub(crate) struct App {
+    pub(crate) appid: String,
+    pub(crate) secret: String,
+    /// Without a trailing slash.
+    pub(crate) base_url: String,
+}
+
+impl From<WechatRecord> for App {
+    fn from(record: WechatRecord) -> Self {
+        Self {
+            base_url: record.base_url.trim_end_matches('/').to_owned(),
+            appid: record.appid,
+            secret: record.secret,
+        }
+    }
+}
+
+impl Wechat {
+    /// The Mini Program `requested`; if that is empty, the calling user's or the only one.
+    pub(crate) async fn app(&self, context: &Context, requested: &str) -> Result<App> {
+        let left = context.deadline.saturating_duration_since(Instant::now());
+        let scope = (self.auth).scope(&context.env, &context.request_id, left, None)?;
+        let mut apps = self.auth.wechat_apps(&scope).await?;
+        let appid = match (requested, &context.user) {
+            ("", Some(user)) if apps.len() > 1 => self.auth.known_as(&scope, user).await?.appid,
+            ("", _) => None,
+            (requested, _) => Some(requested.to_owned()),
+        };
+        let env = &context.env;
+        let Some(appid) = appid else {
+            return match apps.len() {
+                1 => Ok(apps.remove(0).into()),
+                0 => Err(Error::NotConfigured(format!(
+                    "environment `{env}` has no Mini Program; run `yunbase auth wechat set APPID`"
+                ))),
+                count => Err(Error::Argument(format!(
+                    "environment `{env}` has {count} Mini Programs and the call has no WeChat user; name one, as in `cloud.openapi({{appid}})` or `cloud.cloudPay({{appid}})`"
+                ))),
+            };
+        };
+        let app = apps.into_iter().find(|app| app.appid == appid);
+        app.map(App::from).ok_or_else(|| {
+            let appid = excerpt(&appid);
+            Error::NotConfigured(format!(
+                "Mini Program `{appid}` is not configured in environment `{env}`; run `yunbase auth wechat set {appid}`"
+            ))
+        })
+    }
+}

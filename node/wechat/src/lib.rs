@@ -1,0 +1,183 @@
+//! WeChat's server APIs and WeChat Pay, called with the app's own credentials: `cloud.openapi`, open data and `cloudPay`.
+//!
+//! The gateway authenticates a caller and passes its request to [`Wechat`]. Configuration, orders and notices are
+//! documents in system collections; memory holds only access tokens. This crate must never log or return a secret or a token.
+//!
+//! | modules | purpose |
+//! |---|---|
+//! | `apps`, `tokens`, `transport`, `verdict` | Mini Programs, their access tokens, HTTP requests to WeChat |
+//! | `openapi`, `open_data`, `wire` | server APIs, cloud IDs, the SDK's protobuf messages |
+//! | `pay`, `records` | orders, refunds, and notices from their arrival to their delivery |
+//! | `service` | the gRPC service |
+
+#![forbid(unsafe_code)]
+
+mod apps;
+mod error;
+mod open_data;
+mod openapi;
+mod pay;
+mod records;
+mod service;
+mod tokens;
+mod transport;
+mod verdict;
+mod wire;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use serde::Serialize;
+use yunbase_auth::Auth;
+use yunbase_base::call::{EndUser, Execute, KeyDirectory, LoginType};
+use yunbase_base::clock::Clock;
+use yunbase_base::functions::call::CallFunctions;
+use yunbase_base::secret_box::SecretBox;
+use yunbase_base::system_store::{Scope, SystemStore};
+
+pub use self::error::{Error, Result};
+pub use self::pay::delivery::deliver_notices;
+pub use self::pay::notices::notice_routes;
+pub use self::service::grpc_routes;
+use self::tokens::Tokens;
+use self::transport::Transport;
+
+/// What [`Wechat`] needs from its node.
+pub struct Dependencies {
+    /// Reaches the system collections.
+    pub execute: Arc<dyn Execute>,
+    /// Knows the Mini Programs and their users.
+    pub auth: Arc<Auth>,
+    /// Knows environments and their aliases.
+    pub keys: Arc<dyn KeyDirectory>,
+    /// Runs the functions that receive notices.
+    pub functions: Arc<dyn CallFunctions>,
+    /// Encrypts payment credentials.
+    pub secrets: SecretBox,
+    /// The time source for signatures and schedules.
+    pub clock: Arc<dyn Clock>,
+    /// The origin at which WeChat Pay reaches the cluster. Without it, orders are refused.
+    pub public_url: Option<String>,
+}
+
+/// An authenticated call.
+#[derive(Debug, Clone)]
+pub struct Context {
+    /// The environment.
+    pub env: String,
+    /// The end user on whose behalf the call is made, if any.
+    pub user: Option<EndUser>,
+    /// Appears in logs.
+    pub request_id: String,
+    /// When the caller stops waiting.
+    pub deadline: Instant,
+}
+
+impl Context {
+    fn of_node(env: &str, deadline: Instant) -> Self {
+        Self {
+            env: env.to_owned(),
+            user: None,
+            request_id: yunbase_base::ids::request_id(),
+            deadline,
+        }
+    }
+
+    /// The user's openid at WeChat. Other users have their uid in that field.
+    fn openid(&self) -> Option<&str> {
+        let user = self.user.as_ref()?;
+        (user.login_type == LoginType::Wechat).then_some(&*user.openid)
+    }
+}
+
+/// Calls WeChat for all environments of a node.
+pub struct Wechat {
+    store: SystemStore,
+    auth: Arc<Auth>,
+    keys: Arc<dyn KeyDirectory>,
+    functions: Arc<dyn CallFunctions>,
+    secrets: SecretBox,
+    clock: Arc<dyn Clock>,
+    public_url: Option<String>,
+    transport: Transport,
+    tokens: Tokens,
+}
+
+impl Wechat {
+    /// Fails if TLS cannot be set up.
+    pub fn new(dependencies: Dependencies) -> std::result::Result<Self, rustls::Error> {
+        let layout = Arc::new(records::layout);
+        Ok(Self {
+            // Each call brings its own deadline.
+            store: SystemStore::new(dependencies.execute, Duration::ZERO, layout),
+            auth: dependencies.auth,
+            keys: dependencies.keys,
+            functions: dependencies.functions,
+            secrets: dependencies.secrets,
+            clock: dependencies.clock,
+            public_url: dependencies.public_url,
+            transport: Transport::new()?,
+            tokens: Tokens::new(),
+        })
+    }
+
+    /// The action `wx.openApi`: takes and returns the SDK's protobuf messages. `permitted` lists the methods that a
+    /// function has declared; `None` permits all.
+    pub fn open_api_action<'a>(
+        &'a self,
+        context: &'a Context,
+        name: &'a str,
+        permitted: Option<&'a [String]>,
+        request: &'a [u8],
+    ) -> BoxFuture<'a, Result<Bytes>> {
+        Box::pin(self.open_api(context, name, permitted, request))
+    }
+
+    /// The action `wx.wxPayApi`: takes and returns JSON.
+    pub fn pay_action<'a>(
+        &'a self,
+        context: &'a Context,
+        name: &'a str,
+        options: &'a [u8],
+        request: &'a [u8],
+    ) -> BoxFuture<'a, Result<Bytes>> {
+        Box::pin(async move {
+            let result = self.pay(context, name, options, request).await?;
+            Ok(result.to_string().into())
+        })
+    }
+
+    /// Returns the JSON object `event` with the cloud IDs in its members `names` replaced by their open data.
+    pub fn open_cloud_ids<'a>(
+        &'a self,
+        context: &'a Context,
+        names: &'a [String],
+        event: &'a [u8],
+    ) -> BoxFuture<'a, Result<Bytes>> {
+        Box::pin(self.replace_cloud_ids(context, names, event))
+    }
+
+    fn store(&self, context: &Context) -> (SystemStore, Scope) {
+        let scope = Scope {
+            env: context.env.clone(),
+            request_id: context.request_id.clone(),
+        };
+        (self.store.until(context.deadline), scope)
+    }
+
+    /// Stores `record`, replacing the one with its id.
+    async fn put<T: Serialize>(
+        &self,
+        context: &Context,
+        collection: &str,
+        id: &str,
+        record: &T,
+    ) -> Result<()> {
+        let (store, scope) = self.store(context);
+        let filter = bson::doc! { "_id": id };
+        (store.replace(&scope, collection, id, filter, record, true)).await?;
+        Ok(())
+    }
+}

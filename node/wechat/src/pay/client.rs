@@ -1,0 +1,121 @@
+//! Signed requests to WeChat Pay API v3. A successful response counts only if WeChat Pay has signed it.
+
+use http::{Method, Request, header};
+use serde_json::{Value, json};
+
+use super::keys::SigningKey;
+use super::results::Refusal;
+use crate::apps::{self, App};
+use crate::error::{Error, Result, excerpt};
+use crate::records::MerchantRecord;
+use crate::transport::{JSON, nonce};
+use crate::{Context, Wechat};
+
+const BASE_URL: &str = "https://api.mch.weixin.qq.com";
+
+/// What WeChat Pay responded.
+pub(super) type Reply = std::result::Result<Value, Refusal>;
+
+/// Calls WeChat Pay as one merchant, for one Mini Program.
+pub(super) struct Client<'a> {
+    wechat: &'a Wechat,
+    context: &'a Context,
+    pub(super) app: App,
+    pub(super) merchant: MerchantRecord,
+    key: SigningKey,
+}
+
+impl<'a> Client<'a> {
+    pub(super) fn new(
+        wechat: &'a Wechat,
+        context: &'a Context,
+        app: App,
+        merchant: MerchantRecord,
+    ) -> Result<Self> {
+        Ok(Self {
+            key: wechat.signing_key(&context.env, &merchant)?,
+            wechat,
+            context,
+            app,
+            merchant,
+        })
+    }
+
+    /// A Mini Program's own base URL applies to all its calls, so a test setup cannot reach WeChat Pay by accident.
+    fn base_url(&self) -> &str {
+        match (&*self.merchant.base_url, &*self.app.base_url) {
+            ("", apps::BASE_URL) => BASE_URL,
+            ("", url) | (url, _) => url,
+        }
+    }
+
+    fn timestamp(&self) -> String {
+        (self.wechat.clock.now_unix_ms() / 1000).to_string()
+    }
+
+    /// The argument of `wx.requestPayment`.
+    pub(super) fn payment(&self, prepay_id: &str) -> Result<Value> {
+        let (appid, timestamp, nonce) = (&self.app.appid, self.timestamp(), nonce());
+        let package = format!("prepay_id={prepay_id}");
+        Ok(json!({
+            "appId": appid,
+            "timeStamp": timestamp,
+            "nonceStr": nonce,
+            "package": package,
+            "signType": "RSA",
+            "paySign": self.key.sign(&[appid, &timestamp, &nonce, &package])?,
+        }))
+    }
+
+    /// `target` is a path with its query.
+    pub(super) async fn get(&self, target: &str) -> Result<Reply> {
+        self.send(Method::GET, target, String::new()).await
+    }
+
+    pub(super) async fn post(&self, target: &str, body: &Value) -> Result<Reply> {
+        self.send(Method::POST, target, body.to_string()).await
+    }
+
+    async fn send(&self, method: Method, target: &str, body: String) -> Result<Reply> {
+        let (timestamp, nonce) = (self.timestamp(), nonce());
+        let signature = (self.key).sign(&[method.as_str(), target, &timestamp, &nonce, &body])?;
+        let (mch_id, serial) = (&self.merchant.mch_id, &self.merchant.certificate_serial);
+        let authorization = format!(
+            r#"WECHATPAY2-SHA256-RSA2048 mchid="{mch_id}",nonce_str="{nonce}",signature="{signature}",timestamp="{timestamp}",serial_no="{serial}""#
+        );
+        let request = Request::builder()
+            .method(method)
+            .uri(format!("{}{target}", self.base_url()))
+            .header(header::AUTHORIZATION, authorization)
+            .header(header::ACCEPT, JSON)
+            .header(header::CONTENT_TYPE, JSON)
+            // Asks for a response signed with the public key rather than with a platform certificate.
+            .header("wechatpay-serial", &self.merchant.public_key_id);
+        let Wechat {
+            transport, clock, ..
+        } = self.wechat;
+        let response = transport.send(request, body.into(), self.context.deadline);
+        let (head, body) = response.await?.into_parts();
+        let value: Value = serde_json::from_slice(&body).unwrap_or_default();
+        // WeChat Pay does not sign every error.
+        if !head.status.is_success() {
+            let code = value["code"].as_str().ok_or_else(|| {
+                Error::Unavailable(format!(
+                    "WeChat Pay responded with HTTP status {}; the request may or may not have taken effect",
+                    head.status.as_u16()
+                ))
+            })?;
+            let message = excerpt(value["message"].as_str().unwrap_or(code));
+            let code = excerpt(code);
+            return Ok(Err(Refusal { code, message }));
+        }
+        let key = self.merchant.verifying_key()?;
+        let verified = key.verify(&head.headers, &body, clock.now_unix_ms());
+        verified.map_err(|why| {
+            Error::Unavailable(format!(
+                "the response from WeChat Pay was rejected because {why}; the request may have taken effect"
+            ))
+        })?;
+        Ok(Ok(value))
+    }
+}

@@ -1,0 +1,269 @@
+//! Notices from their arrival to their delivery, over an in-memory database.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use futures::future::BoxFuture;
+use http::HeaderMap;
+use parking_lot::Mutex;
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use rsa::pkcs8::{EncodePrivateKey as _, EncodePublicKey as _, LineEnding};
+use yunbase_auth::{Auth, AuthLimits, SystemRandom};
+use yunbase_base::call::{Failure, KeyDirectory, SecretKey};
+use yunbase_base::clock::Clock as _;
+use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
+use yunbase_base::secret_box::SecretBox;
+use yunbase_base::testing::{ENV, Fixture, OTHER_ENV};
+use yunbase_client::proto::SetPayMerchantRequest;
+
+use super::keys::SigningKey;
+use super::*;
+use crate::Dependencies;
+use crate::records::{MERCHANTS, NOTICES};
+
+const API_V3_KEY: &str = "0123456789abcdef0123456789abcdef";
+
+/// A function that returns `result`, and the calls that it received.
+#[derive(Default)]
+struct Function {
+    result: Mutex<&'static str>,
+    calls: Mutex<Vec<FunctionCall>>,
+}
+
+impl CallFunctions for Function {
+    fn call(
+        &self,
+        call: FunctionCall,
+    ) -> BoxFuture<'_, std::result::Result<FunctionAnswer, Failure>> {
+        self.calls.lock().push(call);
+        let result = (*self.result.lock()).into();
+        Box::pin(async move { Ok(FunctionAnswer { result, version: 1 }) })
+    }
+}
+
+struct Environments;
+
+impl KeyDirectory for Environments {
+    fn find(&self, _id: &str) -> Option<SecretKey> {
+        None
+    }
+
+    fn has_env(&self, env: &str) -> bool {
+        [ENV, OTHER_ENV].contains(&env)
+    }
+}
+
+/// A merchant with one open order. The merchant and WeChat Pay share a key pair, which halves the time of a test.
+struct Shop {
+    database: Arc<Fixture>,
+    function: Arc<Function>,
+    wechat: Wechat,
+    credentials: SetPayMerchantRequest,
+}
+
+fn context(env: &str) -> Context {
+    Context::of_node(env, Instant::now() + Duration::from_secs(60))
+}
+
+fn paid() -> Value {
+    json!({
+        "mchid": "19", "appid": "wx1", "out_trade_no": "n1", "trade_state": "SUCCESS",
+        "amount": { "total": 990 }, "payer": { "openid": "o1" },
+    })
+}
+
+impl Shop {
+    async fn new() -> Self {
+        let (database, function) = (Fixture::new(), Arc::<Function>::default());
+        let (execute, clock) = (database.clone(), database.clone());
+        let (random, limits) = (Arc::new(SystemRandom), AuthLimits::default());
+        let auth = Auth::new(
+            execute.clone(),
+            database.map(),
+            clock.clone(),
+            random,
+            limits,
+        );
+        let dependencies = Dependencies {
+            execute,
+            auth: Arc::new(auth.unwrap()),
+            keys: Arc::new(Environments),
+            functions: function.clone(),
+            secrets: SecretBox::fixed([1; 32]),
+            clock,
+            public_url: None,
+        };
+        let wechat = Wechat::new(dependencies).unwrap();
+        let key = rsa::PrivateKey::new(&mut getrandom::SysRng, 2048).unwrap();
+        let credentials = SetPayMerchantRequest {
+            mch_id: "19".into(),
+            private_key: key.to_pkcs8_pem(LineEnding::LF).unwrap().to_string(),
+            certificate_serial: "AB12".into(),
+            api_v3_key: API_V3_KEY.into(),
+            public_key: key
+                .to_public_key()
+                .to_public_key_pem(LineEnding::LF)
+                .unwrap(),
+            public_key_id: "PUB_KEY_ID_1".into(),
+            ..SetPayMerchantRequest::default()
+        };
+        let context = context(ENV);
+        (wechat.set_merchant(&context, credentials.clone()).await).unwrap();
+        let id = Order::payment_id("19", "wx1", "n1", 990);
+        let arguments = Arguments::parse(br#"{"function_name":"paid"}"#).unwrap();
+        (wechat.expect_notice(&context, id, "wx1", &arguments).await).unwrap();
+        Self {
+            database,
+            function,
+            wechat,
+            credentials,
+        }
+    }
+
+    /// A notice as WeChat Pay sends it.
+    fn notice(&self, resource: &Value, api_v3_key: &str) -> (HeaderMap, String) {
+        let key = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, api_v3_key.as_bytes()).unwrap());
+        let (nonce, associated) = (
+            Nonce::assume_unique_for_key(*b"twelve bytes"),
+            Aad::from("t"),
+        );
+        let mut sealed = resource.to_string().into_bytes();
+        (key.seal_in_place_append_tag(nonce, associated, &mut sealed)).unwrap();
+        let resource = json!({ "nonce": "twelve bytes", "associated_data": "t", "ciphertext": STANDARD.encode(sealed) });
+        let body = json!({ "resource": resource }).to_string();
+        let timestamp = (self.database.now_unix_ms() / 1000).to_string();
+        let key = SigningKey::parse(&self.credentials.private_key).unwrap();
+        let signature = key.sign(&[&timestamp, "nonce", &body]).unwrap();
+        let headers = [
+            ("wechatpay-serial", "PUB_KEY_ID_1"),
+            ("wechatpay-timestamp", &timestamp),
+            ("wechatpay-nonce", "nonce"),
+            ("wechatpay-signature", &signature),
+        ];
+        let headers = headers.map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap()));
+        (HeaderMap::from_iter(headers), body)
+    }
+
+    async fn send(&self, env: &str, (headers, body): &(HeaderMap, String)) -> Result<()> {
+        (self.wechat.accept(&context(env), headers, body.as_bytes())).await
+    }
+
+    /// Delivers the earliest notice, and returns in how many milliseconds it is due again.
+    async fn attempt(&self, result: &'static str) -> Option<i64> {
+        *self.function.result.lock() = result;
+        let notice = self.wechat.earliest_notices(ENV).await.unwrap().remove(0);
+        self.wechat.attempt(ENV, &notice).await.unwrap();
+        let left = self.wechat.earliest_notices(ENV).await.unwrap().pop()?;
+        Some(left.due_ms? - self.database.now_unix_ms())
+    }
+}
+
+#[tokio::test]
+async fn forged_notices_are_refused_and_not_stored() {
+    let shop = Shop::new().await;
+    let genuine = || shop.notice(&paid(), API_V3_KEY);
+    let with_header = |name: &'static str, value: &str| {
+        let mut notice = genuine();
+        notice.0.insert(name, value.parse().unwrap());
+        notice
+    };
+    let with_member = |name: &str, value: Value| {
+        let mut resource = paid();
+        resource[name] = value;
+        shop.notice(&resource, API_V3_KEY)
+    };
+    let replayed = genuine();
+    shop.database.pass(301_000);
+    for (notice, why) in [
+        (replayed, "timestamp"),
+        ((genuine().0, genuine().1 + " "), "signature does not match"),
+        ((HeaderMap::new(), genuine().1), "has no Wechatpay-Serial"),
+        (with_header("wechatpay-nonce", "other"), "does not match"),
+        (with_header("wechatpay-signature", "%"), "does not match"),
+        (with_header("wechatpay-serial", "X"), "signed with key `X`"),
+        (shop.notice(&paid(), &"x".repeat(32)), "does not decrypt"),
+        (with_member("mchid", json!("20")), "another merchant"),
+        (with_member("appid", json!("wx2")), "no order"),
+        (with_member("amount", json!({ "total": 1 })), "no order"),
+        (with_member("out_trade_no", json!("n2")), "no order"),
+        (with_member("out_refund_no", json!("r1")), "no order"),
+        (with_member("trade_state", json!("NOTPAY")), "neither"),
+    ] {
+        let error = shop.send(ENV, &notice).await.unwrap_err().to_string();
+        assert!(error.contains(why), "{error}; expected {why}");
+    }
+    for env in [OTHER_ENV, "_cluster", "absent"] {
+        assert!(shop.send(env, &genuine()).await.is_err(), "{env}");
+    }
+    assert!(shop.database.documents(ENV, NOTICES).is_empty());
+    shop.send(ENV, &genuine()).await.unwrap();
+    assert_eq!(shop.database.documents(ENV, NOTICES).len(), 1);
+}
+
+#[tokio::test]
+async fn a_notice_is_delivered_until_it_is_accepted_and_then_never_again() {
+    let shop = Shop::new().await;
+    let notice = shop.notice(&paid(), API_V3_KEY);
+    shop.send(ENV, &notice).await.unwrap();
+    assert_eq!(shop.attempt("null").await, Some(1000));
+    assert_eq!(shop.attempt(r#"{"errcode":1}"#).await, Some(2000));
+    shop.send(ENV, &notice).await.unwrap();
+    assert_eq!(shop.attempt(r#"{"errCode":0}"#).await, Some(4000));
+    assert_eq!(shop.attempt(r#"{"errcode":0}"#).await, None);
+    shop.send(ENV, &notice).await.unwrap();
+    assert!(shop.wechat.earliest_notices(ENV).await.unwrap().is_empty());
+
+    let calls = shop.function.calls.lock().clone();
+    let ids = std::collections::BTreeSet::from_iter(calls.iter().map(|call| &call.request_id));
+    assert_eq!((ids.len(), &*calls[0].function), (4, "paid"));
+    assert!(calls.iter().all(|call| call.event == calls[0].event));
+
+    shop.database.pass(8 * 86_400_000);
+    shop.database.finish_builds();
+    assert!(shop.database.documents(ENV, NOTICES).is_empty());
+}
+
+#[tokio::test]
+async fn attempts_slow_down_to_one_an_hour_and_end_after_thirty_days() {
+    let shop = Shop::new().await;
+    let notice = shop.notice(&paid(), API_V3_KEY);
+    shop.send(ENV, &notice).await.unwrap();
+    for _ in 0..70 {
+        assert!(shop.attempt("null").await <= Some(3_600_000));
+    }
+    shop.database.pass(29 * 86_400_000);
+    shop.database.finish_builds();
+    assert_eq!(shop.attempt("null").await, Some(3_600_000));
+    shop.database.pass(86_400_000);
+    assert_eq!(shop.attempt("null").await, None);
+}
+
+#[tokio::test]
+async fn credentials_are_validated_and_stored_encrypted() {
+    let shop = Shop::new().await;
+    let stored = shop.database.documents(ENV, MERCHANTS)[0].to_string();
+    let key_line = shop.credentials.private_key.lines().nth(20).unwrap();
+    assert!(!stored.contains(API_V3_KEY) && !stored.contains(key_line));
+
+    type Change = fn(&mut SetPayMerchantRequest);
+    let changes: [(Change, &str); 5] = [
+        (|c| c.private_key = c.public_key.clone(), "private key"),
+        (|c| c.public_key = c.private_key.clone(), "public key"),
+        (|c| c.api_v3_key.push('x'), "33 bytes"),
+        (|c| c.mch_id.push('"'), "merchant id"),
+        (|c| c.base_url.push_str("pay.test"), "base URL"),
+    ];
+    for (change, expected) in changes {
+        let mut credentials = shop.credentials.clone();
+        change(&mut credentials);
+        let outcome = shop.wechat.set_merchant(&context(ENV), credentials).await;
+        let error = outcome.unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+    assert_eq!(
+        shop.database.documents(ENV, MERCHANTS)[0].to_string(),
+        stored
+    );
+}

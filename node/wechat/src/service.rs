@@ -1,0 +1,283 @@
+//! The gRPC service `Wechat`: payment credentials, added methods and undelivered notices, for the command line and the
+//! console. Every change is recorded in the audit log, without any secret.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tonic::{Code, Request, Response, Status};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::roles::Action;
+use yunbase_client::proto;
+use yunbase_client::proto::wechat_server::{Wechat as WechatRpc, WechatServer};
+
+use crate::error::{Error, Result};
+use crate::openapi::methods::{Encoding, Method};
+use crate::records::Notice;
+use crate::{Context, Wechat};
+
+/// Largest request: none holds more than two RSA keys.
+const MESSAGE_BYTES_MAX: usize = 64 << 10;
+/// Notices on a page, unless the request says.
+const PAGE_DEFAULT: usize = 100;
+const PAGE_MAX: usize = 500;
+
+type Reply<T> = std::result::Result<Response<T>, Status>;
+
+struct Service {
+    wechat: Arc<Wechat>,
+    authenticator: Authenticator,
+    timeout: Duration,
+}
+
+/// The routes of the gRPC service. Each request is answered within `timeout`.
+pub fn grpc_routes(
+    wechat: Arc<Wechat>,
+    authenticator: Authenticator,
+    timeout: Duration,
+) -> axum::Router {
+    let service = Service {
+        wechat,
+        authenticator,
+        timeout,
+    };
+    let server = WechatServer::new(service).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    let routes = tonic::service::Routes::new(server).into_axum_router();
+    routes.reset_fallback()
+}
+
+impl Service {
+    /// Admits a caller that may do `action` in `env`.
+    async fn admit<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> std::result::Result<(Context, Origin), Status> {
+        let method = format!("/yunbase.v1.Wechat/{method}");
+        let refused = |failure: Failure, _: &str| match failure.known_code() {
+            Some(ErrorCode::InvalidEnv) => Status::not_found(failure.message),
+            _ => Status::permission_denied(failure.message),
+        };
+        let authorized = (self.authenticator).authorize_in(request, &method, action, env, refused);
+        let (_, origin) = authorized.await?;
+        let context = Context {
+            request_id: origin.request_id.clone(),
+            ..Context::of_node(env, Instant::now() + self.timeout)
+        };
+        Ok((context, origin))
+    }
+
+    /// Records the outcome of a change in the audit log, and returns it.
+    async fn audited<T>(
+        &self,
+        context: &Context,
+        origin: &Origin,
+        act: Act,
+        outcome: Result<T>,
+    ) -> std::result::Result<T, Status> {
+        let failure = outcome.as_ref().err().cloned().map(Failure::from);
+        let code = failure.as_ref().map(|failure| &*failure.code);
+        (self.authenticator.audit(&context.env, origin, act, code)).await;
+        Ok(outcome?)
+    }
+}
+
+impl From<Error> for Status {
+    fn from(error: Error) -> Self {
+        let code = match &error {
+            Error::Argument(_) => Code::InvalidArgument,
+            Error::UnknownMethod(_) | Error::NotConfigured(_) => Code::NotFound,
+            Error::NotPermitted(_) => Code::PermissionDenied,
+            Error::Refused { .. } => Code::FailedPrecondition,
+            Error::Database(failure) if failure.retry == Retry::Never => Code::Internal,
+            Error::Database(_) | Error::Unavailable(_) => Code::Unavailable,
+        };
+        Self::new(code, error.to_string())
+    }
+}
+
+impl From<Notice> for proto::PayNotice {
+    fn from(notice: Notice) -> Self {
+        let is_refund = !notice.out_refund_no.is_empty();
+        Self {
+            id: notice.id,
+            kind: if is_refund { "refund" } else { "payment" }.to_owned(),
+            mch_id: notice.mch_id,
+            out_trade_no: notice.out_trade_no,
+            out_refund_no: notice.out_refund_no,
+            amount: notice.amount,
+            function: notice.function,
+            received_at_ms: notice.received_at_ms,
+            attempts: notice.attempts,
+            next_attempt_at_ms: notice.due_ms.unwrap_or_default(),
+            last_error: notice.last_error,
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl WechatRpc for Service {
+    async fn verify_app_secret(
+        &self,
+        request: Request<proto::VerifyAppSecretRequest>,
+    ) -> Reply<proto::VerifyAppSecretResponse> {
+        let env = &request.get_ref().env;
+        let admitted = self.admit(&request, "VerifyAppSecret", Action::LoginChange, env);
+        let (context, _) = admitted.await?;
+        let verdict = self.wechat.verify_secret(&context, request.into_inner());
+        Ok(Response::new(verdict.await?))
+    }
+
+    async fn set_pay_merchant(
+        &self,
+        request: Request<proto::SetPayMerchantRequest>,
+    ) -> Reply<proto::SetPayMerchantResponse> {
+        let env = &request.get_ref().env;
+        let admitted = self.admit(&request, "SetPayMerchant", Action::LoginChange, env);
+        let (context, origin) = admitted.await?;
+        let request = request.into_inner();
+        let act = Act::new("wechat.set_merchant", &request.mch_id);
+        let outcome = self.wechat.set_merchant(&context, request).await;
+        self.audited(&context, &origin, act, outcome).await?;
+        Ok(Response::new(proto::SetPayMerchantResponse {}))
+    }
+
+    async fn list_pay_merchants(
+        &self,
+        request: Request<proto::ListPayMerchantsRequest>,
+    ) -> Reply<proto::ListPayMerchantsResponse> {
+        let env = &request.get_ref().env;
+        let admitted = self.admit(&request, "ListPayMerchants", Action::UserView, env);
+        let (context, _) = admitted.await?;
+        let merchants = self.wechat.merchants(&context).await?.into_iter();
+        let merchants = merchants.map(|merchant| proto::PayMerchant {
+            mch_id: merchant.mch_id,
+            certificate_serial: merchant.certificate_serial,
+            public_key_id: merchant.public_key_id,
+            base_url: merchant.base_url,
+            updated_at_ms: merchant.updated_at_ms,
+        });
+        Ok(Response::new(proto::ListPayMerchantsResponse {
+            merchants: merchants.collect(),
+            notify_url: self.wechat.notify_url(&context.env).unwrap_or_default(),
+        }))
+    }
+
+    async fn remove_pay_merchant(
+        &self,
+        request: Request<proto::RemovePayMerchantRequest>,
+    ) -> Reply<proto::RemovePayMerchantResponse> {
+        let proto::RemovePayMerchantRequest { env, mch_id } = request.get_ref();
+        let admitted = self.admit(&request, "RemovePayMerchant", Action::LoginChange, env);
+        let (context, origin) = admitted.await?;
+        let outcome = self.wechat.remove_merchant(&context, mch_id).await;
+        let act = Act::new("wechat.remove_merchant", mch_id);
+        let removed = self.audited(&context, &origin, act, outcome).await?;
+        Ok(Response::new(proto::RemovePayMerchantResponse { removed }))
+    }
+
+    async fn set_open_api_method(
+        &self,
+        request: Request<proto::SetOpenApiMethodRequest>,
+    ) -> Reply<proto::SetOpenApiMethodResponse> {
+        let env = &request.get_ref().env;
+        let admitted = self.admit(&request, "SetOpenApiMethod", Action::FunctionChange, env);
+        let (context, origin) = admitted.await?;
+        let given = request.into_inner().method.unwrap_or_default();
+        let act = Act::new("wechat.set_method", &given.name).with(&given.path);
+        let work = async {
+            let method = Method {
+                encoding: Encoding::parse(&given.encoding)?,
+                name: given.name,
+                path: given.path,
+                query: given.query,
+                built_in: false,
+            };
+            self.wechat.set_method(&context, &method).await
+        };
+        self.audited(&context, &origin, act, work.await).await?;
+        Ok(Response::new(proto::SetOpenApiMethodResponse {}))
+    }
+
+    async fn list_open_api_methods(
+        &self,
+        request: Request<proto::ListOpenApiMethodsRequest>,
+    ) -> Reply<proto::ListOpenApiMethodsResponse> {
+        let env = &request.get_ref().env;
+        let admitted = self.admit(&request, "ListOpenApiMethods", Action::UserView, env);
+        let (context, _) = admitted.await?;
+        let methods = self.wechat.methods(&context).await?.into_iter();
+        let methods = methods.map(|method| proto::OpenApiMethod {
+            name: method.name,
+            path: method.path,
+            encoding: method.encoding.as_str().to_owned(),
+            query: method.query,
+            built_in: method.built_in,
+        });
+        let methods = methods.collect();
+        Ok(Response::new(proto::ListOpenApiMethodsResponse { methods }))
+    }
+
+    async fn remove_open_api_method(
+        &self,
+        request: Request<proto::RemoveOpenApiMethodRequest>,
+    ) -> Reply<proto::RemoveOpenApiMethodResponse> {
+        let proto::RemoveOpenApiMethodRequest { env, name } = request.get_ref();
+        let admitted = self.admit(&request, "RemoveOpenApiMethod", Action::FunctionChange, env);
+        let (context, origin) = admitted.await?;
+        let outcome = self.wechat.remove_method(&context, name).await;
+        let act = Act::new("wechat.remove_method", name);
+        let removed = self.audited(&context, &origin, act, outcome).await?;
+        Ok(Response::new(proto::RemoveOpenApiMethodResponse {
+            removed,
+        }))
+    }
+
+    async fn list_pay_notices(
+        &self,
+        request: Request<proto::ListPayNoticesRequest>,
+    ) -> Reply<proto::ListPayNoticesResponse> {
+        let proto::ListPayNoticesRequest { env, after, limit } = request.get_ref();
+        let admitted = self.admit(&request, "ListPayNotices", Action::DataRead, env);
+        let (context, _) = admitted.await?;
+        let limit = match *limit {
+            0 => PAGE_DEFAULT,
+            limit => PAGE_MAX.min(limit as usize),
+        };
+        let notices = self.wechat.undelivered(&context, after, limit + 1).await?;
+        Ok(Response::new(proto::ListPayNoticesResponse {
+            more: notices.len() > limit,
+            notices: notices.into_iter().take(limit).map(Into::into).collect(),
+        }))
+    }
+
+    async fn retry_pay_notice(
+        &self,
+        request: Request<proto::RetryPayNoticeRequest>,
+    ) -> Reply<proto::RetryPayNoticeResponse> {
+        let proto::RetryPayNoticeRequest { env, id } = request.get_ref();
+        let admitted = self.admit(&request, "RetryPayNotice", Action::DataWrite, env);
+        let (context, origin) = admitted.await?;
+        let outcome = self.wechat.retry_notice(&context, id).await;
+        let act = Act::new("wechat.retry_notice", id);
+        let found = self.audited(&context, &origin, act, outcome).await?;
+        Ok(Response::new(proto::RetryPayNoticeResponse { found }))
+    }
+
+    async fn discard_pay_notice(
+        &self,
+        request: Request<proto::DiscardPayNoticeRequest>,
+    ) -> Reply<proto::DiscardPayNoticeResponse> {
+        let proto::DiscardPayNoticeRequest { env, id } = request.get_ref();
+        let admitted = self.admit(&request, "DiscardPayNotice", Action::DataWrite, env);
+        let (context, origin) = admitted.await?;
+        let outcome = self.wechat.discard_notice(&context, id).await;
+        let act = Act::new("wechat.discard_notice", id);
+        let found = self.audited(&context, &origin, act, outcome).await?;
+        Ok(Response::new(proto::DiscardPayNoticeResponse { found }))
+    }
+}

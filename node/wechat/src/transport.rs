@@ -1,0 +1,118 @@
+//! HTTP requests to WeChat, with limits on their number, duration and response size.
+//!
+//! URLs contain access tokens and bodies contain secrets, so neither appears in a log or in an error.
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use http::{HeaderValue, Request, Response, header};
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::{TokioExecutor, TokioTimer};
+use tokio::sync::Semaphore;
+
+use crate::error::{Error, Result};
+
+/// The media type of request bodies.
+pub(crate) const JSON: &str = "application/json";
+
+/// Requests in progress on one node. Others wait, because a function may send hundreds of messages at once.
+const REQUESTS_MAX: usize = 64;
+/// Below the gateway's deadline, so that the caller learns that the delay was WeChat's.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The largest responses are images of a few hundred kilobytes.
+const RESPONSE_BYTES_MAX: usize = 4 << 20;
+/// Shorter than the idle timeouts of common proxies, so that a pooled connection is still open.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// WeChat Pay refuses requests without one.
+const USER_AGENT: &str = concat!("yunbase/", env!("CARGO_PKG_VERSION"));
+
+/// Sends requests to WeChat.
+pub(crate) struct Transport {
+    client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
+    permits: Semaphore,
+}
+
+impl Transport {
+    pub(crate) fn new() -> std::result::Result<Self, rustls::Error> {
+        let connector = HttpsConnectorBuilder::new()
+            .with_tls_config(yunbase_net::tls::public_client_config()?)
+            .https_or_http()
+            .enable_http1()
+            .build();
+        let client = Client::builder(TokioExecutor::new())
+            .pool_idle_timeout(IDLE_TIMEOUT)
+            .pool_timer(TokioTimer::new())
+            .build(connector);
+        Ok(Self {
+            client,
+            permits: Semaphore::new(REQUESTS_MAX),
+        })
+    }
+
+    /// Returns the whole response, whatever its status.
+    pub(crate) async fn send(
+        &self,
+        request: http::request::Builder,
+        body: Bytes,
+        deadline: Instant,
+    ) -> Result<Response<Bytes>> {
+        let request: Request<_> = request
+            .header(header::USER_AGENT, HeaderValue::from_static(USER_AGENT))
+            .body(Full::new(body))
+            .map_err(|error| {
+                Error::Argument(format!("cannot build the request to WeChat: {error}"))
+            })?;
+        let host = request.uri().host().unwrap_or_default().to_owned();
+        let exchange = async {
+            let _permit = self.permits.acquire().await;
+            let response = self.client.request(request).await.map_err(|error| {
+                let cause = root_cause(&error);
+                Error::Unavailable(format!("cannot reach WeChat at {host}: {cause}"))
+            })?;
+            let (head, body) = response.into_parts();
+            let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
+            let body = body.map_err(|_| {
+                Error::Unavailable(format!(
+                    "the response from {host} is incomplete or larger than {RESPONSE_BYTES_MAX} bytes"
+                ))
+            })?;
+            Ok(Response::from_parts(head, body.to_bytes()))
+        };
+        let deadline = deadline.min(Instant::now() + REQUEST_TIMEOUT);
+        let outcome = tokio::time::timeout_at(deadline.into(), exchange).await;
+        outcome.unwrap_or_else(|_| {
+            Err(Error::Unavailable(format!(
+                "WeChat at {host} did not respond in time; the request may or may not have taken effect"
+            )))
+        })
+    }
+}
+
+/// The outer errors only name the step that failed.
+fn root_cause<'a>(error: &'a (dyn std::error::Error + 'static)) -> &'a dyn std::error::Error {
+    let causes = std::iter::successors(Some(error), |error| error.source());
+    causes.last().unwrap_or(error)
+}
+
+/// Refuses a base URL to which a path cannot be appended.
+pub(crate) fn check_base_url(url: &str) -> Result<()> {
+    let well_formed = url.parse::<http::Uri>().is_ok_and(|uri| {
+        matches!(uri.scheme_str(), Some("http" | "https"))
+            && uri.host().is_some()
+            && uri.query().is_none()
+    });
+    if well_formed && !url.contains('#') {
+        return Ok(());
+    }
+    Err(Error::Argument(
+        "the base URL must have a form such as https://api.weixin.qq.com".to_owned(),
+    ))
+}
+
+/// 32 random hexadecimal digits.
+pub(crate) fn nonce() -> String {
+    hex::encode(rand::random::<[u8; 16]>())
+}
