@@ -15,6 +15,7 @@ use crate::output::{Format, OutputArgs, Printed};
 const EVENT_BYTES_MAX: u64 = 6 << 20;
 
 #[derive(Debug, Args)]
+#[command(after_help = "The call has no end user, so getWXContext() returns no OPENID.")]
 pub(super) struct InvokeArgs {
     /// Function name
     name: String,

@@ -3,14 +3,30 @@ const cloud = require('wx-server-sdk')
 cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV })
 const db = cloud.database()
 
-// Adds a note for the user who calls, and answers with the user's newest notes.
+const COLLECTION_NOT_FOUND = -502005
+
+// Runs a database operation, and creates the collection if the operation finds it missing.
+async function withCollection(name, operation) {
+  try {
+    return await operation()
+  } catch (error) {
+    if (error.errCode !== COLLECTION_NOT_FOUND) throw error
+    // A concurrent call may create it first. If it is still missing, the second attempt fails.
+    await db.createCollection(name).catch((failure) => console.warn(failure.message))
+    return operation()
+  }
+}
+
+// Adds a note for the calling user and returns that user's newest notes. Try { "name": "Ann" } or { "text": "Buy tea" }.
 exports.main = async (event) => {
-  // Without a user, as when the command line calls, the notes are nobody's.
+  // Calls from the command line and the console have no user, so their notes have no owner.
   const { OPENID = '' } = cloud.getWXContext()
   const notes = db.collection('notes')
-  if (event.text) {
-    await notes.add({ data: { _openid: OPENID, text: event.text, createdAt: db.serverDate() } })
+  const text = event.text || (event.name && `Hello from ${event.name}`)
+  if (text) {
+    await withCollection('notes', () => notes.add({ data: { _openid: OPENID, text, createdAt: db.serverDate() } }))
   }
-  const { data } = await notes.where({ _openid: OPENID }).orderBy('createdAt', 'desc').limit(20).get()
+  const newest = notes.where({ _openid: OPENID }).orderBy('createdAt', 'desc').limit(20)
+  const { data } = await withCollection('notes', () => newest.get())
   return { notes: data }
 }
