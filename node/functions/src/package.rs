@@ -42,6 +42,7 @@ use std::io::ErrorKind;
 pub use dependencies::{missing_dependencies, needed_dependencies};
 pub use edit::{Edits, pack_edited};
 pub use handler::check_function;
+pub use ignored::Ignored;
 pub use pack::pack;
 pub use recheck::digest_of;
 pub use source::{SourceFile, SourceFiles, read_source};

@@ -20,15 +20,26 @@ pub fn check_function(folder: &Path, module: &str) -> Result<(), PackageError> {
         .iter()
         .map(|ending| format!("{module}.{ending}"))
         .collect();
-    if let Some(main) = main_of(folder)? {
-        looked_for.push(
-            names::path(main.as_bytes()).map_err(|error| {
-                PackageError::Refused(format!("`main` in package.json: {error}"))
-            })?,
-        );
-    }
-    if looked_for.iter().any(|path| folder.join(path).is_file()) {
+    let is_file = |path: &String| folder.join(path).is_file();
+    let main = main_of(folder)?;
+    if looked_for.iter().any(is_file) {
         return Ok(());
+    }
+    if let Some(main) = main {
+        let main = names::path(main.as_bytes())
+            .map_err(|error| PackageError::Refused(format!("`main` in package.json: {error}")))?;
+        // As in Node.js, it may omit the extension or name a directory.
+        let forms = [
+            main.clone(),
+            format!("{main}.js"),
+            format!("./{main}/index.js"),
+        ];
+        if forms.iter().any(is_file) {
+            return Ok(());
+        }
+        if !looked_for.contains(&main) {
+            looked_for.push(main);
+        }
     }
     let hint = if folder.join(format!("{module}.ts")).is_file() {
         format!("; found {module}.ts: compile it to JavaScript first")
@@ -59,7 +70,8 @@ pub(super) fn manifest_of(folder: &Path) -> Result<Value, PackageError> {
     file.take(MANIFEST_BYTES_MAX)
         .read_to_end(&mut text)
         .map_err(io("read package.json"))?;
-    serde_json::from_slice(&text)
+    // Windows editors write a byte order mark, which Node.js accepts.
+    serde_json::from_slice(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text))
         .map_err(|error| refused("package.json", format_args!("is not JSON: {error}")))
 }
 
@@ -80,7 +92,18 @@ mod tests {
         for (files, module) in [
             (&[("index.js", "")][..], "index"),
             (&[("index.mjs", "")], "index"),
-            (&[("app.cjs", ""), ("package.json", "{}")], "app"),
+            (&[("app.cjs", ""), ("package.json", "\u{feff}{}")], "app"),
+            (
+                &[("app.js", ""), ("package.json", r#"{"main":"app"}"#)],
+                "index",
+            ),
+            (
+                &[
+                    ("index.js", ""),
+                    ("package.json", r#"{"main":"/index.js"}"#),
+                ],
+                "index",
+            ),
             (
                 &[
                     ("start.js", ""),

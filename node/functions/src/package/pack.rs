@@ -13,7 +13,7 @@ use super::ignored::{IGNORE_BYTES_MAX, IGNORE_FILE, Ignored};
 use super::{PackageError, PackageLimits, Summary, io, names, refused};
 
 /// Packs a folder: equal folders give equal bytes. `ignored`: patterns as in `.gitignore`, beside those in a file `.yunbaseignore`
-/// at the top of the folder; `.git` and `.DS_Store` always stay out.
+/// at the top of the folder; `.git` and `.DS_Store` always stay out, and `config.json` is always packed.
 ///
 /// Links stay links, and must lead to somewhere in the folder. When this fails, what it has written is of no use.
 pub fn pack(
@@ -22,7 +22,7 @@ pub fn pack(
     limits: &PackageLimits,
     out: &mut dyn Write,
 ) -> Result<Summary, PackageError> {
-    let ignored = Ignored::new(&ignore_file(folder)?, ignored)?;
+    let ignored = Ignored::of_folder(folder, ignored)?;
     let contents = list(folder, limits, |path, is_folder| {
         ignored.matches(path, is_folder)
     })?;
@@ -85,7 +85,7 @@ pub(super) fn open(path: &Path) -> std::io::Result<File> {
     OpenOptions::new().read(true).custom_flags(flags).open(path)
 }
 
-fn ignore_file(folder: &Path) -> Result<String, PackageError> {
+pub(super) fn ignore_file(folder: &Path) -> Result<String, PackageError> {
     let file = match open(&folder.join(IGNORE_FILE)) {
         Ok(file) => file,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(String::new()),
