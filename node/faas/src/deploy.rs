@@ -17,7 +17,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::functions::limits::{DEPLOYED_MAX, FUNCTIONS_MAX, VERSIONS_MAX};
-use yunbase_base::functions::paths::{PATHS, PathRecord};
+use yunbase_base::functions::paths::{PATHS, PathRecord, other_form};
 use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore};
 
 use crate::config::{check_name, check_variables, refused};
@@ -110,6 +110,7 @@ impl Deployer {
                 "a deploy must contain 1 to {DEPLOYED_MAX} functions, without duplicates"
             )));
         }
+        check_paths(&deployments)?;
         let position = (self.0.position)(scope.env.clone()).await?;
         let mut commit = Changes::default();
         let (mut lives, mut added) = (Vec::new(), 0);
@@ -518,17 +519,23 @@ impl Deployer {
             if before.paths.contains(path) {
                 continue;
             }
-            if let Some(taken) = self.0.store.get::<PathRecord>(scope, PATHS, path).await? {
-                let other = taken.record.function;
-                return Err(refused(format!(
-                    "the path `{path}` is already routed to function `{other}`; remove it from that function first"
-                )));
+            // `/a` and `/a/*` match the same requests.
+            for form in [path.clone(), other_form(path)] {
+                if before.paths.contains(&form) {
+                    continue;
+                }
+                if let Some(taken) = self.0.store.get::<PathRecord>(scope, PATHS, &form).await? {
+                    let other = taken.record.function;
+                    return Err(refused(format!(
+                        "the path `{form}` is already routed to function `{other}`; remove it from that function first"
+                    )));
+                }
+                commit.expect_none(PATHS, &form);
             }
             let record = PathRecord {
                 path: path.clone(),
                 function: name.clone(),
             };
-            commit.expect_none(PATHS, path);
             commit.put(PATHS, path, &record)?;
         }
         let gone = before
@@ -585,6 +592,22 @@ impl Deployer {
 /// never went live, or that was deleted, would then run.
 fn new_generation() -> i64 {
     rand::random_range(1..=i64::MAX)
+}
+
+/// Refuses a path that two functions of one deploy claim: neither would find the other's record before the commit.
+fn check_paths(deployments: &[Deployment]) -> Result<(), Failure> {
+    let mut owners = BTreeMap::new();
+    for Deployment { name, config, .. } in deployments {
+        for path in &config.http_paths {
+            let route = path.strip_suffix("/*").unwrap_or(path).trim_matches('/');
+            if let Some(other) = owners.insert(route, name).filter(|other| *other != name) {
+                return Err(refused(format!(
+                    "functions `{other}` and `{name}` both have the path `/{route}`; remove it from one of them"
+                )));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn conflict(names: &str) -> Failure {

@@ -14,6 +14,8 @@ use crate::registry::worker_prefix;
 
 /// How long a version may take to be loaded.
 const LOAD_MAX: Duration = Duration::from_secs(20);
+/// Bytes of a refusal. It travels percent-encoded in a gRPC header, and clients accept 16 KiB of headers.
+const REFUSAL_BYTES_MAX: usize = 4 << 10;
 
 impl Deployer {
     /// Waits until calls of every node run what is live now.
@@ -70,13 +72,13 @@ impl Deployer {
         let prepared: Vec<Prepared> = prepared.collect();
         let here = self.prepare_here(&scope.env, &prepared).await;
         if !here.refusals.is_empty() {
-            return Err(refused(here.refusals.join("; ")));
+            return Err(refusal(&here.refusals));
         }
         let mut others = self.0.others.prepare(&scope.env, &prepared).await;
         others.refusals.sort();
         others.refusals.dedup();
         if !others.refusals.is_empty() {
-            return Err(refused(others.refusals.join("; ")));
+            return Err(refusal(&others.refusals));
         }
         let mut warnings = here.warnings;
         warnings.extend(others.warnings);
@@ -126,6 +128,15 @@ impl Deployer {
         }
         said
     }
+}
+
+fn refusal(reasons: &[String]) -> Failure {
+    let mut message = reasons.join("; ");
+    if message.len() > REFUSAL_BYTES_MAX {
+        message.truncate(message.floor_char_boundary(REFUSAL_BYTES_MAX));
+        message.push('…');
+    }
+    refused(message)
 }
 
 fn scope_of(env: &str) -> Scope {
