@@ -31,7 +31,7 @@ use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::output::{OutputArgs, Printed};
 
-pub(super) use entry::text as entry_text;
+pub(super) use entry::{plain as printable, text as entry_text};
 pub(super) use setup::RUNTIME_FOLDER;
 
 /// Examples of everything that one does with a function.
@@ -160,11 +160,13 @@ impl DeployArgs {
         let unpacked = tempfile::tempdir().map_err(|error| {
             CliError::failed(format!("cannot create a directory for zip files: {error}"))
         })?;
+        let target = target.resolve()?;
+        let (name, env) = (self.name.as_deref(), &target.env);
         let project = match self.all {
-            true => Project::find(Path::new("."))?,
-            false => Project::of_paths(&self.paths, self.name.as_deref(), unpacked.path())?,
+            true => Project::find(Path::new("."), env)?.only_functions()?,
+            false => Project::of_paths(&self.paths, name, unpacked.path(), env)?,
         };
-        let rows = roll_out(project, &target.resolve()?, self.how.into()).await?;
+        let rows = roll_out(project, &target, self.how.into()).await?;
         Ok(Printed::Rows(rows))
     }
 }

@@ -6,12 +6,13 @@
 //! names it. The files are rewritten from their parsed form, so that npm cannot interpret them differently from these
 //! checks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use yunbase_functions::package::needed_dependencies;
 
 use super::{lenient_json, npmrc};
 use crate::failure::CliError;
@@ -59,6 +60,8 @@ pub(super) struct Asked {
     /// What its `.npmrc` sets and npm does not get.
     pub(super) dropped: Vec<String>,
     pub(super) is_locked: bool,
+    /// The function's direct dependencies that npm installs.
+    pub(super) wanted: Vec<String>,
 }
 
 /// Where npm gets a package.
@@ -71,15 +74,20 @@ enum Source<'s> {
 }
 
 impl Asked {
-    /// Reads and checks it for the function in `folder`.
-    pub(super) fn of(folder: &Path) -> Result<Self, CliError> {
+    /// Reads and checks it for the function in `folder`, which already has the dependencies `included`.
+    pub(super) fn of(folder: &Path, included: &[String]) -> Result<Self, CliError> {
         let root = folder.canonicalize().map_err(|error| {
             CliError::failed(format!("cannot read {}: {error}", folder.display()))
         })?;
         let mut asked = Self::default();
         for name in LOCK_FILES {
-            if let Some(lock) = parsed(&root, name)? {
+            if let Some(mut lock) = parsed(&root, name)? {
                 check_lock(name, &lock)?;
+                forget_registries(&mut lock);
+                forget_identity(&mut lock);
+                if let Some(own) = lock.pointer_mut("/packages/") {
+                    forget_identity(own);
+                }
                 asked.is_locked = true;
                 asked.files.insert(name.to_owned(), text(&lock));
             }
@@ -98,8 +106,12 @@ impl Asked {
             if asked.files.contains_key(&file) {
                 continue;
             }
-            let manifest = parsed(&root, &file)?
+            let mut manifest = parsed(&root, &file)?
                 .ok_or_else(|| CliError::usage(format!("the function has no {file}")))?;
+            if package.is_empty() {
+                forget_identity(&mut manifest);
+                asked.wanted = keep_wanted(&mut manifest, included, asked.is_locked);
+            }
             for path in own_paths(&file, &package, &manifest)? {
                 match inside(&root, &path)? {
                     Some(found) if found.is_dir() => packages.push(path),
@@ -141,14 +153,22 @@ impl Asked {
         hasher.finalize().to_hex().to_string()
     }
 
-    /// Puts the files into a folder for npm to work in.
-    pub(super) fn write(&self, folder: &Path) -> io::Result<()> {
-        for (name, text) in &self.files {
+    /// Puts the files into a folder for npm to work in. Only `npm ci` gets `devDependencies`: `npm install` would look
+    /// them up although it does not install them.
+    pub(super) fn write(&self, folder: &Path, is_for_ci: bool) -> io::Result<()> {
+        for (name, content) in &self.files {
             let path = folder.join(name);
             if let Some(parent) = path.parent() {
                 fs::create_dir_all(parent)?;
             }
-            fs::write(path, text)?;
+            if is_for_ci || !path.ends_with(MANIFEST) {
+                fs::write(path, content)?;
+            } else {
+                fs::write(
+                    path,
+                    text(&reduced(serde_json::from_slice(content)?, false)),
+                )?;
+            }
         }
         Ok(())
     }
@@ -189,6 +209,57 @@ fn reduced(mut manifest: Value, is_locked: bool) -> Value {
         });
     }
     manifest
+}
+
+/// Removes what differs between functions with the same dependencies, so that they share one installation.
+fn forget_identity(own: &mut Value) {
+    if let Some(members) = own.as_object_mut() {
+        members.retain(|name, _| !matches!(name.as_str(), "name" | "version"));
+    }
+}
+
+/// Removes the dependencies that need no installation, and returns the others. A preloaded package of any version is
+/// such a dependency, unless a lock file says which version is meant.
+fn keep_wanted(manifest: &mut Value, included: &[String], is_locked: bool) -> Vec<String> {
+    let needed = needed_dependencies(manifest);
+    let dependencies = manifest.get_mut("dependencies");
+    let Some(dependencies) = dependencies.and_then(Value::as_object_mut) else {
+        return Vec::new();
+    };
+    dependencies.retain(|name, range| {
+        let is_any = matches!(range.as_str(), Some("latest" | "*" | ""));
+        !included.contains(name) && (is_locked || !is_any || needed.contains(name))
+    });
+    dependencies.keys().cloned().collect()
+}
+
+/// Removes the addresses in registries from a lock file: they name its author's mirror, which may be gone. npm then takes
+/// name and version from the user's registry, and still verifies `integrity`. An address that a package asks for stays.
+fn forget_registries(lock: &mut Value) {
+    let (mut asked, mut resolved) = (BTreeSet::new(), Vec::new());
+    let mut due = vec![&*lock];
+    while let Some(value) = due.pop() {
+        for (name, member) in value.as_object().into_iter().flatten() {
+            match member.as_str() {
+                Some(address) if name == "resolved" => resolved.push(address),
+                Some(other) => drop(asked.insert(other)),
+                None => due.push(member),
+            }
+        }
+    }
+    let is_in_registry = |address: &&str| {
+        let has_layout = address.contains("/-/") || address.contains("/download/");
+        address.starts_with("http") && has_layout && !asked.contains(address)
+    };
+    let stale = resolved.into_iter().filter(is_in_registry);
+    let stale: BTreeSet<String> = stale.map(str::to_owned).collect();
+    let mut due = vec![lock];
+    while let Some(value) = due.pop() {
+        if let Some(members) = value.as_object_mut() {
+            members.retain(|_, member| !member.as_str().is_some_and(|text| stale.contains(text)));
+            due.extend(members.values_mut());
+        }
+    }
 }
 
 /// The paths in the function from which a `package.json` wants packages. `file` names it, `package` is its folder.
@@ -370,7 +441,7 @@ mod tests {
     }
 
     fn refusal(files: &[(&str, Value)]) -> String {
-        Asked::of(folder(files).path()).unwrap_err().message
+        Asked::of(folder(files).path(), &[]).unwrap_err().message
     }
 
     #[test]
@@ -389,7 +460,7 @@ mod tests {
             ("lib/ours/index.js", json!(1)),
             ("index.js", json!(1)),
         ]);
-        let asked = Asked::of(function.path()).unwrap();
+        let asked = Asked::of(function.path(), &[]).unwrap();
         let names: Vec<&str> = asked.files.keys().map(String::as_str).collect();
         assert_eq!(
             names,
@@ -403,7 +474,10 @@ mod tests {
         assert_eq!(manifest.as_object().unwrap().len(), 1, "{manifest}");
         let before = asked.fingerprint();
         fs::write(function.path().join("index.js"), "2").unwrap();
-        assert_eq!(Asked::of(function.path()).unwrap().fingerprint(), before);
+        assert_eq!(
+            Asked::of(function.path(), &[]).unwrap().fingerprint(),
+            before
+        );
     }
 
     #[test]
@@ -472,14 +546,18 @@ mod tests {
             "node_modules/ours": {"resolved": "lib/ours", "link": true},
             "node_modules/d": {"resolved": git, "dev": true},
         }});
-        assert!(Asked::of(folder(&lock(good)).path()).unwrap().is_locked);
+        assert!(
+            Asked::of(folder(&lock(good)).path(), &[])
+                .unwrap()
+                .is_locked
+        );
     }
 
     #[test]
     fn links_do_not_lead_npm_out_of_the_function() {
         let function = folder(&[("package.json", json!({"dependencies": {"a": "file:a"}}))]);
         std::os::unix::fs::symlink("/etc", function.path().join("a")).unwrap();
-        let message = Asked::of(function.path()).unwrap_err().message;
+        let message = Asked::of(function.path(), &[]).unwrap_err().message;
         assert!(message.contains("`a` is a link"), "{message}");
     }
 }

@@ -1,49 +1,46 @@
-//! Installs `node_modules` for functions that declare dependencies but do not include them. npm runs in a folder that
-//! contains only the files that declare them. The result is cached by those files, so editing the code does not cause
-//! another installation.
+//! Completes a function with the dependencies that it declares and does not include. Its directory is never changed: the
+//! packages are added to a copy, after `ignore` has been applied to the function's own files.
 
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use tempfile::TempDir;
-use yunbase_functions::package::needed_dependencies;
+use yunbase_functions::package::{Ignored, needed_dependencies};
 
 use super::asked::Asked;
 use super::lenient_json;
-use super::npm::{NPM_TIMEOUT, install};
+use super::package_cache::{MODULES, provide};
 use super::project::LocalFunction;
 use crate::failure::CliError;
 
-const MODULES: &str = "node_modules";
+/// Where installed packages go inside a function's own `node_modules`. They find their dependencies there first, so
+/// neither set gets the other's versions.
+const ADDED: &str = ".yunbase/node_modules";
 
 /// Where a function's files are to be packed from.
 pub(super) enum Source {
-    /// Its own folder.
-    Own(PathBuf),
-    /// A copy with packages, deleted with this value.
+    /// Its own folder, and the patterns of what stays out.
+    Own(PathBuf, Vec<String>),
+    /// A copy with exactly the files to pack, deleted with this value.
     Copy(TempDir),
 }
 
 impl Source {
     pub(super) fn path(&self) -> &Path {
         match self {
-            Self::Own(path) => path,
+            Self::Own(path, _) => path,
             Self::Copy(folder) => folder.path(),
         }
     }
-}
 
-/// Where packages are kept between deploys: the user's cache folder.
-pub(super) fn cache() -> PathBuf {
-    let named = |name| {
-        std::env::var_os(name)
-            .filter(|value| !value.is_empty())
-            .map(PathBuf::from)
-    };
-    named("XDG_CACHE_HOME")
-        .or_else(|| Some(named("HOME")?.join(".cache")))
-        .unwrap_or_else(std::env::temp_dir)
-        .join("yunbase/node_modules")
+    pub(super) fn ignored(&self) -> Vec<String> {
+        match self {
+            Self::Own(_, patterns) => patterns.clone(),
+            // Overrides the copy's `.yunbaseignore`.
+            Self::Copy(_) => vec!["!*".to_owned()],
+        }
+    }
 }
 
 /// A function with what it needs; `npm` is the program that gets it.
@@ -52,97 +49,148 @@ pub(super) async fn complete(
     cache: &Path,
     npm: &str,
 ) -> Result<Source, CliError> {
-    let own = || Source::Own(function.folder.clone());
-    if !function.settings.installs || function.folder.join(MODULES).is_dir() {
+    let LocalFunction {
+        name,
+        folder,
+        settings,
+    } = function;
+    let own = || Source::Own(folder.clone(), settings.ignored.clone());
+    if !settings.installs {
         return Ok(own());
     }
-    let manifest = lenient_json::read(&function.folder.join("package.json"))?;
-    let missing = needed_dependencies(&manifest.unwrap_or_default());
-    if missing.is_empty() {
+    let ignored = Ignored::of_folder(folder, &settings.ignored);
+    let ignored = ignored.map_err(|error| CliError::usage(error.to_string()))?;
+    let manifest = lenient_json::read(&folder.join("package.json"))?;
+    let mut lacking = needed_dependencies(&manifest.unwrap_or_default());
+    let included = lacking.extract_if(.., |package| includes(folder, &ignored, package));
+    let included: Vec<String> = included.collect();
+    if lacking.is_empty() {
         return Ok(own());
     }
-    let failed = |error: io::Error| {
-        CliError::failed(format!("cannot copy function `{}`: {error}", function.name))
+    let completed = async {
+        let asked = Asked::of(folder, &included)?;
+        let failed = |error: io::Error| CliError::failed(format!("cannot copy it: {error}"));
+        let (copy, aside) = (tempfile::tempdir(), tempfile::tempdir());
+        let (copy, aside) = (copy.map_err(failed)?, aside.map_err(failed)?);
+        let installed = aside.path().join(MODULES);
+        provide(name, &asked, &installed, cache, npm).await?;
+        copy_folder(folder, copy.path(), Some((&ignored, ""))).map_err(failed)?;
+        add(&installed, &copy.path().join(MODULES), &lacking).map_err(failed)?;
+        Ok::<_, CliError>(Source::Copy(copy))
     };
-    let asked = Asked::of(&function.folder).map_err(|error| {
-        let message = format!("function `{}`: {error}", function.name);
-        CliError::new(error.exit, message)
-    })?;
-    let copy = tempfile::tempdir().map_err(failed)?;
-    copy_folder(&function.folder, copy.path(), false).map_err(failed)?;
-    let kept = cache.join(asked.fingerprint());
-    let modules = copy.path().join(MODULES);
-    if kept.is_dir() {
-        copy_folder(&kept, &modules, true).map_err(failed)?;
-        return Ok(Source::Copy(copy));
+    let has_modules = folder.join(MODULES).is_dir();
+    match completed.await {
+        // Bundled code does not need every package that it declares. Loading the function will tell.
+        Err(error) if has_modules && !ignored.matches(&manifest_path(&lacking[0]), false) => {
+            let lacking = lacking.join(", ");
+            eprintln!("warning: {name}: its node_modules is deployed without {lacking}: {error}");
+            Ok(own())
+        }
+        completed => completed,
     }
-    eprintln!("{}: installing {}", function.name, missing.join(", "));
-    if !asked.dropped.is_empty() {
-        eprintln!(
-            "note: {}/.npmrc: ignoring {}; put settings that you trust in your own ~/.npmrc",
-            function.name,
-            asked.dropped.join(", ")
-        );
+}
+
+fn manifest_path(package: &str) -> String {
+    format!("{MODULES}/{package}/package.json")
+}
+
+/// Whether a package is among the files of the function in `folder` that get packed.
+fn includes(folder: &Path, ignored: &Ignored, package: &str) -> bool {
+    let place = folder.join(MODULES).join(package).canonicalize();
+    let has_files =
+        |place: &Path| fs::read_dir(place).is_ok_and(|mut files| files.next().is_some());
+    let is_inside = |place: &Path| {
+        folder
+            .canonicalize()
+            .is_ok_and(|root| place.starts_with(root))
+    };
+    place.is_ok_and(|place| is_inside(&place) && has_files(&place))
+        && !ignored.matches(&manifest_path(package), false)
+}
+
+/// Moves `installed` to `modules`. If the function has packages there, they stay, and links lead to the others.
+fn add(installed: &Path, modules: &Path, lacking: &[String]) -> io::Result<()> {
+    real_folder(modules)?;
+    if fs::remove_dir(modules).is_ok() {
+        return fs::rename(installed, modules);
     }
-    let installing = tempfile::tempdir().map_err(failed)?;
-    asked.write(installing.path()).map_err(failed)?;
-    let is_locked = asked.is_locked;
-    install(
-        &function.name,
-        installing.path(),
-        is_locked,
-        npm,
-        NPM_TIMEOUT,
-    )
-    .await?;
-    let has_own = |package: &&String| installing.path().join(package).join(MODULES).is_dir();
-    if let Some(package) = asked.own_packages.iter().find(has_own) {
-        return Err(CliError::usage(format!(
-            "function `{}`: package `{package}` requires different dependency versions than the function; run `npm install` there manually",
-            function.name
-        )));
-    }
-    let installed = installing.path().join(MODULES);
-    // Without any where all packages are optional and none fits.
-    if installed.is_dir() {
-        copy_folder(&installed, &modules, true).map_err(failed)?;
-        if let Err(error) = keep(&installed, &kept) {
-            eprintln!(
-                "cannot cache the installed packages: {}: {error}",
-                kept.display()
-            );
+    let added = modules.join(ADDED);
+    remove(added.parent().unwrap_or(&added))?;
+    fs::create_dir_all(&added)?;
+    fs::rename(installed, &added)?;
+    let mut scopes = vec![String::new()];
+    while let Some(scope) = scopes.pop() {
+        real_folder(&modules.join(&scope))?;
+        for entry in fs::read_dir(added.join(&scope))? {
+            let entry = entry?;
+            let package = format!("{scope}{}", entry.file_name().to_string_lossy());
+            let place = modules.join(&package);
+            if package.starts_with('@') && scope.is_empty() {
+                scopes.push(format!("{package}/"));
+            } else if lacking.contains(&package) || !(package.starts_with('.') || place.exists()) {
+                let up = if scope.is_empty() { "" } else { "../" };
+                // A `file:` dependency is already a link, relative to the top of `node_modules`.
+                let target = fs::read_link(entry.path());
+                remove(&place)?;
+                symlink(
+                    target.unwrap_or_else(|_| format!("{up}{ADDED}/{package}").into()),
+                    place,
+                )?;
+            }
         }
     }
-    Ok(Source::Copy(copy))
+    Ok(())
 }
 
-/// Keeps packages for the next time, whole or not at all.
-fn keep(modules: &Path, kept: &Path) -> io::Result<()> {
-    let parent = kept.parent().unwrap_or(kept);
-    fs::create_dir_all(parent)?;
-    let partial = tempfile::tempdir_in(parent)?;
-    copy_folder(modules, partial.path(), true)?;
-    match fs::rename(partial.path(), kept) {
-        // Somebody else was faster.
-        Err(_) if kept.is_dir() => Ok(()),
-        renamed => renamed,
+/// Makes `path` a directory and not a link, through which writes could leave the copy.
+fn real_folder(path: &Path) -> io::Result<()> {
+    // Without a trailing slash, which would follow the link.
+    let path: PathBuf = path.components().collect();
+    if !path.symlink_metadata().is_ok_and(|facts| facts.is_dir()) {
+        remove(&path)?;
+    }
+    fs::create_dir_all(path)
+}
+
+fn remove(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(facts) if facts.is_dir() => fs::remove_dir_all(path),
+        Ok(_) => fs::remove_file(path),
+        Err(_) => Ok(()),
     }
 }
 
-/// Copies a folder. Packages are `linked` where the file system allows it: nobody writes to them.
-fn copy_folder(from: &Path, to: &Path, linked: bool) -> io::Result<()> {
+/// Copies a folder. A function's own files come with `filter`: its patterns, and the path of `from` in the function.
+/// Packages have none, and are hard links where the file system allows it: nobody writes to them.
+pub(super) fn copy_folder(
+    from: &Path,
+    to: &Path,
+    filter: Option<(&Ignored, &str)>,
+) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let (source, target) = (entry.path(), to.join(entry.file_name()));
         let kind = entry.file_type()?;
+        let above = filter.map_or("", |(_, above)| above);
+        let path = format!("{above}{}", entry.file_name().to_string_lossy());
+        if filter.is_some_and(|(ignored, _)| ignored.matches(&path, kind.is_dir())) {
+            continue;
+        }
         if kind.is_dir() {
-            if linked || entry.file_name() != ".git" {
-                copy_folder(&source, &target, linked)?;
-            }
+            let path = format!("{path}/");
+            copy_folder(
+                &source,
+                &target,
+                filter.map(|(ignored, _)| (ignored, &*path)),
+            )?;
         } else if kind.is_symlink() {
-            std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
-        } else if !linked || fs::hard_link(&source, &target).is_err() {
+            symlink(fs::read_link(&source)?, &target)?;
+        } else if !kind.is_file() {
+            return Err(io::Error::other(format!(
+                "{path} is not a file, folder or symbolic link"
+            )));
+        } else if filter.is_some() || fs::hard_link(&source, &target).is_err() {
             fs::copy(&source, &target)?;
         }
     }
@@ -155,6 +203,7 @@ mod tests {
 
     use serde_json::{Value, json};
 
+    use super::super::npm::install;
     use super::super::settings::Settings;
     use super::*;
 
@@ -269,11 +318,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let slow = npm(folder.path(), "exec sleep 60");
         let short = Duration::from_millis(50);
-        let ended = install("pay", folder.path(), true, &slow, short).await;
+        let mut asked = Asked::default();
+        asked.is_locked = true;
+        let ended = install("pay", &asked, folder.path(), &slow, short).await;
         let message = ended.unwrap_err().message;
-        assert!(
-            message.contains("`npm ci` for function `pay` timed out after"),
-            "{message}"
-        );
+        assert!(message.contains("`npm ci` timed out after"), "{message}");
     }
 }

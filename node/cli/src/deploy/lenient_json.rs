@@ -1,112 +1,45 @@
-//! Parses the JSON of project files, which may contain comments, trailing commas and a byte order mark.
+//! Reads the JSON files of a project. Those of the vendor's tools may contain comments, trailing commas and a byte order mark.
 
 use std::io::ErrorKind;
 use std::path::Path;
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
+use yunbase_base::lenient_json::parse;
 
 use crate::failure::CliError;
 
 /// Reads a file; `None` when there is none.
 pub(super) fn read(path: &Path) -> Result<Option<Value>, CliError> {
-    let text = match std::fs::read_to_string(path) {
-        Ok(text) => text,
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+    let parsed = |text: String| parse(&text).map_err(|error| not_json(path, &error));
+    text(path)?.map(parsed).transpose()
+}
+
+/// Likewise for a file of plain JSON in a fixed form. An error names the member that is wrong.
+pub(super) fn read_as<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, CliError> {
+    let Some(text) = text(path)? else {
+        return Ok(None);
+    };
+    let text = text.trim_start_matches('\u{feff}');
+    serde_json::from_str::<Value>(text).map_err(|error| not_json(path, &error))?;
+    let read = serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(text));
+    read.map(Some).map_err(|error| {
+        let (file, member) = (path.display(), error.path());
+        CliError::usage(format!("{file}, `{member}`: {}", error.inner()))
+    })
+}
+
+fn text(path: &Path) -> Result<Option<String>, CliError> {
+    match std::fs::read_to_string(path) {
+        Ok(text) => Ok(Some(text)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => {
             let message = format!("cannot read {}: {error}", path.display());
-            return Err(CliError::failed(message));
+            Err(CliError::failed(message))
         }
-    };
-    let value = parse(&text);
-    value
-        .map(Some)
-        .map_err(|error| CliError::usage(format!("{} is not valid JSON: {error}", path.display())))
+    }
 }
 
-/// An empty text is an empty object: editors leave such files behind.
-fn parse(text: &str) -> serde_json::Result<Value> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let strict = strict(text);
-    if strict.iter().all(u8::is_ascii_whitespace) {
-        return Ok(Value::Object(serde_json::Map::new()));
-    }
-    serde_json::from_slice(&strict)
-}
-
-/// What JSON does not have becomes spaces, so that errors name the right line and column.
-fn strict(text: &str) -> Vec<u8> {
-    let mut out = Vec::with_capacity(text.len());
-    // Where the last comma stands, while only blanks have followed it.
-    let mut comma = None;
-    let mut rest = text.as_bytes();
-    while let Some(&byte) = rest.first() {
-        let length = match rest {
-            [b'"', ..] => string_length(rest),
-            [b'/', b'/', ..] => rest
-                .iter()
-                .position(|byte| *byte == b'\n')
-                .unwrap_or(rest.len()),
-            [b'/', b'*', ..] => {
-                let end = rest.windows(2).skip(2).position(|pair| pair == b"*/");
-                end.map_or(rest.len(), |end| end + 4)
-            }
-            _ => 1,
-        };
-        let (piece, after) = rest.split_at(length);
-        rest = after;
-        if byte == b'/' && length > 1 {
-            let blank = |byte: &u8| if *byte == b'\n' { b'\n' } else { b' ' };
-            out.extend(piece.iter().map(blank));
-            continue;
-        }
-        if matches!(byte, b'}' | b']')
-            && let Some(comma) = comma
-            && let Some(comma) = out.get_mut(comma)
-        {
-            *comma = b' ';
-        }
-        if !byte.is_ascii_whitespace() {
-            comma = (byte == b',').then_some(out.len());
-        }
-        out.extend_from_slice(piece);
-    }
-    out
-}
-
-/// Bytes of the string that `text` begins with, quotes included.
-fn string_length(text: &[u8]) -> usize {
-    let mut escaped = false;
-    for (at, byte) in text.iter().enumerate().skip(1) {
-        match byte {
-            b'"' if !escaped => return at + 1,
-            b'\\' => escaped = !escaped,
-            _ => escaped = false,
-        }
-    }
-    text.len()
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn files_are_read_as_people_write_them() {
-        let text = "\u{feff}{\n  // the folder\n  \"root\": \"a//b/*c*/\", /* old:\n  \"x\": 1, */\n  \"list\": [1, 2, ],\n  \"quote\": \"\\\"}, \\\\\",\n}\n// end";
-        let expected = json!({"root": "a//b/*c*/", "list": [1, 2], "quote": "\"}, \\"});
-        assert_eq!(parse(text).unwrap(), expected);
-        assert_eq!(parse(" \n// nothing\n").unwrap(), json!({}));
-        assert_eq!(parse("[1 /**/ , /* , */]").unwrap(), json!([1]));
-    }
-
-    #[test]
-    fn what_is_no_json_is_refused_where_it_is_wrong() {
-        let error = parse("{\n  /* a\n */ \"a\": oops\n}").unwrap_err();
-        assert_eq!(error.line(), 3);
-        for wrong in ["[1,,]", "{\"a\": \"open", "/", "{\"a\" 1}", "{} {}"] {
-            assert!(parse(wrong).is_err(), "{wrong}");
-        }
-    }
+fn not_json(path: &Path, error: &serde_json::Error) -> CliError {
+    CliError::usage(format!("{} is not valid JSON: {error}", path.display()))
 }

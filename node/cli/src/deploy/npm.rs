@@ -1,11 +1,12 @@
 //! Runs npm without scripts, without git, and without the environment variables intended for other programs.
 
 use std::ffi::OsString;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use super::asked::Asked;
 use crate::failure::CliError;
 
 /// Longest that npm may take: a slow line and many packages.
@@ -55,46 +56,99 @@ fn environment() -> impl Iterator<Item = (OsString, OsString)> {
     })
 }
 
-/// Has the program `npm` install what the files in `folder` ask for, for a function of this name.
+/// Error codes of npm, and what to do about them.
+const REMEDIES: [(&str, &str); 3] = [
+    (
+        "code E404",
+        "correct the dependency in package.json, or name the registry that has it in .npmrc",
+    ),
+    (
+        "code ETARGET",
+        "the registry does not have that version; correct it in package.json, or delete package-lock.json",
+    ),
+    (
+        "code EINTEGRITY",
+        "the registry's package differs from the one in package-lock.json; if you trust the registry, delete that file",
+    ),
+];
+
+/// What chose the installed versions.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Resolved {
+    ByLockFile,
+    ByRanges,
+}
+
+/// Has the program `npm` install what is `asked` into the empty `folder`. The vendor runs `npm install` of npm 6, which
+/// accepts stale lock files and conflicting peer dependencies, so neither is an error here.
 pub(super) async fn install(
     function: &str,
+    asked: &Asked,
     folder: &Path,
-    is_locked: bool,
     npm: &str,
     timeout: Duration,
-) -> Result<(), CliError> {
-    let verb = if is_locked { "ci" } else { "install" };
-    let running = tokio::process::Command::new(npm)
-        .arg(verb)
-        .args(FLAGS)
-        // Without it npm looks in the folders above for a project that this one may belong to.
-        .arg("--prefix")
-        .arg(folder)
-        .env_clear()
-        .envs(environment())
-        .current_dir(folder)
-        .stdin(Stdio::null())
-        .kill_on_drop(true)
-        .output();
-    let ended = tokio::time::timeout(timeout, running).await.map_err(|_| {
-        CliError::failed(format!(
-            "`npm {verb}` for function `{function}` timed out after {} s",
-            timeout.as_secs()
-        ))
-    })?;
-    let output = ended.map_err(|error| match error.kind() {
-        ErrorKind::NotFound => CliError::failed(format!(
-            "function `{function}` has dependencies, but npm is not installed; install Node.js, or include node_modules with the function"
-        )),
-        _ => CliError::failed(format!("cannot start npm: {error}")),
-    })?;
-    if output.status.success() {
-        return Ok(());
+) -> Result<Resolved, CliError> {
+    let (mut is_exact, mut ignores_peers) = (asked.is_locked, false);
+    loop {
+        let written = asked.write(folder, is_exact);
+        written.map_err(|error| CliError::failed(format!("cannot prepare npm: {error}")))?;
+        let verb = if is_exact { "ci" } else { "install" };
+        let running = tokio::process::Command::new(npm)
+            .arg(verb)
+            .args(FLAGS)
+            .args(ignores_peers.then_some("--legacy-peer-deps"))
+            // Without it npm looks in the folders above for a project that this one may belong to.
+            .arg("--prefix")
+            .arg(folder)
+            .env_clear()
+            .envs(environment())
+            .current_dir(folder)
+            .stdin(Stdio::null())
+            .kill_on_drop(true)
+            .output();
+        let ended = tokio::time::timeout(timeout, running).await.map_err(|_| {
+            let seconds = timeout.as_secs();
+            CliError::failed(format!("`npm {verb}` timed out after {seconds} s"))
+        })?;
+        let output = ended.map_err(|error| not_started(&error))?;
+        if output.status.success() {
+            return Ok(if is_exact {
+                Resolved::ByLockFile
+            } else {
+                Resolved::ByRanges
+            });
+        }
+        let said = [output.stdout, output.stderr].concat();
+        let said = String::from_utf8_lossy(&said);
+        // `npm ci` also resolves devDependencies, which are of no use to a function and may be gone from the registry.
+        let is_stale = ["code EUSAGE", "in sync", "code E404", "code ETARGET"];
+        if is_exact && is_stale.iter().any(|sign| said.contains(sign)) {
+            eprintln!(
+                "note: {function}: `npm ci` cannot use the lock file, so `npm install` is used; run it there to update the file"
+            );
+            is_exact = false;
+        } else if !ignores_peers && said.contains("code ERESOLVE") {
+            eprintln!("note: {function}: ignoring peer dependencies, because they conflict");
+            ignores_peers = true;
+        } else {
+            let remedy = REMEDIES.iter().find(|(code, _)| said.contains(code));
+            let remedy = remedy.map_or(
+                "check package.json and your npm registry, or include node_modules with the function",
+                |(_, remedy)| remedy,
+            );
+            let lines = said.lines().filter(|line| !line.starts_with("npm warn"));
+            let said = lines.collect::<Vec<_>>().join("\n");
+            return Err(CliError::failed(format!(
+                "`npm {verb}` failed:\n{}\nhint: {remedy}",
+                said.trim_end()
+            )));
+        }
     }
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said);
-    Err(CliError::failed(format!(
-        "`npm {verb}` for function `{function}` failed:\n{}",
-        said.trim_end()
-    )))
+}
+
+fn not_started(error: &io::Error) -> CliError {
+    CliError::failed(match error.kind() {
+        ErrorKind::NotFound => "it has dependencies, but npm is not installed; install Node.js, or include node_modules with the function".to_owned(),
+        _ => format!("cannot start npm: {error}"),
+    })
 }

@@ -19,6 +19,7 @@ const WAITING: &str = ".yunbase/packages";
 pub(super) struct Package {
     pub(super) summary: Summary,
     file: NamedTempFile,
+    archive_bytes: u64,
 }
 
 /// A package in the cluster.
@@ -26,36 +27,38 @@ pub(super) struct Package {
 pub(super) struct Sent {
     pub(super) path: String,
     pub(super) version: String,
-    pub(super) sent_bytes: u64,
 }
 
 impl Package {
-    /// Packs what `source` holds, but for what the patterns `ignored` match.
-    pub(super) async fn of(
-        name: &str,
-        source: Source,
-        ignored: Vec<String>,
-    ) -> Result<Self, CliError> {
-        let failed =
-            |error: String| CliError::failed(format!("cannot package function `{name}`: {error}"));
-        let packing = tokio::task::spawn_blocking(move || packed(&source, &ignored));
+    /// Packs what `source` holds.
+    pub(super) async fn of(source: Source) -> Result<Self, CliError> {
+        let failed = |error: String| CliError::failed(format!("cannot package it: {error}"));
+        let packing = tokio::task::spawn_blocking(move || packed(&source));
         packing
             .await
             .map_err(|error| failed(error.to_string()))?
             .map_err(failed)
     }
 
-    /// Puts it into the cluster.
-    pub(super) async fn send(&self, storage: &Storage) -> Result<Sent, CliError> {
-        let path = format!("{WAITING}/{}.tar", self.summary.digest);
+    /// Puts it into the cluster. A deploy consumes the file, so functions with the same content each need their own.
+    pub(super) async fn send(&self, function: &str, storage: &Storage) -> Result<Sent, CliError> {
+        let Summary {
+            digest,
+            files,
+            bytes,
+        } = &self.summary;
+        let path = format!("{WAITING}/{function}/{digest}.tar");
         let file = tokio::fs::File::open(self.file.path()).await;
         let file =
             file.map_err(|error| CliError::failed(format!("cannot reread the package: {error}")))?;
         let stored = storage.put_file(path.as_str(), file).await?;
+        eprintln!(
+            "{function}: {files} files with {bytes} bytes; uploaded {} of the archive's {} bytes",
+            stored.sent_bytes, self.archive_bytes
+        );
         Ok(Sent {
             path,
             version: stored.file.version,
-            sent_bytes: stored.sent_bytes,
         })
     }
 }
@@ -81,16 +84,28 @@ pub(super) fn check_main(function: &LocalFunction) -> Result<(), CliError> {
             None => return Ok(()),
         },
     };
-    check_function(&function.folder, module)
-        .map_err(|error| CliError::usage(format!("function `{}`: {error}", function.name)))
+    check_function(&function.folder, module).map_err(|error| CliError::usage(error.to_string()))
 }
 
-fn packed(source: &Source, ignored: &[String]) -> Result<Package, String> {
+fn packed(source: &Source) -> Result<Package, String> {
     let mut file = NamedTempFile::new().map_err(|error| error.to_string())?;
     let mut out = BufWriter::new(file.as_file_mut());
-    let summary = pack(source.path(), ignored, &PackageLimits::default(), &mut out);
+    let summary = pack(
+        source.path(),
+        &source.ignored(),
+        &PackageLimits::default(),
+        &mut out,
+    );
     let summary = summary.map_err(|error| error.to_string())?;
     out.flush().map_err(|error| error.to_string())?;
     drop(out);
-    Ok(Package { summary, file })
+    let facts = file
+        .as_file()
+        .metadata()
+        .map_err(|error| error.to_string())?;
+    Ok(Package {
+        summary,
+        file,
+        archive_bytes: facts.len(),
+    })
 }

@@ -1,32 +1,20 @@
 //! Finds the cloud functions of a project. Each subfolder of its functions folder is a function of the same name.
 
-use std::collections::BTreeMap;
-use std::io::ErrorKind;
+mod files;
+
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
-
-use super::lenient_json::read;
-use super::placeholders::Placeholders;
-use super::settings::{Members, Settings};
+use self::files::Files;
+use super::broken::Broken;
+use super::project_file::{PROJECT_FILE, ProjectFile};
+use super::settings::Settings;
 use super::zipped::{check_name, is_zip, unpack_zip};
 use crate::exit::Exit;
 use crate::failure::CliError;
 
-const WECHAT_FILE: &str = "project.config.json";
-const CLOUDBASE_FILE: &str = "cloudbaserc.json";
-/// Settings of one function, beside its code.
-const FUNCTION_FILE: &str = "config.json";
+pub(super) const WECHAT_FILE: &str = "project.config.json";
 /// Where functions are when the project's files do not say it.
 const USUAL_FOLDERS: [&str; 2] = ["cloudfunctions", "functions"];
-/// A folder with one of these is a function.
-const SIGNS: [&str; 5] = [
-    "index.js",
-    "index.mjs",
-    "index.cjs",
-    "package.json",
-    FUNCTION_FILE,
-];
 
 /// A function as a project has it.
 #[derive(Debug, Clone, PartialEq)]
@@ -47,51 +35,39 @@ pub(crate) struct Project {
     /// The folder that holds the functions.
     pub(super) root: PathBuf,
     pub(super) functions: Vec<LocalFunction>,
+    /// Functions whose name or settings are invalid.
+    pub(super) broken: Vec<Broken>,
+    /// The project file, if this deploy applies it.
+    pub(super) file: Option<ProjectFile>,
     /// What its files ask for and does not come about.
     pub(super) notes: Vec<String>,
 }
 
 impl Project {
-    /// The functions of a project; `folder` may also be the one that holds the functions.
-    pub(crate) fn find(folder: &Path) -> Result<Self, CliError> {
+    /// The project in `folder`, which may also be the one that holds the functions, for the environment `env`.
+    pub(crate) fn find(folder: &Path, env: &str) -> Result<Self, CliError> {
+        Files::find(&existing(folder)?, env)?.whole_project()
+    }
+
+    /// Likewise, with the project file of any project that `folder` lies in.
+    pub(crate) fn find_within(folder: &Path, env: &str) -> Result<Self, CliError> {
         let folder = existing(folder)?;
-        let files = match Files::of(&folder)? {
-            Some(files) => files,
-            // A functions folder has its settings above it.
-            None => {
-                let above = folder.parent().map(Files::of).transpose()?.flatten();
-                let above = above.filter(|files| files.root == folder);
-                above.unwrap_or_else(|| Files::none(&usual_root(&folder)))
-            }
-        };
-        let mut places = Vec::new();
-        let failed = |error: std::io::Error| {
-            let exit = match error.kind() {
-                ErrorKind::NotFound => Exit::NotFound,
-                _ => Exit::Failed,
-            };
-            let message = format!("cannot list {}: {error}", files.root.display());
-            CliError::new(exit, message)
-        };
-        for entry in std::fs::read_dir(&files.root).map_err(failed)? {
-            let path = entry.map_err(failed)?.path();
-            if let Some(name) = name_of(&path)
-                && !is_hidden(&name)
-                && SIGNS.iter().any(|sign| path.join(sign).is_file())
-            {
-                places.push((name, path));
-            }
+        let mut files = Files::find(&folder, env)?;
+        if let (None, Some(above)) = (&files.file, project_above(&folder)) {
+            files.file = ProjectFile::read(above)?;
         }
-        places.sort();
-        let project = files.project(places)?;
-        if project.functions.is_empty() {
-            let message = format!(
-                "no functions found in {}; create one with `yunbase fn new hello --dir {0}`",
-                project.root.display()
-            );
-            return Err(CliError::new(Exit::NotFound, message));
-        }
-        Ok(project)
+        files.whole_project()
+    }
+
+    /// The folder that holds the functions and the project file, even if the files in them are invalid at the moment.
+    pub(crate) fn sources(folder: &Path, env: &str) -> (PathBuf, Option<PathBuf>) {
+        let folder = existing(folder).unwrap_or_else(|_| folder.to_owned());
+        let root = Files::vendor(&folder, env).ok().flatten();
+        let file = project_above(&folder).map(|above| above.join(PROJECT_FILE));
+        (
+            root.map_or_else(|| usual_root(&folder), |files| files.root),
+            file,
+        )
     }
 
     /// Functions by their folders or zip files, with the settings of the project that they belong to. `name` is for a single one;
@@ -100,6 +76,7 @@ impl Project {
         paths: &[PathBuf],
         name: Option<&str>,
         unpacked: &Path,
+        env: &str,
     ) -> Result<Self, CliError> {
         if name.is_some() && paths.len() > 1 {
             return Err(CliError::usage(
@@ -157,36 +134,53 @@ impl Project {
             places.push((name, folder));
         }
         let root = root.ok_or_else(|| CliError::usage("specify a function directory"))?;
-        for folder in [Some(root.as_path()), root.parent()].into_iter().flatten() {
-            if let Some(files) = Files::of(folder)?.filter(|files| files.root == root) {
-                return files.project(places);
-            }
-        }
-        Files::none(&root).project(places)
+        let files = Files::around(&root, env)?.unwrap_or_else(|| Files::none(&root));
+        files.project(places).only_functions()
     }
 
-    /// Only functions of these names; all when there are none.
+    /// Leaves out the aliases, collections and rules of the project file.
+    pub(crate) fn only_functions(mut self) -> Result<Self, CliError> {
+        self.file = None;
+        self.require_content()
+    }
+
+    fn require_content(self) -> Result<Self, CliError> {
+        if self.functions.is_empty() && self.broken.is_empty() && self.file.is_none() {
+            let message = format!(
+                "no functions found in {}; create one with `yunbase fn new hello --dir {0}`",
+                self.root.display()
+            );
+            return Err(CliError::new(Exit::NotFound, message));
+        }
+        Ok(self)
+    }
+
+    /// Only the functions of these names; the whole project when there are none.
     pub(crate) fn only(mut self, names: &[String]) -> Result<Self, CliError> {
         if let Some(missing) = names.iter().find(|name| !self.has(name)) {
             let message = format!("function `{missing}` not found in {}", self.root.display());
             return Err(CliError::new(Exit::NotFound, message));
         }
-        if !names.is_empty() {
-            self.functions
-                .retain(|function| names.contains(&function.name));
+        if names.is_empty() {
+            return Ok(self);
         }
-        Ok(self)
+        self.functions.retain(|one| names.contains(&one.name));
+        self.broken.retain(|one| names.contains(&one.name));
+        self.only_functions()
     }
 
     /// Whether it has a function of this name.
     pub(crate) fn has(&self, name: &str) -> bool {
-        self.functions.iter().any(|function| function.name == name)
+        self.functions.iter().any(|one| one.name == name)
+            || self.broken.iter().any(|one| one.name == name)
     }
+}
 
-    /// The folder that holds the functions.
-    pub(crate) fn root(&self) -> &Path {
-        &self.root
-    }
+/// The nearest folder with a project file, beginning with `folder`.
+fn project_above(folder: &Path) -> Option<&Path> {
+    folder
+        .ancestors()
+        .find(|above| above.join(PROJECT_FILE).is_file())
 }
 
 fn existing(folder: &Path) -> Result<PathBuf, CliError> {
@@ -197,10 +191,6 @@ fn existing(folder: &Path) -> Result<PathBuf, CliError> {
             format!("directory {} does not exist", folder.display()),
         )
     })
-}
-
-fn is_hidden(name: &str) -> bool {
-    name.starts_with('.') || name == "node_modules"
 }
 
 fn name_of(path: &Path) -> Option<String> {
@@ -216,7 +206,7 @@ fn usual_root(folder: &Path) -> PathBuf {
 
 /// Where a new function of the project in `folder` belongs.
 pub(crate) fn root_for_new(folder: &Path) -> Result<PathBuf, CliError> {
-    let root = match Files::of(folder)? {
+    let root = match Files::vendor(folder, "")? {
         Some(files) => files.root,
         None => usual_root(folder),
     };
@@ -225,223 +215,5 @@ pub(crate) fn root_for_new(folder: &Path) -> Result<PathBuf, CliError> {
     Ok(if is_named { root } else { folder.join(usual) })
 }
 
-/// What the files of a project say.
-struct Files {
-    folder: PathBuf,
-    root: PathBuf,
-    /// Members of each function in `cloudbaserc.json`.
-    settings: BTreeMap<String, Value>,
-}
-
-impl Files {
-    /// No files: the functions are in `root`.
-    fn none(root: &Path) -> Self {
-        Self {
-            folder: root.to_owned(),
-            root: root.to_owned(),
-            settings: BTreeMap::new(),
-        }
-    }
-
-    /// Reads those of `folder`; `None` when it has none.
-    fn of(folder: &Path) -> Result<Option<Self>, CliError> {
-        let wechat = read(&folder.join(WECHAT_FILE))?;
-        let cloudbase = read(&folder.join(CLOUDBASE_FILE))?;
-        if wechat.is_none() && cloudbase.is_none() {
-            return Ok(None);
-        }
-        let mut root = None;
-        if let Some(wechat) = &wechat {
-            root = Members::of(wechat, WECHAT_FILE)?.text("cloudfunctionRoot")?;
-        }
-        let mut settings = BTreeMap::new();
-        if let Some(cloudbase) = &cloudbase {
-            let placeholders = Placeholders::of(folder);
-            let members = Members::of(cloudbase, CLOUDBASE_FILE)?;
-            if let Some(named) = members.get("functionRoot") {
-                let mut named = named.clone();
-                placeholders.fill(&mut named)?;
-                root = named.as_str().map(str::to_owned);
-            }
-            for function in members.list("functions")?.unwrap_or_default() {
-                let mut function = function.clone();
-                placeholders.fill(&mut function)?;
-                let name =
-                    Members::of(&function, "cloudbaserc.json, `functions`")?.required("name")?;
-                settings.insert(name, function);
-            }
-        }
-        let root = match root.filter(|root| !root.is_empty()) {
-            // It may not be there yet.
-            Some(root) => {
-                let root = folder.join(root);
-                root.canonicalize().unwrap_or(root)
-            }
-            None => usual_root(folder),
-        };
-        Ok(Some(Self {
-            folder: folder.to_owned(),
-            root,
-            settings,
-        }))
-    }
-
-    fn project(mut self, places: Vec<Place>) -> Result<Project, CliError> {
-        let mut notes = Vec::new();
-        let mut functions = Vec::new();
-        for (name, folder) in places {
-            let mut settings = Settings::default();
-            if let Some(own) = read(&folder.join(FUNCTION_FILE))? {
-                settings.add(&own, &format!("{name}/{FUNCTION_FILE}"), &mut notes)?;
-            }
-            if let Some(given) = self.settings.remove(&name) {
-                let place = format!("{CLOUDBASE_FILE}, `{name}`");
-                settings.add(&given, &place, &mut notes)?;
-            }
-            functions.push(LocalFunction {
-                name,
-                folder,
-                settings,
-            });
-        }
-        let lost = self
-            .settings
-            .keys()
-            .filter(|name| !self.root.join(name).is_dir());
-        notes.extend(lost.map(|name| {
-            format!(
-                "{CLOUDBASE_FILE}: `{name}` has no directory in {}",
-                self.root.display()
-            )
-        }));
-        Ok(Project {
-            folder: self.folder,
-            root: self.root,
-            functions,
-            notes,
-        })
-    }
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn write(folder: &Path, files: &[(&str, &str)]) {
-        for (name, text) in files {
-            let path = folder.join(name);
-            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-            std::fs::write(path, text).unwrap();
-        }
-    }
-
-    fn names(project: &Project) -> Vec<&str> {
-        project
-            .functions
-            .iter()
-            .map(|function| function.name.as_str())
-            .collect()
-    }
-
-    #[test]
-    fn a_wechat_project_is_taken_as_it_is() {
-        let folder = tempfile::tempdir().unwrap();
-        write(
-            folder.path(),
-            &[
-                (
-                    "project.config.json",
-                    "\u{feff}{\"cloudfunctionRoot\": \"cloud/\", /* mine */ \"appid\": \"wx1\",}",
-                ),
-                ("cloud/login/index.js", ""),
-                (
-                    "cloud/login/config.json",
-                    "{\"permissions\": {\"openapi\": []}}",
-                ),
-                ("cloud/pay/package.json", "{}"),
-                ("cloud/node_modules/index.js", ""),
-                ("cloud/notes/readme.md", ""),
-            ],
-        );
-        let project = Project::find(folder.path()).unwrap();
-        assert_eq!(names(&project), ["login", "pay"]);
-        // The functions folder, and single functions, lead to the same project.
-        let within = Project::find(&folder.path().join("cloud")).unwrap();
-        assert_eq!(
-            (names(&within), &within.folder),
-            (vec!["login", "pay"], &project.folder)
-        );
-        let one = Project::of_paths(
-            &[folder.path().join("cloud/pay")],
-            None,
-            Path::new("/absent"),
-        );
-        let one = one.unwrap();
-        assert_eq!((names(&one), &one.folder), (vec!["pay"], &project.folder));
-        assert_eq!(names(&project.only(&["pay".into()]).unwrap()), ["pay"]);
-    }
-
-    #[test]
-    fn cloudbase_settings_reach_their_functions() {
-        let folder = tempfile::tempdir().unwrap();
-        write(
-            folder.path(),
-            &[
-                (
-                    "cloudbaserc.json",
-                    r#"{"envId": "{{env.YB_T_ABSENT}}", "functionRoot": "./fns",
-                "functions": [{"name": "a", "timeout": 9, "envVariables": {"K": "{{env.YB_T_KEY}}"}}, {"name": "gone"}]}"#,
-                ),
-                (".env", "YB_T_KEY=v"),
-                ("fns/a/index.js", ""),
-                ("fns/b/index.js", ""),
-            ],
-        );
-        let project = Project::find(folder.path()).unwrap();
-        assert_eq!(names(&project), ["a", "b"]);
-        let settings = &project.functions[0].settings;
-        assert_eq!(
-            (settings.config.timeout_s, settings.variables["K"].as_str()),
-            (9, "v")
-        );
-        assert!(
-            project.notes.len() == 1 && project.notes[0].contains("`gone`"),
-            "{:?}",
-            project.notes
-        );
-    }
-
-    #[test]
-    fn new_functions_go_where_the_project_keeps_them() {
-        let folder = tempfile::tempdir().unwrap();
-        let root = |folder: &Path| root_for_new(folder).unwrap();
-        assert_eq!(root(folder.path()), folder.path().join("cloudfunctions"));
-        write(folder.path(), &[("cloudfunctions/a/index.js", "")]);
-        assert_eq!(names(&Project::find(folder.path()).unwrap()), ["a"]);
-        let text = r#"{"cloudfunctionRoot": "cloud"}"#;
-        write(folder.path(), &[("project.config.json", text)]);
-        assert_eq!(root(folder.path()), folder.path().join("cloud"));
-    }
-
-    #[test]
-    fn what_is_not_there_is_said() {
-        let folder = tempfile::tempdir().unwrap();
-        let exit = |result: Result<Project, CliError>| result.unwrap_err().exit;
-        assert_eq!(exit(Project::find(folder.path())), Exit::NotFound);
-        assert_eq!(
-            exit(Project::find(&folder.path().join("absent"))),
-            Exit::NotFound
-        );
-        write(folder.path(), &[("a/index.js", "")]);
-        let project = Project::find(folder.path()).unwrap();
-        assert_eq!(exit(project.only(&["b".into()])), Exit::NotFound);
-        write(
-            folder.path(),
-            &[(
-                "project.config.json",
-                r#"{"cloudfunctionRoot": "missing/"}"#,
-            )],
-        );
-        assert_eq!(exit(Project::find(folder.path())), Exit::NotFound);
-    }
-}
+mod tests;

@@ -1,21 +1,31 @@
-//! Executes a deployment: packs and uploads the changed functions, then activates them atomically with one request.
+//! Executes a deployment: packs and uploads the changed functions, applies the project file, then activates the functions
+//! atomically. Everything is checked before anything is changed.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde_json::{Value, json};
-use yunbase_client::ErrorKind;
-use yunbase_client::functions::{DeployedFunction, FunctionInfo, Functions};
-use yunbase_client::storage::Storage;
+use yunbase_base::functions::limits::DEPLOYED_MAX;
+use yunbase_client::Client;
+use yunbase_client::functions::{DeployedFunction, FunctionInfo};
 
-use super::dependencies::{cache, complete};
+use super::activation::{Activation, Due};
+use super::broken::{self, Broken};
+use super::dependencies::complete;
 use super::deployed::{Deployed, conflict};
 use super::package::{Package, Sent, check_main};
+use super::package_cache::cache;
 use super::plan::Change;
 use super::project::{LocalFunction, Project};
+use super::schema::Schema;
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::CliError;
+use crate::functions::printable;
 use crate::moment::shown;
+
+/// Time that a request gets for each function of a large project: a node unpacks and loads them one after another.
+const TIME_PER_FUNCTION: Duration = Duration::from_secs(15);
 
 /// How to deploy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -24,18 +34,32 @@ pub(crate) struct How {
     pub(crate) dry_run: bool,
     /// Also over versions of others.
     pub(crate) force: bool,
+    /// Leave out the functions that cannot be deployed.
+    pub(crate) skip_broken: bool,
 }
 
 /// What is to be done with one function.
 struct Step {
-    function: LocalFunction,
-    package: Package,
+    name: String,
     change: Change,
-    /// Number of the live version; 0 = none.
-    base: u64,
 }
 
-/// Deploys a project; answers with a row for each function, also for those that are left alone.
+/// One deploy.
+struct Rollout<'a> {
+    environment: &'a Environment,
+    client: Client,
+    how: How,
+    /// `None` without a project file.
+    schema: Option<Schema>,
+    live: BTreeMap<String, FunctionInfo>,
+    steps: Vec<Step>,
+    activation: Activation,
+    /// Uploaded packages that no version has taken over, by function.
+    sent: BTreeMap<String, Sent>,
+}
+
+/// Deploys a project; answers with a row for each function, also for those that are left alone. With a project file there
+/// is also one for each collection, index, rule and alias.
 pub(crate) async fn roll_out(
     project: Project,
     environment: &Environment,
@@ -43,217 +67,227 @@ pub(crate) async fn roll_out(
 ) -> Result<Vec<Value>, CliError> {
     environment.cluster.require_credentials()?;
     let client = environment.builder().connect_lazily()?;
-    let (functions, storage) = (client.functions(), client.storage());
-    project
-        .notes
-        .iter()
-        .for_each(|note| eprintln!("note: {note}"));
-    let live = by_name(functions.list().await?);
-    let mut deployed = Deployed::load(&project.folder, environment)?;
-    let mut steps = Vec::new();
-    for function in project.functions {
-        steps.push(step(function, &live, &deployed, how).await?);
+    for note in &project.notes {
+        eprintln!("note: {}", printable(note));
     }
-    let due: Vec<&Step> = steps
-        .iter()
-        .filter(|step| step.change != Change::None)
-        .collect();
-    let mut answered = BTreeMap::new();
-    if !due.is_empty() {
-        let verb = if how.dry_run { "checking" } else { "deploying" };
-        let (count, all) = (due.len(), steps.len());
-        eprintln!(
-            "{verb} {count} of {all} functions: {}",
-            environment.describe()
-        );
-        let mut sent = Vec::new();
-        let told = deploy(&due, how, &functions, &storage, &mut sent).await;
-        // Where the outcome is unknown, the cluster may be reading them now.
-        let is_over = told
-            .as_ref()
-            .map_or_else(|error| !error.is_unknown, |_| how.dry_run);
-        if is_over {
-            for sent in sent {
-                sent.discard(&storage).await;
+    let mut deployed = Deployed::load(&project.folder, environment)?;
+    let deadline = TIME_PER_FUNCTION * project.functions.len().min(DEPLOYED_MAX) as u32;
+    let patient = client.with_deadline(deadline.max(environment.deadline()));
+    let mut rollout = Rollout {
+        live: by_name(client.functions().list().await?),
+        schema: match &project.file {
+            Some(file) => Some(Schema::plan(file, &client, environment).await?),
+            None => None,
+        },
+        activation: Activation {
+            functions: patient.functions(),
+            skips_broken: how.skip_broken,
+            due: Vec::new(),
+            broken: project.broken,
+            is_unknown: false,
+        },
+        environment,
+        client,
+        how,
+        steps: Vec::new(),
+        sent: BTreeMap::new(),
+    };
+    let outcome = Box::pin(rollout.run(project.functions, &deployed)).await;
+    // Where the outcome is unknown, the cluster may be reading them now.
+    if !rollout.activation.is_unknown {
+        for sent in std::mem::take(&mut rollout.sent).into_values() {
+            sent.discard(&rollout.client.storage()).await;
+        }
+    }
+    outcome?;
+    broken::warn(&rollout.activation.broken);
+    if !how.dry_run {
+        let steps = rollout.steps.iter();
+        let current = steps.filter_map(|step| rollout.live.get(&step.name).cloned());
+        deployed.note(&current.collect::<Vec<_>>())?;
+    }
+    Ok(rollout.rows())
+}
+
+impl Rollout<'_> {
+    async fn run(
+        &mut self,
+        functions: Vec<LocalFunction>,
+        deployed: &Deployed,
+    ) -> Result<(), CliError> {
+        for function in functions {
+            match packed(&function).await {
+                Ok(package) => self.add(function, &package, deployed).await?,
+                Err(error) => {
+                    let broken = Broken::new(&function.name, &function.folder, error);
+                    self.activation.broken.push(broken);
+                }
             }
         }
-        answered = by_name(told.map_err(|failed| failed.error)?);
+        self.announce();
+        let changes_schema = self
+            .schema
+            .iter()
+            .flat_map(Schema::changes)
+            .next()
+            .is_some();
+        // One atomic request checks its functions itself; anything more needs a check beforehand.
+        if !self.how.dry_run && (changes_schema || self.activation.is_split()) {
+            self.activation.submit(true).await?;
+            self.refuse_broken()?;
+            if let Some(schema) = &self.schema {
+                schema.apply(&self.client, self.environment).await?;
+            }
+        }
+        let answer = self.activation.submit(self.how.dry_run).await?;
+        self.refuse_broken()?;
+        for warning in answer.warnings {
+            eprintln!("warning: {warning}");
+        }
+        for function in answer.functions {
+            if !self.how.dry_run {
+                self.sent.remove(&function.name);
+            }
+            self.live.insert(function.name.clone(), function);
+        }
+        Ok(())
     }
-    let rows = rows(&steps, &live, &answered);
-    if !how.dry_run {
-        let current = |step: &Step| {
-            answered
-                .get(&step.function.name)
-                .or_else(|| live.get(&step.function.name))
-                .cloned()
+
+    /// Compares a function with its live version, and uploads its code if that differs.
+    async fn add(
+        &mut self,
+        function: LocalFunction,
+        package: &Package,
+        deployed: &Deployed,
+    ) -> Result<(), CliError> {
+        let LocalFunction {
+            name,
+            folder,
+            settings,
+        } = function;
+        let live = self.live.get(&name);
+        let digest = &package.summary.digest;
+        let change = Change::between(digest, &settings.config, &settings.variables, live);
+        self.steps.push(Step {
+            name: name.clone(),
+            change,
+        });
+        if change == Change::None {
+            return Ok(());
+        }
+        let version = live.and_then(|live| live.version.as_ref());
+        if let Some(version) = version
+            && !self.how.force
+            && deployed.is_overtaken(&name, version)
+        {
+            return Err(CliError::new(Exit::Conflict, conflict(&name, version)));
+        }
+        let mut request = DeployedFunction {
+            name: name.clone(),
+            package_path: String::new(),
+            package_version: String::new(),
+            config: Some(settings.config),
+            variables: settings.variables.into_iter().collect(),
+            // Variables may also be set by `yunbase fn config`; the project does not know them all.
+            replaces_variables: false,
+            base: version.map_or(0, |version| version.number),
+            force: self.how.force,
         };
-        deployed.note(&steps.iter().filter_map(current).collect::<Vec<_>>())?;
+        if change != Change::Settings {
+            let sent = package.send(&name, &self.client.storage()).await?;
+            request.package_path.clone_from(&sent.path);
+            request.package_version.clone_from(&sent.version);
+            self.sent.insert(name, sent);
+        }
+        self.activation.due.push(Due { request, folder });
+        Ok(())
     }
-    Ok(rows)
+
+    fn announce(&self) {
+        let due = || self.steps.iter().filter(|step| step.change != Change::None);
+        let target = self.environment.describe();
+        if let Some(schema) = &self.schema {
+            let functions = due()
+                .map(|step| format!("deploy function {} ({})", step.name, step.change.shown()));
+            let mut lines: Vec<String> = schema.changes().map(printable).chain(functions).collect();
+            if lines.is_empty() {
+                lines.push("nothing to change".to_owned());
+            }
+            eprintln!("plan for {target}:\n  {}", lines.join("\n  "));
+        } else if due().next().is_some() {
+            let verb = if self.how.dry_run {
+                "checking"
+            } else {
+                "deploying"
+            };
+            let (count, all) = (
+                due().count(),
+                self.steps.len() + self.activation.broken.len(),
+            );
+            eprintln!("{verb} {count} of {all} functions: {target}");
+        }
+        if self.activation.is_split() {
+            eprintln!(
+                "note: too many functions for one atomic deploy; all are checked first, then activated in batches"
+            );
+        }
+    }
+
+    /// Fails for broken functions, unless they are to be skipped and there is something else to deploy.
+    fn refuse_broken(&mut self) -> Result<(), CliError> {
+        let broken = &mut self.activation.broken;
+        broken.sort_by(|one, other| one.name.cmp(&other.name));
+        self.steps
+            .retain(|step| broken.iter().all(|one| one.name != step.name));
+        let has_rest = !self.steps.is_empty() || self.schema.is_some();
+        match self.how.skip_broken && has_rest {
+            true => Ok(()),
+            false => broken::refuse(broken, has_rest),
+        }
+    }
+
+    fn rows(self) -> Vec<Value> {
+        let steps = self
+            .steps
+            .iter()
+            .map(|step| (&step.name, step.change.shown()));
+        let skipped = self
+            .activation
+            .broken
+            .iter()
+            .map(|one| (&one.name, "skipped"));
+        let mut changes: Vec<_> = steps.chain(skipped).collect();
+        for name in self.live.keys() {
+            if changes.iter().all(|(other, _)| *other != name) {
+                changes.push((name, "left alone"));
+            }
+        }
+        let has_file = self.schema.is_some();
+        let mut rows = self.schema.map_or_else(Vec::new, |schema| schema.rows);
+        for (name, change) in changes {
+            let version = self.live.get(name).and_then(|live| live.version.as_ref());
+            let mut row = json!({
+                "function": name, "change": change, "version": version.map(|version| version.number),
+                "next_runs": version.map(|version| next_runs(version, 3)).unwrap_or_default(),
+            });
+            if has_file {
+                (row["kind"], row["name"]) = (json!("function"), json!(name));
+            }
+            rows.push(row);
+        }
+        rows
+    }
+}
+
+async fn packed(function: &LocalFunction) -> Result<Package, CliError> {
+    check_main(function)?;
+    Package::of(complete(function, &cache(), "npm").await?).await
 }
 
 fn by_name(functions: Vec<FunctionInfo>) -> BTreeMap<String, FunctionInfo> {
     functions
         .into_iter()
         .map(|function| (function.name.clone(), function))
-        .collect()
-}
-
-async fn step(
-    function: LocalFunction,
-    live: &BTreeMap<String, FunctionInfo>,
-    deployed: &Deployed,
-    how: How,
-) -> Result<Step, CliError> {
-    check_main(&function)?;
-    let source = complete(&function, &cache(), "npm").await?;
-    let package = Package::of(&function.name, source, function.settings.ignored.clone()).await?;
-    let live = live.get(&function.name);
-    let settings = &function.settings;
-    let change = Change::between(
-        &package.summary.digest,
-        &settings.config,
-        &settings.variables,
-        live,
-    );
-    let version = live.and_then(|live| live.version.as_ref());
-    if let Some(version) = version
-        && change != Change::None
-        && !how.force
-        && deployed.is_overtaken(&function.name, version)
-    {
-        return Err(CliError::new(
-            Exit::Conflict,
-            conflict(&function.name, version),
-        ));
-    }
-    Ok(Step {
-        base: version.map_or(0, |version| version.number),
-        function,
-        package,
-        change,
-    })
-}
-
-/// Why a deploy failed.
-struct Failed {
-    error: CliError,
-    /// It may have taken effect.
-    is_unknown: bool,
-}
-
-impl From<CliError> for Failed {
-    fn from(error: CliError) -> Self {
-        Self {
-            error,
-            is_unknown: false,
-        }
-    }
-}
-
-/// Sends packages of other code than what is live, notes them in `all_sent`, and makes everything live.
-async fn deploy(
-    steps: &[&Step],
-    how: How,
-    functions: &Functions,
-    storage: &Storage,
-    all_sent: &mut Vec<Sent>,
-) -> Result<Vec<FunctionInfo>, Failed> {
-    let mut asked = Vec::new();
-    for step in steps {
-        let mut request = request(step, how);
-        if matches!(step.change, Change::New | Change::Code) {
-            let sent = step.package.send(storage).await?;
-            let summary = &step.package.summary;
-            eprintln!(
-                "{}: {} files, {} bytes, of which {} were uploaded",
-                step.function.name, summary.files, summary.bytes, sent.sent_bytes
-            );
-            request.package_path.clone_from(&sent.path);
-            request.package_version.clone_from(&sent.version);
-            all_sent.push(sent);
-        }
-        asked.push(request);
-    }
-    match functions.deploy(asked, how.dry_run).await {
-        Ok(told) => {
-            told.warnings
-                .iter()
-                .for_each(|warning| eprintln!("warning: {warning}"));
-            Ok(told.functions)
-        }
-        Err(error) => Err(Failed {
-            is_unknown: error.is_unknown(),
-            error: explained(error, steps, functions).await,
-        }),
-    }
-}
-
-/// What is asked for a function whose code stays.
-fn request(step: &Step, how: How) -> DeployedFunction {
-    let settings = &step.function.settings;
-    DeployedFunction {
-        name: step.function.name.clone(),
-        package_path: String::new(),
-        package_version: String::new(),
-        config: Some(settings.config.clone()),
-        variables: settings.variables.clone().into_iter().collect(),
-        // Variables may also be set by `yunbase fn config`; the project does not know them all.
-        replaces_variables: false,
-        base: step.base,
-        force: how.force,
-    }
-}
-
-/// A refusal because somebody was faster says who that was.
-async fn explained(
-    error: yunbase_client::Error,
-    steps: &[&Step],
-    functions: &Functions,
-) -> CliError {
-    if error.is_unknown() {
-        let message =
-            format!("{error}; deploy again (functions that are already live are not affected)");
-        return CliError::new(CliError::from(error).exit, message);
-    }
-    if error.kind() == ErrorKind::Refused
-        && let Ok(live) = functions.list().await
-    {
-        let live = by_name(live);
-        let overtaken = steps.iter().find_map(|step| {
-            let version = live.get(&step.function.name)?.version.as_ref()?;
-            (version.number != step.base).then(|| conflict(&step.function.name, version))
-        });
-        if let Some(message) = overtaken {
-            return CliError::new(Exit::Conflict, message);
-        }
-    }
-    error.into()
-}
-
-fn rows(
-    steps: &[Step],
-    live: &BTreeMap<String, FunctionInfo>,
-    answered: &BTreeMap<String, FunctionInfo>,
-) -> Vec<Value> {
-    let row = |name: &str, change: &str, function: Option<&FunctionInfo>| {
-        let version = function.and_then(|function| function.version.as_ref());
-        json!({
-            "function": name, "change": change, "version": version.map(|version| version.number),
-            "next_runs": version.map(|version| next_runs(version, 3)).unwrap_or_default(),
-        })
-    };
-    let here = steps.iter().map(|step| {
-        let name = &step.function.name;
-        row(
-            name,
-            step.change.shown(),
-            answered.get(name).or_else(|| live.get(name)),
-        )
-    });
-    let is_here = |name: &String| steps.iter().any(|step| step.function.name == *name);
-    let elsewhere = live.iter().filter(|(name, _)| !is_here(name));
-    here.chain(elsewhere.map(|(name, function)| row(name, "left alone", Some(function))))
         .collect()
 }
 

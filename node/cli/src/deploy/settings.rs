@@ -12,6 +12,33 @@ use crate::failure::CliError;
 const RUNTIME: &str = "Node.js 24";
 /// How labels of runtimes begin that it can stand for.
 const RUNTIME_LABEL: &str = "nodejs";
+/// The members that [`Settings::add`] applies.
+const APPLIED: [&str; 11] = [
+    "timeout",
+    "memorySize",
+    "concurrency",
+    "handler",
+    "allowedHosts",
+    "triggers",
+    "path",
+    "envVariables",
+    "ignore",
+    "installDependency",
+    "runtime",
+];
+/// Unsupported members that need more than their name to be understood.
+const EXPLANATIONS: [(&str, &str); 4] = [
+    (
+        "aclRule",
+        "every signed-in user can call the function, so check the caller in its code",
+    ),
+    ("permissions", "move it to the function's config.json"),
+    (
+        "vpc",
+        "allow private networks with the `functions_allowed_networks` setting of the nodes",
+    ),
+    ("layers", "include their files with the function"),
+];
 
 /// What the files of a project say of one function.
 #[derive(Debug, Clone, PartialEq)]
@@ -36,14 +63,16 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Takes over what `value` says; `place` names it in messages.
+    /// Takes over what `value` says; `place` names it in messages. Members in `others` are applied by someone else.
     pub(super) fn add(
         &mut self,
         value: &Value,
         place: &str,
+        others: &[&str],
         notes: &mut Vec<String>,
     ) -> Result<(), CliError> {
         let members = Members::of(value, place)?;
+        members.report_others(&[&APPLIED, others].concat(), notes);
         let config = &mut self.config;
         let replace = |number: &mut u32, given: Option<u32>| *number = given.unwrap_or(*number);
         replace(&mut config.timeout_s, members.number("timeout")?);
@@ -61,24 +90,21 @@ impl Settings {
             config.http_paths.clear();
             triggers::add(config, given, place, notes)?;
         }
-        if let Some(given) = members.get("envVariables") {
-            let place = format!("{place}, `envVariables`");
-            for (name, value) in Members::of(given, &place)?.members {
-                self.variables.insert(name.clone(), plain(value));
-            }
+        if let Some(path) = members.text("path")?.filter(|path| !path.is_empty())
+            && !config.http_paths.contains(&path)
+        {
+            config.http_paths.push(path);
         }
-        self.ignored.extend(members.texts("ignore")?);
-        if let Some(installs) = members.get("installDependency").and_then(Value::as_bool) {
-            self.installs = installs;
+        for (name, value) in members.object("envVariables")? {
+            self.variables.insert(name.clone(), plain(value));
         }
+        match members.get("ignore") {
+            Some(Value::String(pattern)) => self.ignored.push(pattern.clone()),
+            _ => self.ignored.extend(members.texts("ignore")?),
+        }
+        self.installs = members.flag("installDependency")?.unwrap_or(self.installs);
         if let Some(label) = members.text("runtime")? {
             check_runtime(&label, place, notes)?;
-        }
-        if members
-            .get("permissions")
-            .is_some_and(|value| *value != Value::Object(Map::new()))
-        {
-            notes.push(format!("{place}: `permissions` are not needed here"));
         }
         Ok(())
     }
@@ -99,7 +125,7 @@ fn check_runtime(label: &str, place: &str, notes: &mut Vec<String>) -> Result<()
     }
 }
 
-/// The members of an object in a project's file. Names that are unknown do no harm, and `null` is as good as nothing.
+/// The members of an object in a project's file. `null` is as good as nothing.
 pub(super) struct Members<'a> {
     members: &'a Map<String, Value>,
     place: &'a str,
@@ -115,6 +141,47 @@ impl<'a> Members<'a> {
 
     pub(super) fn get(&self, name: &str) -> Option<&'a Value> {
         self.members.get(name).filter(|value| !value.is_null())
+    }
+
+    /// Notes each member that is not `known`, unless it is empty and so asks for nothing.
+    pub(super) fn report_others(&self, known: &[&str], notes: &mut Vec<String>) {
+        for (name, value) in self.members {
+            let is_empty = matches!(plain(value).as_str(), "" | "null" | "[]" | "{}");
+            if is_empty || known.contains(&name.as_str()) {
+                continue;
+            }
+            let more = EXPLANATIONS.iter().find(|(member, _)| member == name);
+            let more = more.map_or_else(String::new, |(_, more)| format!("; {more}"));
+            notes.push(format!(
+                "{}: ignoring unsupported `{name}`{more}",
+                self.place
+            ));
+        }
+    }
+
+    /// The members of an object; none where there is no such member.
+    pub(super) fn object(
+        &self,
+        name: &str,
+    ) -> Result<impl Iterator<Item = (&'a String, &'a Value)> + use<'a>, CliError> {
+        let object = |value: &'a Value| {
+            value
+                .as_object()
+                .ok_or_else(|| self.wrong(name, "an object"))
+        };
+        Ok(self
+            .get(name)
+            .map(object)
+            .transpose()?
+            .into_iter()
+            .flatten())
+    }
+
+    /// A boolean, also one that a placeholder has made a text.
+    pub(super) fn flag(&self, name: &str) -> Result<Option<bool>, CliError> {
+        let flag = self.get(name).map(|value| plain(value).trim().parse());
+        flag.transpose()
+            .map_err(|_| self.wrong(name, "true or false"))
     }
 
     fn wrong(&self, name: &str, what: &str) -> CliError {
@@ -180,11 +247,13 @@ mod tests {
         let (mut settings, mut notes) = (Settings::default(), Vec::new());
         let own = json!({"permissions": {"openapi": ["wxacode.get"]}, "timeout": 20,
             "triggers": [{"name": "a", "type": "timer", "config": "0 0 3 * * * *"}]});
-        settings.add(&own, "config.json", &mut notes).unwrap();
-        let project = json!({"name": "pay", "timeout": "30", "memorySize": null, "runtime": "Nodejs10.15", "installDependency": false,
-            "envVariables": {"A": "x", "B": 2}, "ignore": ["*.md"], "handler": "app.main"});
         settings
-            .add(&project, "cloudbaserc.json", &mut notes)
+            .add(&own, "config.json", &["permissions"], &mut notes)
+            .unwrap();
+        let project = json!({"name": "pay", "timeout": "30", "memorySize": null, "runtime": "Nodejs10.15", "installDependency": false,
+            "envVariables": {"A": "x", "B": 2}, "ignore": ["*.md"], "handler": "app.main", "vpc": {"vpcId": "v"}, "layers": []});
+        settings
+            .add(&project, "cloudbaserc.json", &["name"], &mut notes)
             .unwrap();
         assert_eq!(
             (settings.config.timeout_s, settings.config.memory_mib),
@@ -201,7 +270,7 @@ mod tests {
                 && settings.ignored == ["*.md"]
         );
         assert!(
-            notes[0].contains("`permissions`") && notes[1].contains("Nodejs10.15"),
+            notes.len() == 2 && notes[0].contains("`vpc`") && notes[1].contains("Nodejs10.15"),
             "{notes:?}"
         );
     }
@@ -211,13 +280,14 @@ mod tests {
         for (value, said) in [
             (json!({"timeout": "soon"}), "`timeout` must be an integer"),
             (json!({"timeout": -1}), "`timeout` must be an integer"),
-            (json!({"ignore": "*.md"}), "`ignore` must be a list"),
+            (json!({"ignore": 1}), "`ignore` must be a list"),
+            (json!({"installDependency": "no"}), "true or false"),
             (json!({"envVariables": []}), "must be an object"),
             (json!({"runtime": "Php7"}), "unknown runtime `Php7`"),
             (json!([]), "config.json must be an object"),
         ] {
             let error = Settings::default()
-                .add(&value, "config.json", &mut Vec::new())
+                .add(&value, "config.json", &[], &mut Vec::new())
                 .unwrap_err();
             assert!(error.message.contains(said), "{error}");
         }

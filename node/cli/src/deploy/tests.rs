@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use serde_json::{Value, json};
+use yunbase_base::functions::limits::DEPLOYED_MAX;
 use yunbase_client::testing::fake::{Fake, SECRET_ID, SECRET_KEY};
 
 use super::*;
@@ -47,7 +48,7 @@ impl Fixture {
         let (target, project) = (self.folder.path().to_str().unwrap(), self.project());
         let common = ["deploy", project.to_str().unwrap(), "--target", target];
         let command = Cli::try_parse_from(common.iter().chain(words)).unwrap();
-        match command.deploy.carry_out().await? {
+        match command.deploy.carry_out().await?.0 {
             Printed::Rows(rows) => Ok(rows),
             other => panic!("{other:?}"),
         }
@@ -139,4 +140,25 @@ async fn work_of_others_is_not_overwritten_unseen() {
     bed.write("cloud/pay/index.js", "exports.main = async () => 4");
     bed.run(&[]).await.unwrap();
     assert_eq!(bed.fake.functions().live("pay"), 4);
+}
+
+#[tokio::test]
+async fn more_functions_than_fit_one_request_are_all_checked_before_any_goes_live() {
+    let bed = Fixture::start().await;
+    for number in 0..DEPLOYED_MAX {
+        bed.write(
+            &format!("cloud/f{number}/index.js"),
+            "exports.main = () => 1",
+        );
+    }
+    let changes = bed.changes(&[]).await;
+    assert_eq!(
+        (changes.len(), bed.requests("Deploy")),
+        (DEPLOYED_MAX + 2, 4)
+    );
+    assert!(
+        changes
+            .iter()
+            .all(|(name, _)| bed.fake.functions().live(name) == 1)
+    );
 }

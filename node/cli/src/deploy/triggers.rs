@@ -24,7 +24,14 @@ pub(super) fn add(
         let place = format!("{place}, trigger {}", index + 1);
         let members = Members::of(trigger, &place)?;
         let name = members.text("name")?;
-        match members.text("type")?.unwrap_or_default().as_str() {
+        let kind = members.text("type")?.unwrap_or_default();
+        let own: &[&str] = match kind.as_str() {
+            "change" => &["collection", "kinds", "filter", "retries"],
+            "http" => &["path"],
+            _ => &["config", "timeZone", "missed", "message"],
+        };
+        members.report_others(&[&["name", "type"], own].concat(), notes);
+        match kind.as_str() {
             "timer" | "" => config.timers.push(TimerTrigger {
                 name: name.unwrap_or_else(|| format!("timer{}", index + 1)),
                 cron: members.required("config")?,

@@ -1,7 +1,8 @@
-//! `yunbase dev --functions`: the functions of a folder, deployed when the cluster is up, and again whenever they change.
+//! `yunbase dev --functions`: the functions of a folder and the project file around it, deployed when the cluster is up, and
+//! again whenever they change.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -12,7 +13,7 @@ use serde_json::Value;
 use tokio::sync::Notify;
 use yunbase_client::functions::LogQuery;
 
-use crate::deploy::{How, Project, roll_out};
+use crate::deploy::{How, PROJECT_FILE, Project, roll_out};
 use crate::environment::Environment;
 use crate::failure::CliError;
 use crate::functions::entry_text;
@@ -29,7 +30,8 @@ const NOISE: [&str; 3] = [".git", ".cache", ".DS_Store"];
 
 /// Deploys all functions of `folder`.
 pub(super) async fn deploy_all(folder: &Path, environment: &Environment) -> Result<(), CliError> {
-    deploy(Project::find(folder)?, environment, Instant::now()).await
+    let project = Project::find_within(folder, &environment.env)?;
+    deploy(project, environment, false, Instant::now()).await
 }
 
 /// Deploys all functions of `folder`, then those that change, and prints the logs of all. Continues after errors, until
@@ -42,11 +44,13 @@ pub(super) async fn follow(folder: &Path, environment: &Environment) {
 async fn deploy(
     project: Project,
     environment: &Environment,
+    skip_broken: bool,
     since: Instant,
 ) -> Result<(), CliError> {
     let how = How {
         dry_run: false,
         force: true,
+        skip_broken,
     };
     let rows = roll_out(project, environment, how).await?;
     let took = since.elapsed().as_millis();
@@ -64,18 +68,16 @@ async fn deploy(
 
 async fn deploy_changes(folder: &Path, environment: &Environment) {
     // Watching begins first, so that no change falls between.
-    let root = Project::find(folder)
-        .map_or_else(|_| folder.to_owned(), |project| project.root().to_owned());
-    let root = root.canonicalize().unwrap_or(root);
+    let (root, file) = Project::sources(folder, &environment.env);
     let changes = Arc::new(Changes::default());
-    let watcher = watch(&root, changes.clone());
+    let watcher = watch(&root, file, changes.clone());
     if let Err(error) = &watcher {
         eprintln!(
             "error: cannot watch {} for changes: {error}",
             root.display()
         );
     }
-    tell(deploy_all(folder, environment).await);
+    changes.note(PROJECT_FILE.to_owned());
     loop {
         let (names, since) = changes.settled().await;
         tell(deploy_some(folder, &names, environment, since).await);
@@ -88,7 +90,8 @@ fn tell(outcome: Result<(), CliError>) {
     }
 }
 
-/// Deploys those of `names` that are functions still; the cluster keeps what was deleted here.
+/// Deploys those of `names` that are functions still; the cluster keeps what was deleted here. The name of the project file
+/// stands for the whole project. A function that is being edited does not hold up the others.
 async fn deploy_some(
     folder: &Path,
     names: &BTreeSet<String>,
@@ -99,7 +102,10 @@ async fn deploy_some(
     if names.is_empty() {
         return Ok(());
     }
-    let project = Project::find(folder)?;
+    let project = Project::find_within(folder, &environment.env)?;
+    if names.contains(PROJECT_FILE) {
+        return deploy(project, environment, true, since).await;
+    }
     let names: Vec<String> = names
         .iter()
         .filter(|name| project.has(name))
@@ -107,7 +113,7 @@ async fn deploy_some(
         .collect();
     match names.is_empty() {
         true => Ok(()),
-        false => deploy(project.only(&names)?, environment, since).await,
+        false => deploy(project.only(&names)?, environment, true, since).await,
     }
 }
 
@@ -142,9 +148,15 @@ impl Changes {
     }
 }
 
-/// Notes each function in which something changes, for as long as the watcher lives.
-fn watch(root: &Path, changes: Arc<Changes>) -> notify::Result<notify::RecommendedWatcher> {
+/// Notes each function in which something changes, and changes of the project `file`, for as long as the watcher lives.
+fn watch(
+    root: &Path,
+    file: Option<PathBuf>,
+    changes: Arc<Changes>,
+) -> notify::Result<notify::RecommendedWatcher> {
     let folder = root.to_owned();
+    // Editors replace a file when they save it, so its folder is watched.
+    let above = file.as_deref().and_then(Path::parent).map(Path::to_owned);
     let mut watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
         // Packing reads files, which is an event too.
         let event = event
@@ -152,9 +164,18 @@ fn watch(root: &Path, changes: Arc<Changes>) -> notify::Result<notify::Recommend
             .filter(|event| !matches!(event.kind, EventKind::Access(_)));
         let paths = event.into_iter().flat_map(|event| event.paths);
         paths
-            .filter_map(|path| function_of(&folder, &path))
+            .filter_map(|path| match Some(&path) == file.as_ref() {
+                true => Some(PROJECT_FILE.to_owned()),
+                false => function_of(&folder, &path),
+            })
             .for_each(|name| changes.note(name));
     })?;
+    if let Some(above) = above.filter(|above| above != root) {
+        watcher.watch(&above, RecursiveMode::NonRecursive)?;
+        if !root.exists() {
+            return Ok(watcher);
+        }
+    }
     watcher.watch(root, RecursiveMode::Recursive)?;
     Ok(watcher)
 }
@@ -221,7 +242,7 @@ mod tests {
             std::fs::create_dir(root.join(name)).unwrap();
         }
         let changes = Arc::new(Changes::default());
-        let _watcher = watch(&root, changes.clone()).unwrap();
+        let _watcher = watch(&root, None, changes.clone()).unwrap();
         std::fs::write(root.join("a/index.js"), "1").unwrap();
         std::fs::write(root.join("b/index.js"), "1").unwrap();
         let (names, since) = changes.settled().await;

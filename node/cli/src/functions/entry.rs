@@ -33,7 +33,7 @@ pub(crate) fn text(entry: &FunctionLogEntry) -> String {
 }
 
 /// Lines below the first one are moved in, and nothing can steer the terminal.
-fn plain(text: &str) -> String {
+pub(crate) fn plain(text: &str) -> String {
     let is_control = |c: char| c.is_control() && c != '\n' && c != '\t';
     text.trim_end()
         .replace(is_control, "\u{fffd}")

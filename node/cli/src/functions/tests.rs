@@ -220,7 +220,7 @@ async fn every_template_is_a_function_that_can_be_deployed() {
             Exit::Conflict
         );
     }
-    let project = Project::find(Path::new(&dir)).unwrap();
+    let project = Project::find(Path::new(&dir), "demo").unwrap();
     for template in ["hello", "database", "http", "timer", "login"] {
         assert!(project.has(&format!("my-{template}")));
     }

@@ -1,0 +1,125 @@
+//! Tests of finding the functions of a project.
+
+use super::*;
+
+fn write(folder: &Path, files: &[(&str, &str)]) {
+    for (name, text) in files {
+        let path = folder.join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+}
+
+fn names(project: &Project) -> Vec<&str> {
+    project
+        .functions
+        .iter()
+        .map(|function| function.name.as_str())
+        .collect()
+}
+
+#[test]
+fn a_wechat_project_is_taken_as_it_is() {
+    let folder = tempfile::tempdir().unwrap();
+    write(
+        folder.path(),
+        &[
+            (
+                "project.config.json",
+                "\u{feff}{\"cloudfunctionRoot\": \"cloud/\", /* mine */ \"appid\": \"wx1\",}",
+            ),
+            ("cloud/login/index.js", ""),
+            (
+                "cloud/login/config.json",
+                "{\"permissions\": {\"openapi\": []}}",
+            ),
+            ("cloud/pay/package.json", "{}"),
+            ("cloud/node_modules/index.js", ""),
+            ("cloud/notes/readme.md", ""),
+        ],
+    );
+    let project = Project::find(folder.path(), "demo").unwrap();
+    assert_eq!(names(&project), ["login", "pay"]);
+    // The functions folder, and single functions, lead to the same project.
+    let within = Project::find(&folder.path().join("cloud"), "demo").unwrap();
+    assert_eq!(
+        (names(&within), &within.folder),
+        (vec!["login", "pay"], &project.folder)
+    );
+    let one = Project::of_paths(
+        &[folder.path().join("cloud/pay")],
+        None,
+        Path::new("/absent"),
+        "demo",
+    );
+    let one = one.unwrap();
+    assert_eq!((names(&one), &one.folder), (vec!["pay"], &project.folder));
+    assert_eq!(names(&project.only(&["pay".into()]).unwrap()), ["pay"]);
+}
+
+#[test]
+fn cloudbase_settings_reach_their_functions() {
+    let folder = tempfile::tempdir().unwrap();
+    write(
+        folder.path(),
+        &[
+            (
+                "cloudbaserc.json",
+                r#"{"envId": "{{env.YB_T_ABSENT}}", "functionRoot": "./fns",
+                "functions": [{"name": "aa", "timeout": 9, "envVariables": {"K": "{{env.YB_T_KEY}}"}}, {"name": "gone"}]}"#,
+            ),
+            (".env", "YB_T_KEY=v"),
+            ("fns/aa/index.js", ""),
+            ("fns/bb/index.js", ""),
+        ],
+    );
+    let project = Project::find(folder.path(), "demo").unwrap();
+    assert_eq!(names(&project), ["aa", "bb"]);
+    let settings = &project.functions[0].settings;
+    assert_eq!(
+        (settings.config.timeout_s, settings.variables["K"].as_str()),
+        (9, "v")
+    );
+    assert!(
+        project.notes.len() == 1 && project.notes[0].contains("`gone`"),
+        "{:?}",
+        project.notes
+    );
+}
+
+#[test]
+fn new_functions_go_where_the_project_keeps_them() {
+    let folder = tempfile::tempdir().unwrap();
+    let root = |folder: &Path| root_for_new(folder).unwrap();
+    assert_eq!(root(folder.path()), folder.path().join("cloudfunctions"));
+    write(folder.path(), &[("cloudfunctions/aa/index.js", "")]);
+    assert_eq!(
+        names(&Project::find(folder.path(), "demo").unwrap()),
+        ["aa"]
+    );
+    let text = r#"{"cloudfunctionRoot": "cloud"}"#;
+    write(folder.path(), &[("project.config.json", text)]);
+    assert_eq!(root(folder.path()), folder.path().join("cloud"));
+}
+
+#[test]
+fn what_is_not_there_is_said() {
+    let folder = tempfile::tempdir().unwrap();
+    let exit = |result: Result<Project, CliError>| result.unwrap_err().exit;
+    assert_eq!(exit(Project::find(folder.path(), "demo")), Exit::NotFound);
+    assert_eq!(
+        exit(Project::find(&folder.path().join("absent"), "demo")),
+        Exit::NotFound
+    );
+    write(folder.path(), &[("a/index.js", "")]);
+    let project = Project::find(folder.path(), "demo").unwrap();
+    assert_eq!(exit(project.only(&["b".into()])), Exit::NotFound);
+    write(
+        folder.path(),
+        &[(
+            "project.config.json",
+            r#"{"cloudfunctionRoot": "missing/"}"#,
+        )],
+    );
+    assert_eq!(exit(Project::find(folder.path(), "demo")), Exit::NotFound);
+}
