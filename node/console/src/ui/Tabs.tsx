@@ -1,4 +1,4 @@
-import { type ReactNode, useEffect, useRef } from 'react';
+import { type ReactNode, useLayoutEffect, useRef } from 'react';
 import { Tabs as AriaTabs, Tab, TabList, TabPanel } from 'react-aria-components/Tabs';
 import { classes } from './classes';
 import styles from './Tabs.module.css';
@@ -63,15 +63,21 @@ export function Tabs<T extends string>({ label, tabs, selected, onChange, childr
  */
 function QuietPanel({ children }: { children: ReactNode }) {
   const element = useRef<HTMLDivElement>(null);
-  useEffect(() => {
-    // The tabs themselves come a moment later.
-    const frame = requestAnimationFrame(() => {
-      const tab = element.current?.parentElement?.querySelector('[role=tab][aria-selected=true]');
-      if (!element.current || !tab) return;
-      element.current.id = tab.getAttribute('aria-controls') ?? '';
-      element.current.setAttribute('aria-labelledby', tab.id);
-    });
-    return () => cancelAnimationFrame(frame);
+  useLayoutEffect(() => {
+    const panel = element.current;
+    const tabs = panel?.previousElementSibling;
+    if (!panel || !tabs) return;
+    const link = () => {
+      const tab = tabs.querySelector('[role=tab][aria-selected=true]');
+      if (!tab) return;
+      panel.id = tab.getAttribute('aria-controls') ?? '';
+      panel.setAttribute('aria-labelledby', tab.id);
+    };
+    link();
+    // The tabs are rendered after the panel, and must never refer to an ID that does not exist.
+    const observer = new MutationObserver(link);
+    observer.observe(tabs, { subtree: true, childList: true, attributeFilter: ['aria-controls'] });
+    return () => observer.disconnect();
   }, []);
   return (
     <div ref={element} role="tabpanel" className={styles.panel}>

@@ -11,6 +11,7 @@ for (const theme of ['light', 'dark'] as const) {
     await asOperator(page);
     for (const tab of TABS) {
       await page.goto(`demo/files${tab}`);
+      await expect(page.getByRole('tabpanel')).toHaveAccessibleName(/./);
       await expect(page.getByRole('tabpanel').getByRole('status', { name: 'Loading' })).toHaveCount(0);
       await expectAccessible(page);
     }
