@@ -6,6 +6,8 @@ import type { LaunchOptions } from '@playwright/test';
 export interface Cluster {
   env: string;
   http: string[];
+  secretId: string;
+  secretKey: string;
   operator: { username: string; password: string };
   nodes: { id: number; pid: number; http: string }[];
 }

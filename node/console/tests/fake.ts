@@ -50,6 +50,7 @@ const node = (id: number): StatusResponse['nodes'][number] => ({
 });
 
 const defaults: Answers = {
+  'Aliases/ListAliases': () => ({ aliases: [] }),
   'Operators/FirstRun': () => ({ waiting: false }),
   'Operators/SignIn': () => signedIn(),
   'Operators/Refresh': () => signedIn(),

@@ -43,6 +43,7 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Storage/Parameters',
   'Storage/Stat',
   'Storage/Usage',
+  'Wechat/VerifyAppSecret',
 ]);
 
 /** Whether a method changes nothing, and so may be sent again freely. */

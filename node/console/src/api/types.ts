@@ -1,5 +1,15 @@
 // Written by `npm run api-types` from openapi.json. Do not edit.
 
+export interface AddAliasRequest {
+  env?: string | undefined;
+  alias?: string | undefined;
+}
+
+export interface AddAliasResponse {
+  /** False if the environment already had the alias. */
+  added: boolean;
+}
+
 export interface AddFirstOperatorRequest {
   setupCode?: string | undefined;
   name?: string | undefined;
@@ -259,6 +269,14 @@ export interface DeleteKeyResponse {
   deleted: boolean;
 }
 
+export interface DeleteSiteRequest {
+  env?: string | undefined;
+}
+
+export interface DeleteSiteResponse {
+  existed: boolean;
+}
+
 export interface DeleteTicketKeyRequest {
   env?: string | undefined;
   privateKeyId?: string | undefined;
@@ -306,6 +324,30 @@ export interface DeployFunctionsRequest {
 export interface DeployFunctionsResponse {
   functions: FunctionInfo[];
   /** Nodes where the functions are not ready yet, and other warnings, one sentence each. */
+  warnings: string[];
+}
+
+export interface DeploySiteRequest {
+  env?: string | undefined;
+  /** The 16-byte id of the upload that the tickets were issued for. */
+  upload?: string | undefined;
+  /** All files of the version: at most 20,000, of at most 512 MiB each and 2 GiB in total. */
+  files?: SiteFile[] | undefined;
+  settings?: SiteSettings | undefined;
+  /** Validate the request and compare it with the live version without changing anything. Tickets are not checked. */
+  dryRun?: boolean | undefined;
+}
+
+export interface DeploySiteResponse {
+  /** The site after the request. */
+  site?: SiteInfo | undefined;
+  /** The live version already has these files and settings, so no version is created. */
+  unchanged: boolean;
+  /** Numbers of files, compared with the version that was live before. */
+  added: number;
+  changed: number;
+  removed: number;
+  /** One sentence each. */
   warnings: string[];
 }
 
@@ -397,6 +439,14 @@ export interface DescribeScanResponse {
   untilMs: number;
 }
 
+export interface DescribeSiteRequest {
+  env?: string | undefined;
+}
+
+export interface DescribeSiteResponse {
+  site?: SiteInfo | undefined;
+}
+
 export interface Described {
   documents: BsonDocument[];
 }
@@ -407,6 +457,16 @@ export interface DigestRequest {
 
 export interface DigestResponse {
   replicas: ReplicaDigest[];
+}
+
+export interface DiscardPayNoticeRequest {
+  env?: string | undefined;
+  id?: string | undefined;
+}
+
+export interface DiscardPayNoticeResponse {
+  /** False if no undelivered notice has that id. */
+  found: boolean;
 }
 
 /** A BSON document in Extended JSON, such as `{"n": {"$numberInt": "1"}}`. */
@@ -787,6 +847,15 @@ export interface LinkFileResponse {
   untilS: number;
 }
 
+export interface ListAliasesRequest {
+  env?: string | undefined;
+}
+
+export interface ListAliasesResponse {
+  /** Oldest first. */
+  aliases: string[];
+}
+
 export type ListCollections = Record<string, never>;
 
 export interface ListDeletedRequest {
@@ -852,6 +921,14 @@ export interface ListKeysResponse {
   keys: Key[];
 }
 
+export interface ListOpenApiMethodsRequest {
+  env?: string | undefined;
+}
+
+export interface ListOpenApiMethodsResponse {
+  methods: OpenApiMethod[];
+}
+
 /** Empty `name` = the caller. */
 export interface ListOperatorSessionsRequest {
   name?: string | undefined;
@@ -865,6 +942,30 @@ export type ListOperatorsRequest = Record<string, never>;
 
 export interface ListOperatorsResponse {
   operators: Operator[];
+}
+
+export interface ListPayMerchantsRequest {
+  env?: string | undefined;
+}
+
+export interface ListPayMerchantsResponse {
+  merchants: PayMerchant[];
+  /** Where WeChat Pay sends notices. Empty if the node has no `public_url`, in which case orders are refused. */
+  notifyUrl: string;
+}
+
+export interface ListPayNoticesRequest {
+  env?: string | undefined;
+  /** The last id of the previous page; empty = from the start. */
+  after?: string | undefined;
+  /** 0 = 100. At most 500. */
+  limit?: number | undefined;
+}
+
+export interface ListPayNoticesResponse {
+  notices: PayNotice[];
+  /** Whether another page follows. */
+  more: boolean;
 }
 
 export interface ListSessionsRequest {
@@ -972,6 +1073,32 @@ export type NoteMovementRequestMovement = 'UNKNOWN' | 'IMPORT' | 'EXPORT' | 'DEL
 
 export type NoteMovementResponse = Record<string, never>;
 
+export interface OpenApiMethod {
+  /** What follows `cloud.openapi.`, such as `subscribeMessage.send`. */
+  name: string;
+  /** The path at WeChat, such as `/cgi-bin/message/subscribe/send`. */
+  path: string;
+  /** "json": POST with a JSON body (the default). "get": GET with all arguments in the query. "multipart": POST with a form. */
+  encoding: string;
+  /** Arguments that go into the query instead of the body, in snake_case. */
+  query: string[];
+  /** Whether the method is built in. Ignored when a method is set. */
+  builtIn: boolean;
+}
+
+export interface OpenApiMethodInput {
+  /** What follows `cloud.openapi.`, such as `subscribeMessage.send`. */
+  name?: string | undefined;
+  /** The path at WeChat, such as `/cgi-bin/message/subscribe/send`. */
+  path?: string | undefined;
+  /** "json": POST with a JSON body (the default). "get": GET with all arguments in the query. "multipart": POST with a form. */
+  encoding?: string | undefined;
+  /** Arguments that go into the query instead of the body, in snake_case. */
+  query?: string[] | undefined;
+  /** Whether the method is built in. Ignored when a method is set. */
+  builtIn?: boolean | undefined;
+}
+
 export type OpenSession = Record<string, never>;
 
 export interface Operator {
@@ -987,6 +1114,37 @@ export interface OperatorSession {
   createdAtMs: number;
   refreshedAtMs: number;
   expiresAtMs: number;
+}
+
+export interface PayMerchant {
+  mchId: string;
+  /** Serial number of the merchant's API certificate. */
+  certificateSerial: string;
+  /** Id of the WeChat Pay public key. */
+  publicKeyId: string;
+  /** Base URL of the WeChat Pay API; empty = the default. */
+  baseUrl: string;
+  updatedAtMs: number;
+}
+
+export interface PayNotice {
+  id: string;
+  /** "payment" or "refund". */
+  kind: string;
+  mchId: string;
+  outTradeNo: string;
+  /** Empty for a payment. */
+  outRefundNo: string;
+  /** The amount paid or refunded, in fen. */
+  amount: number;
+  /** The function that receives the notice. */
+  function: string;
+  receivedAtMs: number;
+  /** Deliveries so far. */
+  attempts: number;
+  nextAttemptAtMs: number;
+  /** Why the last delivery was not accepted. */
+  lastError: string;
 }
 
 export interface ProtectionStatus {
@@ -1068,6 +1226,13 @@ export interface Remove {
   multi?: boolean | undefined;
 }
 
+export interface RemoveAliasRequest {
+  env?: string | undefined;
+  alias?: string | undefined;
+}
+
+export type RemoveAliasResponse = Record<string, never>;
+
 export interface RemoveNodeRequest {
   node?: number | undefined;
   /** Only check whether the removal is possible. */
@@ -1091,11 +1256,31 @@ export interface RemoveNodeResponse {
 /** * `POSSIBLE`: Result of a successful dry run. */
 export type RemoveNodeResponseState = 'STATE_UNSPECIFIED' | 'POSSIBLE' | 'LEAVING' | 'REMOVED';
 
+export interface RemoveOpenApiMethodRequest {
+  env?: string | undefined;
+  name?: string | undefined;
+}
+
+export interface RemoveOpenApiMethodResponse {
+  /** False if no method of that name had been added. */
+  removed: boolean;
+}
+
 export interface RemoveOperatorRequest {
   name?: string | undefined;
 }
 
 export type RemoveOperatorResponse = Record<string, never>;
+
+export interface RemovePayMerchantRequest {
+  env?: string | undefined;
+  mchId?: string | undefined;
+}
+
+export interface RemovePayMerchantResponse {
+  /** False if there was no such merchant. */
+  removed: boolean;
+}
 
 export interface Removed {
   removed: number;
@@ -1215,6 +1400,16 @@ export interface RestoreFileResponse {
  */
 export type Retry = 'NEVER' | 'SAFE' | 'SAME_SEQUENCE';
 
+export interface RetryPayNoticeRequest {
+  env?: string | undefined;
+  id?: string | undefined;
+}
+
+export interface RetryPayNoticeResponse {
+  /** False if no undelivered notice has that id. */
+  found: boolean;
+}
+
 export interface RevokeOperatorSessionsRequest {
   name?: string | undefined;
   /** The session to revoke; empty = all. */
@@ -1262,6 +1457,16 @@ export interface RollbackFunctionRequest {
 
 export interface RollbackFunctionResponse {
   function?: FunctionInfo | undefined;
+}
+
+export interface RollbackSiteRequest {
+  env?: string | undefined;
+  /** 0 = the version before the live one. */
+  number?: number | undefined;
+}
+
+export interface RollbackSiteResponse {
+  site?: SiteInfo | undefined;
 }
 
 export interface RotateSigningKeyRequest {
@@ -1349,6 +1554,13 @@ export interface SetAccess {
   access?: BsonDocument | undefined;
 }
 
+export interface SetOpenApiMethodRequest {
+  env?: string | undefined;
+  method?: OpenApiMethodInput | undefined;
+}
+
+export type SetOpenApiMethodResponse = Record<string, never>;
+
 export interface SetOperatorPasswordRequest {
   /** Empty = the caller. */
   name?: string | undefined;
@@ -1367,6 +1579,26 @@ export interface SetOperatorRolesRequest {
 export interface SetOperatorRolesResponse {
   operator?: Operator | undefined;
 }
+
+export interface SetPayMerchantRequest {
+  env?: string | undefined;
+  /** The merchant id, which functions pass as `subMchId`. */
+  mchId?: string | undefined;
+  /** The merchant's RSA private key in PEM (apiclient_key.pem). */
+  privateKey?: string | undefined;
+  /** Serial number of the merchant's API certificate, in hexadecimal. */
+  certificateSerial?: string | undefined;
+  /** The APIv3 key, 32 characters. */
+  apiV3Key?: string | undefined;
+  /** The WeChat Pay public key in PEM (pub_key.pem). */
+  publicKey?: string | undefined;
+  /** Its id, such as PUB_KEY_ID_0112345678. */
+  publicKeyId?: string | undefined;
+  /** Base URL of the WeChat Pay API. Empty = the Mini Program's base URL if one is set, else https://api.mch.weixin.qq.com. */
+  baseUrl?: string | undefined;
+}
+
+export type SetPayMerchantResponse = Record<string, never>;
 
 export interface SetUserDisabledRequest {
   env?: string | undefined;
@@ -1414,6 +1646,56 @@ export interface SignInResponse {
 export type SignOutRequest = Record<string, never>;
 
 export type SignOutResponse = Record<string, never>;
+
+export interface SiteCacheRule {
+  /** The files that the rule applies to, in `.gitignore` syntax. */
+  pattern?: string | undefined;
+  /** The value of their `Cache-Control` header. */
+  cacheControl?: string | undefined;
+}
+
+export interface SiteFile {
+  /** Relative to the site's root, separated by `/`. No segment may begin with a dot, except a leading `.well-known`. */
+  path?: string | undefined;
+  /** The file's chunks in order, as in `CommitFileRequest`: 52 bytes each. */
+  pieces?: string | undefined;
+}
+
+export interface SiteInfo {
+  /**
+   * Where the site is served, such as `https://prod.example.com/`. Derived from `public_url`, or else from the host that
+   * this request was sent to. Empty if that is an IP address other than a loopback address.
+   */
+  url: string;
+  /** Number of the live version; 0 = the environment has no site. */
+  live: number;
+  /** Newest first. */
+  versions: SiteVersion[];
+}
+
+export interface SiteSettings {
+  /** The file to serve with status 200 for pages that do not exist, for single-page apps; empty = none. */
+  fallback?: string | undefined;
+  /** The file to serve with status 404; empty = `404.html` if the site has it. */
+  notFound?: string | undefined;
+  /** The first matching rule applies. Without one, names with a content hash are immutable and other files are revalidated. */
+  cacheRules?: SiteCacheRule[] | undefined;
+}
+
+export interface SiteVersion {
+  number: number;
+  /** Identical files and settings have the same digest. */
+  digest: string;
+  files: number;
+  bytes: number;
+  /** The page served for unknown paths with status 200; empty = none. */
+  fallback: string;
+  /** The page served for unknown paths with status 404; empty = none. */
+  notFound: string;
+  /** Milliseconds since 1970. */
+  createdAtMs: number;
+  createdBy: string;
+}
 
 export interface SlowQueriesRequest {
   /** Empty = all. */
@@ -1654,6 +1936,27 @@ export interface Updated {
  */
 export type ValidationLevel = 'OFF' | 'WARN' | 'STRICT';
 
+export interface VerifyAppSecretRequest {
+  env?: string | undefined;
+  appid?: string | undefined;
+  /** Empty = the stored secret, with the stored base URL. */
+  secret?: string | undefined;
+  /** Base URL of the WeChat API for `secret`; empty = https://api.weixin.qq.com. */
+  baseUrl?: string | undefined;
+}
+
+export interface VerifyAppSecretResponse {
+  /**
+   * "valid": WeChat issued a token. "invalid": WeChat rejected the appid or the secret. "blocked": WeChat refuses this
+   * server for another reason, such as its IP allowlist. "unknown": WeChat was not reached, or is busy.
+   */
+  verdict: string;
+  /** One sentence for the operator, with the remedy. */
+  message: string;
+  /** WeChat's error code; 0 if it gave none. */
+  errcode: number;
+}
+
 export interface VerifyFilesReport {
   /** Whether this is the last report. Counts are running totals until then. */
   isFinal: boolean;
@@ -1738,6 +2041,12 @@ export interface WhoAmIResponse {
 
 /** Methods with one answer. */
 export interface Methods {
+  /** Lists the aliases of an environment. */
+  'Aliases/ListAliases': { request: ListAliasesRequest; answer: ListAliasesResponse };
+  /** Adds an alias. Adding one that the environment already has changes nothing. Several environments may have the same alias. */
+  'Aliases/AddAlias': { request: AddAliasRequest; answer: AddAliasResponse };
+  /** Removes an alias. */
+  'Aliases/RemoveAlias': { request: RemoveAliasRequest; answer: RemoveAliasResponse };
   /** Returns the newest matching entries, oldest first. */
   'Audit/ReadAudit': { request: ReadAuditRequest; answer: ReadAuditResponse };
   /**
@@ -1866,6 +2175,14 @@ export interface Methods {
    * `get()` in rules reads the environment's documents.
    */
   'Rules/Try': { request: TryRulesRequest; answer: TryRulesResponse };
+  /** Atomically makes a new version live on all nodes, and drops the oldest version if more than 10 exist. */
+  'Sites/Deploy': { request: DeploySiteRequest; answer: DeploySiteResponse };
+  /** Returns the site's URL and versions. Also succeeds if the environment has no site. */
+  'Sites/Describe': { request: DescribeSiteRequest; answer: DescribeSiteResponse };
+  /** Atomically makes another kept version live. */
+  'Sites/Rollback': { request: RollbackSiteRequest; answer: RollbackSiteResponse };
+  /** Deletes the site with all its versions. */
+  'Sites/Delete': { request: DeleteSiteRequest; answer: DeleteSiteResponse };
   /** Returns the parameters for chunking and naming file content, so that clients need not hard-code them. */
   'Storage/Parameters': { request: StorageParametersRequest; answer: StorageParametersResponse };
   'Storage/Stat': { request: StatFileRequest; answer: StatFileResponse };
@@ -1892,6 +2209,26 @@ export interface Methods {
   'Storage/Usage': { request: FileUsageRequest; answer: FileUsageResponse };
   /** Returns where a file's content is stored and how much of it is shared. */
   'Storage/Describe': { request: DescribeFileRequest; answer: DescribeFileResponse };
+  /** Asks WeChat whether it accepts an AppSecret. Stores nothing, and answers within about three seconds. */
+  'Wechat/VerifyAppSecret': { request: VerifyAppSecretRequest; answer: VerifyAppSecretResponse };
+  /** Stores the WeChat Pay API v3 credentials of a merchant, encrypted. Replaces any previous ones of that merchant. */
+  'Wechat/SetPayMerchant': { request: SetPayMerchantRequest; answer: SetPayMerchantResponse };
+  /** Lists the merchants. Secrets are not returned. */
+  'Wechat/ListPayMerchants': { request: ListPayMerchantsRequest; answer: ListPayMerchantsResponse };
+  /** Removes a merchant. Notices about its open orders are then refused. */
+  'Wechat/RemovePayMerchant': { request: RemovePayMerchantRequest; answer: RemovePayMerchantResponse };
+  /** Adds a method to `cloud.openapi`, or replaces the method of that name. */
+  'Wechat/SetOpenApiMethod': { request: SetOpenApiMethodRequest; answer: SetOpenApiMethodResponse };
+  /** Lists the built-in and the added methods, ordered by name. */
+  'Wechat/ListOpenApiMethods': { request: ListOpenApiMethodsRequest; answer: ListOpenApiMethodsResponse };
+  /** Removes an added method. A built-in method that it replaced applies again. */
+  'Wechat/RemoveOpenApiMethod': { request: RemoveOpenApiMethodRequest; answer: RemoveOpenApiMethodResponse };
+  /** Returns a page of the payment and refund notices that their function has not accepted yet, ordered by id. */
+  'Wechat/ListPayNotices': { request: ListPayNoticesRequest; answer: ListPayNoticesResponse };
+  /** Schedules the next delivery of a notice for now. */
+  'Wechat/RetryPayNotice': { request: RetryPayNoticeRequest; answer: RetryPayNoticeResponse };
+  /** Stops delivering a notice. */
+  'Wechat/DiscardPayNotice': { request: DiscardPayNoticeRequest; answer: DiscardPayNoticeResponse };
 }
 
 /** Methods that answer with any number of messages. */

@@ -3,8 +3,10 @@ import {
   ChartLine,
   Database,
   Files,
+  Globe,
   House,
   type LucideIcon,
+  MessageCircle,
   Network,
   ScrollText,
   ShieldCheck,
@@ -30,7 +32,8 @@ export interface PageEntry {
   Component: ComponentType;
 }
 
-export type PageId = 'home' | 'data' | 'files' | 'functions' | 'users' | 'logs' | 'metrics' | 'cluster' | 'access' | 'settings';
+export type PageId =
+  'home' | 'data' | 'files' | 'functions' | 'site' | 'users' | 'wechat' | 'logs' | 'metrics' | 'cluster' | 'access' | 'settings';
 
 type Loading = Promise<{ default: ComponentType }>;
 
@@ -42,7 +45,9 @@ const listed: Omit<PageEntry, 'Component'>[] = [
   { id: 'data', icon: Database, key: 'd', needs: 'schema.view', load: withWords(() => import('@/pages/data')) },
   { id: 'files', icon: Files, key: 'f', needs: 'schema.view', load: withWords(() => import('@/pages/files')) },
   { id: 'functions', icon: Zap, key: 'x', needs: 'schema.view', load: withWords(() => import('@/pages/functions')) },
+  { id: 'site', icon: Globe, key: 'i', needs: 'schema.view', load: withWords(() => import('@/pages/site')) },
   { id: 'users', icon: Users, key: 'u', needs: 'user.view', load: withWords(() => import('@/pages/users')) },
+  { id: 'wechat', icon: MessageCircle, key: 'w', needs: 'user.view', load: withWords(() => import('@/pages/wechat')) },
   { id: 'logs', icon: ScrollText, key: 'l', needs: 'cluster.view', load: withWords(() => import('@/pages/logs')) },
   { id: 'metrics', icon: ChartLine, key: 'm', needs: 'cluster.view', load: withWords(() => import('@/pages/metrics')) },
   {

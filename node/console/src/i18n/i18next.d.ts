@@ -19,8 +19,10 @@ declare module 'i18next' {
       metrics: typeof import('./en/metrics.json');
       settings: typeof import('./en/settings.json');
       shell: typeof import('./en/shell.json');
+      site: typeof import('./en/site.json');
       ui: typeof import('./en/ui.json');
       users: typeof import('./en/users.json');
+      wechat: typeof import('./en/wechat.json');
     };
   }
 }

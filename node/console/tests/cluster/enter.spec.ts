@@ -71,7 +71,7 @@ test('新环境带有示例数据和代码', async ({ page }) => {
   await page.getByLabel('环境名称').fill(name);
   await expectAccessible(page);
   await page.getByRole('button', { name: '下一步' }).click();
-  await expect(page.getByText(`cloudbase.init({ env: '${name}' })`)).toBeVisible();
+  await expect(page.getByText(`wx.cloud.init({ env: '${name}' })`)).toBeVisible();
   await expectAccessible(page);
   const call = await apiOf();
   const { found } = await call('Data/Execute', { env: name, find: { collection: 'todos' } });

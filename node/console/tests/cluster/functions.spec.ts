@@ -59,6 +59,46 @@ test('a function is made from a template, listed and opened', async ({ page }) =
   await expect(page.getByRole('tab', { name: 'Code' })).toHaveAttribute('aria-selected', 'true');
 });
 
+test('each template runs as it is created, with the event that the test tab offers', async ({ page }) => {
+  test.slow();
+  const call = await apiOf();
+  const results = {
+    Hello: 'Hello, Ann!',
+    Timer: '"removed": 0',
+    Database: 'Hello from Ann',
+    'HTTP request': 'GET',
+    'Sign-in': '{',
+  };
+  // The templates must not need a collection that is already there.
+  const own = newName('env');
+  await call('Cluster/CreateEnvironment', { name: own });
+  await signIn(page);
+  for (const [template, result] of Object.entries(results)) {
+    await page.goto(`${own}/functions`);
+    await page.getByRole('button', { name: 'New function' }).first().click();
+    const form = page.getByRole('dialog', { name: 'New function' });
+    await form.getByLabel('Name', { exact: true }).fill(newName('fn'));
+    await form.getByRole('radio', { name: new RegExp(`^${template}`) }).check();
+    await form.getByRole('button', { name: 'Create' }).click();
+    await page.getByRole('tab', { name: 'Test' }).click();
+    await page.getByRole('button', { name: 'Run' }).click();
+    const outcome = page.getByRole('region', { name: 'Test result' });
+    await expect(outcome.getByText('Succeeded')).toBeVisible();
+    await expect(outcome.getByRole('textbox', { name: 'Result' })).toContainText(result);
+  }
+});
+
+test('a path that ends in a star makes event.path relative', async ({ page }) => {
+  const name = await addFunction(await apiOf());
+  await signIn(page);
+  await page.goto(`${env}/functions/${name}/triggers`);
+  await page.getByRole('button', { name: 'Add', exact: true }).nth(1).click();
+  await page.getByRole('dialog').getByLabel('Path').fill(`/${name}/*`);
+  await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
+  const address = await page.getByRole('row', { name: 'Relative path' }).getByRole('link').getAttribute('href');
+  expect(await (await page.request.get(`${address}/orders/7`)).json()).toMatchObject({ echo: { path: '/orders/7' } });
+});
+
 test('files are written, added, renamed and removed, and saved as a version', async ({ page }) => {
   const call = await apiOf();
   const name = await addFunction(call, { 'index.js': ECHO, 'lib/old.js': '// old\n', 'gone.js': '// gone\n' });

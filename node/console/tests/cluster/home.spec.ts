@@ -30,7 +30,7 @@ test('an empty environment says how to begin', async ({ page }) => {
   await signIn(page);
   await page.goto(`${env}/home`);
   await expect(page.getByRole('heading', { name: 'Connect your first app' })).toBeVisible();
-  await expect(page.getByText(`cloudbase.init({ env: '${env}' })`)).toBeVisible();
+  await expect(page.getByText(`wx.cloud.init({ env: '${env}' })`)).toBeVisible();
   await expectAccessible(page);
   await page.getByRole('tab', { name: 'Node.js' }).click();
   await expect(page.getByText('npm install @cloudbase/node-sdk')).toBeVisible();

@@ -17,7 +17,7 @@ test('a new environment is made and connected', async ({ page }) => {
   await form.getByRole('textbox').fill(name);
   await form.getByRole('button', { name: 'Create' }).click();
   const panel = page.getByRole('complementary', { name: `Connect an app to ${name}` });
-  await expect(panel).toContainText(`cloudbase.init({ env: '${name}' })`);
+  await expect(panel).toContainText(`wx.cloud.init({ env: '${name}' })`);
   await panel.getByRole('tab', { name: 'Node.js' }).click();
   await expect(panel).toContainText(`yunbase key create --env ${name}`);
   await expectAccessible(page);

@@ -90,24 +90,11 @@ test('a user is created, gets another password and is deleted', async ({ page })
 });
 
 test('an app learns how its users sign in', async ({ page }) => {
-  const appid = newName('wx');
   await signIn(page);
   await page.goto(`${env}/users`);
   await page.getByRole('tab', { name: 'Sign-in methods' }).click();
-  await expect(page.getByText('signInWithOpenId({ useWxCloud: false })')).toBeVisible();
+  await expect(page.getByText(`require('./wx-cloud.js').install({ url: '${cluster?.http[0]}' })`)).toBeVisible();
   await expectAccessible(page);
-
-  await page.getByRole('button', { name: 'Add Mini Program' }).click();
-  const form = page.getByRole('dialog');
-  await form.getByLabel('AppID').fill(appid);
-  await form.getByLabel('AppSecret').fill('very-secret');
-  await form.getByRole('button', { name: 'Save' }).click();
-  const app = page.getByRole('row', { name: appid });
-  await expect(app).toBeVisible();
-  await app.getByRole('button', { name: 'Remove Mini Program' }).click();
-  await page.getByRole('alertdialog').getByRole('textbox').fill(appid);
-  await page.getByRole('alertdialog').getByRole('button', { name: 'Remove' }).click();
-  await expect(app).toHaveCount(0);
 
   await page.getByRole('button', { name: 'Create key' }).click();
   const download = page.waitForEvent('download');

@@ -91,7 +91,7 @@ test('a new cluster gets an operator, an environment and sample data', async ({ 
   await page.getByRole('button', { name: 'Continue' }).click();
   await page.getByLabel('Environment name').fill('shop');
   await page.getByRole('button', { name: 'Continue' }).click();
-  await expect(page.getByText("cloudbase.init({ env: 'shop' })")).toBeVisible();
+  await expect(page.getByText("wx.cloud.init({ env: 'shop' })")).toBeVisible();
   await expectAccessible(page);
   expect(done).toEqual(['operator ann by abc-def', 'environment shop', 'createCollection 1', 'setAccess 2', 'insert 3']);
   await page.getByRole('tab', { name: 'Node.js' }).click();

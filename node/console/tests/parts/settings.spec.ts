@@ -21,7 +21,7 @@ test('an environment is made, and says how apps reach it', async ({ page }) => {
   await expectAccessible(page);
   await page.keyboard.press('Enter');
   const panel = page.getByRole('complementary', { name: 'Connect an app to shop' });
-  await expect(panel).toContainText("cloudbase.init({ env: 'shop' })");
+  await expect(panel).toContainText("wx.cloud.init({ env: 'shop' })");
   await expect(page).toHaveURL(/\/settings\/connect\/shop$/);
   await expectAccessible(page);
 });

@@ -27,7 +27,7 @@ const name = (text: string) => (/^[A-Za-z_$][\w$]*$/.test(text) ? text : literal
 /** Characters that are not seen, or that turn the text around them: in code they would deceive whoever reads it. */
 const UNSEEN = /[\p{Cf}\p{Zl}\p{Zp}\u007f-\u009f]/gu;
 const escaped = (character: string) => `\\u{${character.codePointAt(0)?.toString(16)}}`;
-const literal = (text: string) =>
+export const literal = (text: string) =>
   `'${JSON.stringify(text).slice(1, -1).replaceAll('\\"', '"').replaceAll("'", "\\'").replace(UNSEEN, escaped)}'`;
 
 /** `isRaw`: operators stay as they are instead of becoming functions of `db.command`. */
@@ -49,6 +49,9 @@ function code(value: Value, isRaw = false): string {
   return summary(value);
 }
 
+/** A value as JavaScript, with its operators as they are. */
+export const rawCode = (value: Value) => code(value, true);
+
 const document = (json: unknown) => code(decode(json ?? {}));
 
 /** A call of a cloud function from an app. */
@@ -68,7 +71,7 @@ export function sdk(request: Request): string | undefined {
   }
   if (aggregate) {
     // The SDKs have no functions for some stages, and in expressions their commands mean something else.
-    const stages = (aggregate.pipeline ?? []).map((stage) => `\n  ${code(decode(stage), true)},`);
+    const stages = (aggregate.pipeline ?? []).map((stage) => `\n  ${rawCode(decode(stage))},`);
     return `const { data } = await ${collection}.options({ raw: true }).aggregate([${stages.join('')}\n]).end();`;
   }
   const filter =

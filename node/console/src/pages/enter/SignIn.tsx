@@ -9,6 +9,7 @@ import { TextField } from '@/ui/fields';
 import { ErrorNote, Note } from '@/ui/notes';
 import { Frame } from './Frame';
 import styles from './Frame.module.css';
+import { isLoopback } from './miniProgram';
 import { ScanCode } from './ScanCode';
 import { useFirstRun } from './useFirstRun';
 
@@ -43,6 +44,8 @@ export default function SignIn() {
           {t('byPassword')}
         </Button>
       )}
+      {/* Development clusters listen only on loopback. */}
+      {!isFirstRun && isLoopback(new URL(location.origin)) && <p className={styles.hint}>{t('devLogin')}</p>}
     </Frame>
   );
 }

@@ -1,7 +1,8 @@
 // The first lines of an app, with the names of this cluster in them.
 import { SAMPLE_COLLECTION } from './sample';
 
-export type SnippetKind = 'miniProgram' | 'web' | 'node';
+export const PLATFORMS = ['miniProgram', 'web', 'node'] as const;
+export type Platform = (typeof PLATFORMS)[number];
 
 export interface Snippet {
   install: string;
@@ -10,19 +11,10 @@ export interface Snippet {
 
 const FIND = `const { data } = await app.database().collection('${SAMPLE_COLLECTION}').limit(10).get();`;
 
-/** `call` are the lines that do something with `app`. */
-export function snippets(env: string, { host, protocol }: URL, call = FIND): Record<SnippetKind, Snippet> {
+/** For the official SDKs. `call` are the lines that do something with `app`. */
+export function snippets(env: string, { host, protocol }: URL, call = FIND): Record<'web' | 'node', Snippet> {
   const scheme = protocol.slice(0, -1);
   return {
-    miniProgram: {
-      install: 'npm install @cloudbase/js-sdk',
-      code: `import cloudbase from '@cloudbase/js-sdk';
-
-const app = cloudbase.init({ env: '${env}' });
-app.registerHost('${host}', '${scheme}');
-await app.auth().signInWithOpenId({ useWxCloud: false });
-${call}`,
-    },
     web: {
       install: 'npm install @cloudbase/js-sdk',
       code: `import cloudbase from '@cloudbase/js-sdk';

@@ -2,6 +2,7 @@ import { useTranslation } from 'react-i18next';
 import { Page } from '@/app/Page';
 import { go, usePlace } from '@/app/place';
 import { About } from './About';
+import { Aliases } from './Aliases';
 import { Connect } from './Connect';
 import { CreateEnvironment } from './CreateEnvironment';
 import { Environments } from './Environments';
@@ -11,6 +12,7 @@ import { Preferences } from './Preferences';
 export default function SettingsPage() {
   const { t } = useTranslation('settings');
   const {
+    env,
     rest: [part, name],
   } = usePlace();
   return (
@@ -18,6 +20,7 @@ export default function SettingsPage() {
       {/* First: below the list they would move away under a finger when that comes. */}
       <Preferences />
       <Environments openName={part === 'connect' ? name : undefined} />
+      {env && <Aliases key={env} env={env} />}
       <About />
       {part === 'new' && <CreateEnvironment />}
       {part === 'connect' && name !== undefined && <Connect key={name} env={name} onClose={() => go(['settings'])} />}

@@ -10,7 +10,7 @@ test('there are words for every act that the cluster writes down', () => {
   const written = new Set<string>();
   for (const file of files.filter((name) => !/(_test|tests)\.rs$/.test(name))) {
     const source = readFileSync(new URL(file, SOURCE), 'utf8');
-    for (const [, act] of source.matchAll(/Act::new\(\s*"([a-z_.]+)"/g)) written.add(act ?? '');
+    for (const [, act] of source.matchAll(/(?:Act::new\(|\.audit\(&admitted,)\s*"([a-z_.]+)"/g)) written.add(act ?? '');
   }
   expect(written.size).toBeGreaterThan(30);
   expect([...written].filter((act) => !ALL_ACTS.has(act))).toEqual([]);

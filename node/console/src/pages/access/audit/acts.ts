@@ -20,6 +20,9 @@ export const ENVIRONMENT_ACTS = {
   rules: ['set'],
   data: ['import', 'export', 'update_many', 'remove_many', 'delete'],
   function: ['deploy', 'configure', 'rollback', 'delete'],
+  site: ['deploy', 'rollback', 'delete'],
+  wechat: ['set_merchant', 'remove_merchant', 'set_method', 'remove_method', 'retry_notice', 'discard_notice'],
+  alias: ['add', 'remove'],
 } as const;
 
 export type Kind = keyof typeof CLUSTER_ACTS | keyof typeof ENVIRONMENT_ACTS;

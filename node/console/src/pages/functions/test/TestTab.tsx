@@ -17,7 +17,7 @@ import { EventMenu } from './EventMenu';
 import { KeepEvent } from './KeepEvent';
 import { Outcome } from './Outcome';
 import { useOwnEvents } from './ownEvents';
-import { eventText, presetEvent } from './presets';
+import { eventText, firstPreset, presetEvent } from './presets';
 import { run } from './run';
 import styles from './TestTab.module.css';
 
@@ -46,7 +46,9 @@ export function TestTab({ env, info, versions }: TestTabProps) {
   const { name, version: live } = info;
   const place = { env, name, config: live?.config };
   const key = `${env}/${name}`;
-  const [text, setText] = useState(() => written.get(key) ?? eventText(presetEvent('call', { ...place, nowMs: Date.now() })));
+  const [text, setText] = useState(
+    () => written.get(key) ?? eventText(presetEvent(firstPreset(place.config), { ...place, nowMs: Date.now() })),
+  );
   const [version, setVersion] = useState('0');
   const [isKeeping, setKeeping] = useState(false);
   const own = useOwnEvents(env, name);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { FunctionConfig } from '@/api/types';
-import { PRESETS, presetEvent } from './presets';
+import { firstPreset, PRESETS, presetEvent } from './presets';
 
 const config = {
   timers: [{ name: 'hourly', message: 'go' }],
@@ -15,4 +15,16 @@ test('events name what calls the function', () => {
   expect(timer).toEqual({ Type: 'Timer', TriggerName: 'hourly', Time: '2026-01-02T03:04:05Z', Message: 'go' });
   expect(change).toMatchObject({ TriggerName: 'paid', Collection: 'orders', Operation: 'insert' });
   expect(presetEvent('http', { ...place, config: undefined })).toMatchObject({ path: '/pay' });
+});
+
+test('the first event is of the kind that calls the function', () => {
+  const none = { ...config, timers: [], changes: [], httpPaths: [] };
+  const { timers, changes, httpPaths } = config;
+  const configs = [undefined, none, { ...none, httpPaths }, { ...none, timers }, { ...none, changes }];
+  expect(configs.map(firstPreset)).toEqual(['call', 'call', 'http', 'timer', 'change']);
+});
+
+test('a path that ends in a star gives a relative event.path', () => {
+  const place = { env: 'demo', name: 'api', nowMs: 0, config: { ...config, httpPaths: ['/api/*'] } };
+  expect(presetEvent('http', place)).toMatchObject({ path: '/' });
 });

@@ -4,12 +4,14 @@ import { useTranslation } from 'react-i18next';
 import { nodes } from '@/api/nodes';
 import type { ChangeTrigger, TimerTrigger } from '@/api/types';
 import { Link } from '@/app/Link';
+import { Badge } from '@/ui/Badge';
 import { IconButton } from '@/ui/Button';
 import { CopyButton } from '@/ui/Copy';
 import { DateTime, RelativeTime } from '@/ui/figures';
 import { useFormat } from '@/ui/format';
 import { Table, type TableColumn } from '@/ui/Table';
 import { Text } from '@/ui/Text';
+import { isRelative, prefixOf } from './httpPath';
 import styles from './triggers.module.css';
 import { useScheduleText } from './useScheduleText';
 
@@ -134,6 +136,7 @@ export function Paths({ env, paths, ...edits }: { env: string; paths: readonly s
                 <Text>{addressOf(env, path)}</Text>
               </a>
               <CopyButton text={addressOf(env, path)} />
+              {isRelative(path) && <Badge>{t('triggers.relative')}</Badge>}
             </span>
           ),
         },
@@ -143,7 +146,7 @@ export function Paths({ env, paths, ...edits }: { env: string; paths: readonly s
 }
 
 /** Where a path of functions is reached on the node that answers this page. */
-export const addressOf = (env: string, path: string) => `${nodes.current}/http/${encodeURIComponent(env)}${path}`;
+export const addressOf = (env: string, path: string) => `${nodes.current}/http/${encodeURIComponent(env)}${prefixOf(path)}`;
 
 /** Changes of documents that call the function. */
 export function Changes({ changes, ...edits }: { changes: readonly ChangeTrigger[] } & Edits<ChangeTrigger>) {

@@ -1,11 +1,13 @@
-import { KeyRound, Plus, Trash2 } from 'lucide-react';
+import { KeyRound, Plus, ShieldCheck, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
 import { useCall, useChange } from '@/api/hooks';
+import type { WechatApp } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { notify } from '@/app/notify';
 import { usePlace } from '@/app/place';
+import { installCode } from '@/pages/enter/miniProgram';
 import { Button, IconButton } from '@/ui/Button';
 import { ConfirmByName } from '@/ui/ConfirmByName';
 import { FormDialog } from '@/ui/FormDialog';
@@ -14,7 +16,7 @@ import { RelativeTime } from '@/ui/figures';
 import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import { Method } from './Method';
-import { wechatCode } from './snippets';
+import { SecretVerdict, type Verdict } from './SecretVerdict';
 
 const APPID = /^[\w-]{1,64}$/;
 const REFRESHES = ['Auth/ListWechat'] as const;
@@ -29,6 +31,10 @@ export function Wechat() {
   const apps = data?.apps ?? [];
   const refusal = whyNot('login.change');
   const close = () => setAsks(undefined);
+  const [verdict, setVerdict] = useState<Verdict>();
+  const verify = useChange(async (appid: string) => ({ ...(await call('Wechat/VerifyAppSecret', { env, appid })), appid }), {
+    onDone: setVerdict,
+  });
   return (
     <Method
       title={t('signIn.wechat.title')}
@@ -38,7 +44,7 @@ export function Wechat() {
           {t('signIn.wechat.set')}
         </Button>
       }
-      code={[{ title: t('signIn.inMiniProgram'), text: wechatCode(env, new URL(location.origin)) }]}
+      code={[{ title: t('signIn.inMiniProgram'), text: installCode(env, new URL(location.origin)) }]}
     >
       {apps.length > 0 && (
         <Table
@@ -58,6 +64,17 @@ export function Wechat() {
             <>
               <IconButton
                 small
+                icon={ShieldCheck}
+                label={t('signIn.wechat.verify')}
+                whyNot={refusal}
+                isPending={verify.isPending && verify.variables === appid}
+                onPress={() => {
+                  setVerdict(undefined);
+                  verify.mutate(appid);
+                }}
+              />
+              <IconButton
+                small
                 icon={KeyRound}
                 label={t('signIn.wechat.newSecret')}
                 whyNot={refusal}
@@ -74,21 +91,43 @@ export function Wechat() {
           )}
         />
       )}
-      {asks?.for === 'secret' && <SetSecret appid={asks.appid} onClose={close} />}
+      {verdict && apps.some(({ appid }) => appid === verdict.appid) && <SecretVerdict of={verdict} />}
+      {asks?.for === 'secret' && (
+        <SetSecret app={apps.find(({ appid }) => appid === asks.appid)} onSaved={setVerdict} onClose={close} />
+      )}
       {asks?.for === 'removal' && <RemoveApp appid={asks.appid} onClose={close} />}
     </Method>
   );
 }
 
-function SetSecret({ appid: known, onClose }: { appid: string; onClose: () => void }) {
+interface SetSecretProps {
+  /** Undefined = a new one. */
+  app: WechatApp | undefined;
+  onSaved: (verdict: Verdict) => void;
+  onClose: () => void;
+}
+
+function SetSecret({ app, onSaved, onClose }: SetSecretProps) {
+  const known = app?.appid ?? '';
   const { t } = useTranslation(['users', 'common']);
   const { env } = usePlace();
   const [appid, setAppid] = useState(known);
   const [secret, setSecret] = useState('');
-  const [baseUrl, setBaseUrl] = useState('');
-  const set = useChange(() => call('Auth/SetWechat', { env, appid, secret: secret.trim(), baseUrl }, { repeatable: true }), {
+  const [baseUrl, setBaseUrl] = useState(app?.baseUrl ?? '');
+  const save = async (): Promise<Verdict> => {
+    const request = { env, appid, secret: secret.trim(), baseUrl };
+    // Verified first, so that a mistyped secret never replaces one that works.
+    const answer = await call('Wechat/VerifyAppSecret', request);
+    if (answer.verdict === 'invalid') throw new Error(`${t('signIn.wechat.notSaved')}\n${answer.message}`);
+    await call('Auth/SetWechat', request, { repeatable: true });
+    return { ...answer, appid };
+  };
+  const set = useChange(save, {
     refreshes: [...REFRESHES],
-    onDone: () => notify(t('signIn.wechat.done', { appid })),
+    onDone: (verdict) => {
+      notify(t('signIn.wechat.done', { appid }));
+      onSaved(verdict);
+    },
     quiet: true,
   });
   const whyNot = !APPID.test(appid) ? t('signIn.wechat.appidRule') : secret.trim() ? undefined : t('signIn.wechat.secretFirst');

@@ -1,6 +1,6 @@
 // What an app developer writes for each way to sign in, with the names of this cluster in it.
 
-/** An app of `@cloudbase/js-sdk`, for Mini Programs and for browsers. */
+/** An app of `@cloudbase/js-sdk`, for browsers. */
 function app(env: string, { host, protocol }: URL): string {
   return `import cloudbase from '@cloudbase/js-sdk';
 
@@ -14,9 +14,6 @@ await app.auth().signInAnonymously();`;
 export const passwordCode = (env: string, url: URL) => `${app(env, url)}
 const auth = app.auth();
 const { error } = await auth.signInWithPassword({ username, password });`;
-
-export const wechatCode = (env: string, url: URL) => `${app(env, url)}
-await app.auth().signInWithOpenId({ useWxCloud: false });`;
 
 /** On the developer's own server, beside the key file. */
 export const ticketCode = (env: string) => `const tcb = require('@cloudbase/node-sdk');

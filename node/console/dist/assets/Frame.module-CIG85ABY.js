@@ -1,1 +1,0 @@
-var e={frame:`_frame_1oj28_1`,head:`_head_1oj28_8`,brand:`_brand_1oj28_20`,main:`_main_1oj28_29`,wide:`_wide_1oj28_30`,foot:`_foot_1oj28_53`,form:`_form_1oj28_59`,lead:`_lead_1oj28_64`,or:`_or_1oj28_69`,scan:`_scan_1oj28_84`,copy:`_copy_1oj28_100`,facts:`_facts_1oj28_108`,steps:`_steps_1oj28_126`};export{e as t};

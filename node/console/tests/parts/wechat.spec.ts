@@ -1,0 +1,20 @@
+import { expect, expectFits, test } from '../console.ts';
+import { asOperator, fake } from '../fake.ts';
+import { answers } from '../views/wechat.ts';
+
+test('notices come in pages that fit on a phone, and a refund is named by its own number', async ({ page }) => {
+  await page.setViewportSize({ width: 360, height: 740 });
+  await fake(page, answers);
+  await asOperator(page);
+  await page.goto('demo/wechat/notices');
+  await expect(page.getByRole('cell', { name: '¥129.00' })).toBeVisible();
+  await page.getByRole('button', { name: 'Next page' }).click();
+  await expect(page.getByRole('row', { name: 'Refund R-0017' })).toContainText('¥9.05');
+  await expect(page.getByRole('button', { name: 'Next page' })).toHaveCount(0);
+  await expectFits(page);
+  await page.getByRole('button', { name: 'Discard' }).click();
+  await expect(page.getByRole('alertdialog')).toContainText('R-0017');
+  await page.getByRole('button', { name: 'Cancel' }).click();
+  await page.getByRole('button', { name: 'First page' }).click();
+  await expect(page.getByRole('cell', { name: '¥129.00' })).toBeVisible();
+});

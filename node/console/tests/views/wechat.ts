@@ -1,0 +1,63 @@
+import type { PayNotice } from '../../src/api/types.ts';
+import type { Answers } from '../fake.ts';
+import type { View } from './index.ts';
+
+const MINUTE = 60_000;
+const now = Date.now();
+
+const payment: PayNotice = {
+  id: 'n1',
+  kind: 'payment',
+  mchId: '1900000109',
+  outTradeNo: '20260304000017',
+  outRefundNo: '',
+  amount: 12_900,
+  function: 'paid',
+  receivedAtMs: now - 42 * MINUTE,
+  attempts: 7,
+  nextAttemptAtMs: now + 9 * MINUTE,
+  lastError: 'the function did not return {errcode: 0} but null',
+};
+const refund: PayNotice = { ...payment, id: 'n2', kind: 'refund', outRefundNo: 'R-0017', amount: 905 };
+
+/** What a cluster with one merchant and two pages of notices answers. */
+export const answers: Answers = {
+  'Wechat/ListPayMerchants': () => ({
+    notifyUrl: 'https://api.example.com/wechat/pay/demo',
+    merchants: [
+      {
+        mchId: '1900000109',
+        certificateSerial: '5157F09EFDC096DE15EBE81A47057A7232F1B8E1',
+        publicKeyId: 'PUB_KEY_ID_0112345678',
+        baseUrl: '',
+        updatedAtMs: now - 9_000 * MINUTE,
+      },
+    ],
+  }),
+  'Wechat/ListPayNotices': ({ after }) =>
+    after === 'n1' ? { notices: [refund], more: false } : { notices: [payment], more: true },
+  'Wechat/ListOpenApiMethods': () => ({
+    methods: [
+      { name: 'security.imgSecCheck', path: '/wxa/img_sec_check', encoding: 'multipart', query: [], builtIn: true },
+      { name: 'shipping.upload', path: '/wxa/sec/order/upload_shipping_info', encoding: 'json', query: [], builtIn: false },
+    ],
+  }),
+};
+
+export const views: View[] = [
+  { name: 'wechat-pay', path: '{env}/wechat', answers },
+  {
+    name: 'wechat-merchant',
+    path: '{env}/wechat',
+    answers,
+    prepare: (page) => page.getByRole('button', { name: /Add merchant|添加商户号/ }).click(),
+  },
+  { name: 'wechat-notices', path: '{env}/wechat/notices', answers },
+  { name: 'wechat-openapi', path: '{env}/wechat/openapi', answers },
+  {
+    name: 'wechat-method',
+    path: '{env}/wechat/openapi',
+    answers,
+    prepare: (page) => page.getByRole('button', { name: /Add method|添加接口/ }).click(),
+  },
+];
