@@ -2,6 +2,7 @@
 
 mod functions;
 mod layout;
+mod ports;
 mod process;
 mod start;
 
@@ -166,7 +167,7 @@ async fn restart_node(args: &DirArgs, k: u16) -> Result<Exit, Problem> {
         }
         json.write(&layout)?;
     }
-    start::wait_ready(&layout, &settings, k).await?;
+    start::wait_ready(&layout, &settings, k..=k).await?;
     eprintln!("node {k} is ready as process {pid}");
     Ok(Exit::Ok)
 }

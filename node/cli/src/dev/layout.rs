@@ -1,6 +1,6 @@
 //! The folder layout of `yunbase dev`: the cluster's settings and keys, and one folder per node.
 
-use std::io;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -12,6 +12,18 @@ const VERSION: u32 = 1;
 
 /// Ports of node k start at `port + PORT_STEP * (k - 1)`: HTTP, peer, S3.
 const PORT_STEP: u16 = 10;
+
+/// Lists only what the cluster creates, because `--dir` may name a folder that also holds the user's files.
+const GITIGNORE: &str = "\
+# Keys and data of `yunbase dev`.
+/.gitignore
+/dev.json
+/dev.partial
+/dev-settings
+/dev-settings.partial
+/functions-runtime/
+/node[1-5]/
+";
 
 /// What was decided when the folder was first used; kept for its life.
 #[derive(Clone, Serialize, Deserialize)]
@@ -87,6 +99,15 @@ impl Layout {
     /// The settings, when the folder has been used before.
     pub fn settings(&self) -> io::Result<Option<Settings>> {
         durable_file::read(&self.0.join("dev-settings"), KIND, VERSION)
+    }
+
+    /// Keeps the cluster's keys and data out of Git. An existing `.gitignore` is left as it is.
+    pub(super) fn write_gitignore(&self) -> io::Result<()> {
+        match std::fs::File::create_new(self.0.join(".gitignore")) {
+            Ok(mut file) => file.write_all(GITIGNORE.as_bytes()),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+            Err(error) => Err(error),
+        }
     }
 
     /// Stores the settings.

@@ -32,7 +32,8 @@ pub(super) fn start(layout: &Layout, k: u16, lifetime: Lifetime) -> io::Result<u
         .open(layout.node_log(k))?;
     let mut command = Command::new(std::env::current_exe()?);
     command
-        .arg("serve")
+        // `serve` with the development sign-in enabled.
+        .arg("dev-node")
         .arg("--config")
         .arg(layout.node_config(k))
         .stdin(Stdio::null())

@@ -1,5 +1,6 @@
 //! Starting a development cluster and waiting until every node is ready.
 
+use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -11,7 +12,7 @@ use yunbase_client::proto::JoinTokenRequest;
 
 use super::layout::{Addresses, DevJson, DevNode, Layout, Operator, Settings};
 use super::process::{self, Lifetime};
-use super::{Problem, StartArgs, functions};
+use super::{Problem, StartArgs, functions, ports};
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::functions::RUNTIME_FOLDER;
@@ -28,6 +29,8 @@ const READY_POLL: Duration = Duration::from_millis(20);
 /// Longest wait for node 1 to answer a question.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The remedy for a port conflict once the ports are stored in the folder.
+const KEEPS_PORTS: &str = "an existing cluster keeps its ports, so stop the program that uses this one, or start a new cluster with another --dir and --port";
 
 /// Runs `yunbase dev`.
 pub(super) async fn run(args: StartArgs) -> Result<Exit, Problem> {
@@ -37,6 +40,7 @@ pub(super) async fn run(args: StartArgs) -> Result<Exit, Problem> {
     }
     let layout = Layout::new(&args.dir)?;
     let settings = settings(&layout, &args)?;
+    layout.write_gitignore()?;
     if let Some(k) = (1..=settings.nodes).find(|k| process::running(&layout, *k).is_some()) {
         return Err(Problem::new(
             Exit::Conflict,
@@ -98,11 +102,20 @@ fn settings(layout: &Layout, args: &StartArgs) -> Result<Settings, Problem> {
             args.nodes.unwrap_or(1),
             args.ephemeral,
         );
-        if Addresses::of(settings.port, settings.nodes).is_none() {
+        if settings.port == 0 || Addresses::of(settings.port, settings.nodes).is_none() {
             return Err(Problem::new(
                 Exit::Usage,
-                "all node ports must be below 65536",
+                "--port: all node ports must be between 1 and 65535",
             ));
+        }
+        // Checked before the ports are stored, so that the same folder can be tried again with another `--port`.
+        for k in 1..=settings.nodes {
+            if let Some(reason) = ports::unavailable(&addresses(&settings, k)?) {
+                let message = format!(
+                    "node {k} {reason}; choose other ports with --port, or stop the program that uses this one"
+                );
+                return Err(Problem::new(Exit::Failed, message));
+            }
         }
         layout.store(&settings)?;
         return Ok(settings);
@@ -141,7 +154,7 @@ async fn start_all(
         write_config(layout, settings, k, env, token.as_deref())?;
         let pid = process::start(layout, k, lifetime)?;
         if token.is_some() {
-            wait_joined(layout, k).await?;
+            wait_joined(layout, settings, k).await?;
         }
         nodes.push(DevNode {
             id: k,
@@ -152,9 +165,7 @@ async fn start_all(
             dir: layout.node(k).display().to_string(),
         });
     }
-    for k in 1..=settings.nodes {
-        wait_ready(layout, settings, k).await?;
-    }
+    wait_ready(layout, settings, 1..=settings.nodes).await?;
     let json = DevJson {
         version: 1,
         env: env.to_owned(),
@@ -189,10 +200,13 @@ fn joined(layout: &Layout, nodes: u16) -> bool {
 }
 
 /// Waits until node `k` has its id, so that ids follow the order of the nodes.
-async fn wait_joined(layout: &Layout, k: u16) -> Result<(), Problem> {
+async fn wait_joined(layout: &Layout, settings: &Settings, k: u16) -> Result<(), Problem> {
     let given_up = Instant::now() + READY_TIMEOUT;
     while !layout.node(k).join("data").join("identity").exists() {
-        if process::running(layout, k).is_none() || Instant::now() > given_up {
+        for started in 1..=k {
+            require_running(layout, settings, started)?;
+        }
+        if Instant::now() > given_up {
             let log = process::log_tail(layout, k);
             return Err(Problem::new(
                 Exit::Failed,
@@ -206,7 +220,7 @@ async fn wait_joined(layout: &Layout, k: u16) -> Result<(), Problem> {
 
 /// Asks node 1 for the right to join. Only it runs at this moment, so it is also the leader.
 async fn join_token(layout: &Layout, settings: &Settings) -> Result<String, Problem> {
-    wait_ready(layout, settings, 1).await?;
+    wait_ready(layout, settings, 1..=1).await?;
     let url = format!("http://{}", addresses(settings, 1)?.http);
     let credentials = Credentials::SecretKey {
         secret_id: settings.secret_id.clone(),
@@ -268,42 +282,55 @@ fn write_config(
     Ok(())
 }
 
-/// Waits until node `k` reports that it is ready. Returns the reason if it exits or times out.
+/// Waits until all of `nodes` report that they are ready. Fails as soon as one of them exits.
 pub(super) async fn wait_ready(
     layout: &Layout,
     settings: &Settings,
-    k: u16,
+    nodes: RangeInclusive<u16>,
 ) -> Result<(), Problem> {
-    let address = addresses(settings, k)?.http;
-    let given_up = Instant::now() + READY_TIMEOUT;
-    let mut last = "no response".to_owned();
-    loop {
-        match tokio::time::timeout(PROBE_TIMEOUT, probe(&address)).await {
-            Ok(Ok((200, _))) => return Ok(()),
-            Ok(Ok((_, reason))) => last = reason,
-            Ok(Err(_)) | Err(_) => {}
+    for k in nodes.clone() {
+        let address = addresses(settings, k)?.http;
+        let given_up = Instant::now() + READY_TIMEOUT;
+        loop {
+            let response = tokio::time::timeout(PROBE_TIMEOUT, probe(&address)).await;
+            // Node `k` may be waiting for a quorum that includes a node that has exited.
+            for other in nodes.clone() {
+                require_running(layout, settings, other)?;
+            }
+            let pid = require_running(layout, settings, k)?;
+            let reason = match response {
+                Ok(Ok((200, _))) if !ports::belongs_to_another(&address, pid) => break,
+                Ok(Ok((200, _))) => format!("another process uses {address}; {KEEPS_PORTS}"),
+                Ok(Ok((_, reason))) => reason,
+                Ok(Err(_)) | Err(_) => "no response".to_owned(),
+            };
+            if Instant::now() > given_up {
+                let seconds = READY_TIMEOUT.as_secs();
+                let message = format!("node {k} is not ready after {seconds} s: {reason}");
+                return Err(Problem::new(Exit::Unavailable, message));
+            }
+            tokio::time::sleep(READY_POLL).await;
         }
-        if process::running(layout, k).is_none() {
-            return Err(Problem::new(
-                Exit::Failed,
-                format!(
-                    "node {k} exited; log output from {}:\n{}",
-                    layout.node_log(k).display(),
-                    process::log_tail(layout, k)
-                ),
-            ));
-        }
-        if Instant::now() > given_up {
-            return Err(Problem::new(
-                Exit::Unavailable,
-                format!(
-                    "node {k} is not ready after {} s: {last}",
-                    READY_TIMEOUT.as_secs()
-                ),
-            ));
-        }
-        tokio::time::sleep(READY_POLL).await;
     }
+    Ok(())
+}
+
+/// Returns the process id of node `k`, or an error that explains why it exited.
+fn require_running(layout: &Layout, settings: &Settings, k: u16) -> Result<u32, Problem> {
+    if let Some(pid) = process::running(layout, k) {
+        return Ok(pid);
+    }
+    let log = process::log_tail(layout, k);
+    // A node that is exiting may still hold its own ports, so its log has to confirm the cause.
+    let taken = ports::unavailable(&addresses(settings, k)?);
+    let message = match taken.filter(|_| log.contains("failed to listen")) {
+        Some(reason) => format!("node {k} {reason}; {KEEPS_PORTS}"),
+        None => format!(
+            "node {k} exited while starting; fix the cause below, or start a new cluster with another --dir and --port. Log output from {}:\n{log}",
+            layout.node_log(k).display()
+        ),
+    };
+    Err(Problem::new(Exit::Failed, message))
 }
 
 /// One `GET /readyz`: status and body.
@@ -355,6 +382,11 @@ fn announce(layout: &Layout, json: &DevJson) {
     if let Some(url) = json.http.first() {
         eprintln!("console: {url}/console/");
     }
+    let Operator { username, password } = &json.operator;
+    eprintln!("console login: {username}, initial password {password}");
+    eprintln!(
+        "development sign-in is on: a Mini Program whose AppID is not configured signs in without WeChat"
+    );
     eprintln!(
         "environment `{}` is ready; keys and addresses: {}",
         json.env,

@@ -1,0 +1,152 @@
+// The first commands of a new user: `yunbase dev`, its development sign-in, and the function templates.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { execFile, execFileSync, spawn } = require('node:child_process');
+const { once } = require('node:events');
+const { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } = require('node:fs');
+const net = require('node:net');
+const os = require('node:os');
+const path = require('node:path');
+const test = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
+
+const binary = process.env.YUNBASE_BIN || 'yunbase';
+const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 1100;
+/** First port of the clusters that must fail to start. */
+const otherPort = port + 30;
+const cwd = mkdtempSync(path.join(os.tmpdir(), 'yunbase-dev-'));
+const url = `http://127.0.0.1:${port}`;
+
+const run = (...words) => new Promise((resolve) => {
+  execFile(binary, words, { cwd }, (error, stdout, stderr) => resolve({ status: error ? error.code : 0, stdout, stderr }));
+});
+
+async function succeed(...words) {
+  const result = await run(...words);
+  assert.equal(result.status, 0, result.stderr);
+  return result;
+}
+
+async function failToStart(...words) {
+  const { status, stdout, stderr } = await run('dev', '--detach', ...words);
+  assert.equal(status, 1, stderr);
+  assert.equal(stdout, '');
+  assert.match(stderr, /--port/);
+  assert.doesNotMatch(stderr, /is ready/);
+  return stderr;
+}
+
+async function post(route, body) {
+  const headers = { 'content-type': 'application/json', 'x-device-id': 'phone1', connection: 'close' };
+  const response = await fetch(`${url}/auth/v1/${route}?client_id=demo`, { method: 'POST', headers, body: JSON.stringify(body) });
+  return { status: response.status, ...(await response.json()) };
+}
+
+const grant = () => post('provider/token', {
+  provider_id: 'touristappid', provider_code: 'any code', provider_params: { provider_code_type: 'open_id', appid: 'touristappid' },
+});
+
+let started;
+test.before(async () => {
+  started = await succeed('dev', '--detach', '--port', String(port));
+});
+test.after(async () => {
+  for (const dir of ['.yunbase', 'second', 'copy']) await run('dev', 'stop', '--dir', dir);
+  rmSync(cwd, { recursive: true, force: true });
+});
+
+test('dev prints a console login that works', () => {
+  assert.equal(started.stdout, `${url}\n`);
+  const [, name, password] = started.stderr.match(/console login: (\w+), initial password (\S+)/);
+  const env = { ...process.env, HOME: cwd, XDG_CONFIG_HOME: path.join(cwd, 'config') };
+  const options = { env, input: `${password}\n`, encoding: 'utf8', stdio: 'pipe' };
+  execFileSync(binary, ['login', '--target', url, '--operator', name, '--password-file', '-'], options);
+  assert.match(execFileSync(binary, ['env', 'list', '--target', url], options), /demo/);
+});
+
+test('Git sees nothing of the cluster, but does see other files in its folder', () => {
+  const git = (...words) => execFileSync('git', words, { cwd, encoding: 'utf8', stdio: 'pipe' });
+  git('init');
+  writeFileSync(path.join(cwd, '.yunbase/notes.txt'), 'mine');
+  assert.equal(git('ls-files', '--others', '--exclude-standard', '.yunbase'), '.yunbase/notes.txt\n');
+});
+
+test('a second cluster on the same ports is refused', async () => {
+  const message = await failToStart('--dir', 'second', '--port', String(port));
+  assert.match(message, new RegExp(`127.0.0.1:${port} as its HTTP port: Address already in use`));
+  assert.equal(existsSync(path.join(cwd, 'second')), false);
+});
+
+test('a folder that was used before does not take another cluster for its own', async () => {
+  mkdirSync(path.join(cwd, 'copy'));
+  cpSync(path.join(cwd, '.yunbase/dev-settings'), path.join(cwd, 'copy/dev-settings'));
+  assert.match(await failToStart('--dir', 'copy'), new RegExp(`127.0.0.1:${port} as its HTTP port`));
+  assert.equal(existsSync(path.join(cwd, 'copy/dev.json')), false);
+});
+
+test('every port of every node is checked', async () => {
+  for (const [offset, node, purpose] of [[1, 1, 'peer'], [10, 2, 'HTTP'], [22, 3, 'S3']]) {
+    const server = net.createServer().listen(otherPort + offset, '127.0.0.1').unref();
+    await once(server, 'listening');
+    const message = await failToStart('--dir', 'second', '--nodes', '3', '--port', String(otherPort));
+    server.close();
+    assert.match(message, new RegExp(`node ${node} cannot use 127.0.0.1:${otherPort + offset} as its ${purpose} port`));
+  }
+});
+
+test('a node that exits while starting fails the command, which shows its log', async () => {
+  mkdirSync(path.join(cwd, 'second/node1'), { recursive: true });
+  writeFileSync(path.join(cwd, 'second/node1/data'), 'a file in the place of the data folder');
+  assert.match(await failToStart('--dir', 'second', '--port', String(otherPort)), /node 1 exited while starting.*node\.log:\n.+/s);
+});
+
+test('every template runs as created', async () => {
+  const templates = ['timer', 'database', 'hello', 'http', 'login'];
+  for (const name of templates) await succeed('fn', 'new', name, '-t', name);
+  await succeed('deploy');
+  const invoke = async (name, event) => JSON.parse((await succeed('fn', 'invoke', name, '-d', JSON.stringify(event))).stdout);
+  const ann = { name: 'Ann' };
+
+  // The first calls of `timer` and `database` find no collection.
+  assert.deepEqual(await invoke('timer', ann), { removed: 0 });
+  await Promise.all([invoke('database', ann), invoke('database', ann)]);
+  const { notes } = await invoke('database', { text: 'Buy tea' });
+  assert.deepEqual(notes.map(({ text }) => text), ['Buy tea', 'Hello from Ann', 'Hello from Ann']);
+  await succeed('db', 'insert', 'notes', '{"createdAt": {"$date": "2020-01-01T00:00:00Z"}}');
+  assert.deepEqual(await invoke('timer', { Type: 'Timer', TriggerName: 'nightly' }), { removed: 1 });
+
+  assert.deepEqual(await invoke('hello', ann), { greeting: 'Hello, Ann!' });
+  assert.deepEqual(await invoke('login', ann), {});
+  const request = await invoke('http', { httpMethod: 'GET', path: '/http', queryStringParameters: ann });
+  assert.deepEqual(JSON.parse(request.body), { method: 'GET', path: '/http', query: ann });
+});
+
+test('the development sign-in works on dev', async () => {
+  assert.match(started.stderr, /development sign-in is on/);
+  const granted = await grant();
+  assert.equal(granted.status, 200, granted.error_description);
+  const session = await post('signin/with/provider', { provider_token: granted.provider_token });
+  const headers = { authorization: `Bearer ${session.access_token}`, 'content-type': 'application/json' };
+  const response = await fetch(`${url}/v1/functions/login`, { method: 'POST', headers, body: '{}' });
+  assert.equal((await response.json()).openid, 'dev-phone1');
+});
+
+test('serve refuses the development sign-in on the same data, and dev stop stops such a node', async (t) => {
+  await succeed('dev', 'stop');
+  const node = spawn(binary, ['serve', '--config', path.join(cwd, '.yunbase/node1/yunbase.toml')], { stdio: 'ignore' });
+  const exited = once(node, 'exit');
+  t.after(() => node.kill('SIGKILL'));
+  while (!(await fetch(`${url}/readyz`).catch(() => ({}))).ok) {
+    assert.equal(node.exitCode, null);
+    await sleep(50);
+  }
+  const refused = await grant();
+  assert.equal(refused.provider_token, undefined);
+  assert.equal(refused.error, 'provider_not_enabled');
+
+  // Release 0.1.0 starts the nodes of a development cluster with `serve`.
+  writeFileSync(path.join(cwd, '.yunbase/node1/pid'), String(node.pid));
+  await succeed('dev', 'stop');
+  assert.deepEqual(await exited, [0, null]);
+});
