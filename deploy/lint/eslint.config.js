@@ -1,10 +1,15 @@
-// eslint's recommended rules for CommonJS scripts that run on Node.js.
+// eslint's recommended rules for CommonJS scripts that run on Node.js or in a Mini Program.
 'use strict';
 
 /** @type {(name: string) => any} The packages are installed outside the repository, where tsc does not look. */
 const load = require;
 
+const MINI_PROGRAM = 'node/cli/src/init/sample/miniprogram/**';
+const MINI_PROGRAM_GLOBALS = ['App', 'Page', 'clearTimeout', 'console', 'setTimeout', 'wx'];
+
 module.exports = [
   load('@eslint/js').configs.recommended,
-  { languageOptions: { sourceType: 'commonjs', globals: load('globals').node } },
+  { languageOptions: { sourceType: 'commonjs' } },
+  { ignores: [MINI_PROGRAM], languageOptions: { globals: load('globals').node } },
+  { files: [`${MINI_PROGRAM}/*.js`], languageOptions: { globals: Object.fromEntries(MINI_PROGRAM_GLOBALS.map((name) => [name, 'readonly'])) } },
 ];
