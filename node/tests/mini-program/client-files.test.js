@@ -123,8 +123,8 @@ test('a view shows private files to their owner, whatever their path', async () 
 test('the token is there at the first render of the next launch, and is renewed before it expires', async () => {
   const options = { storage: new Map(), install: { url: urls[1] } };
   const first = launch(options);
-  const id = await upload(first, 'kept');
   const firstPage = await pageOf(first);
+  const id = await upload(first, 'kept');
   assert.equal(firstPage.updates, 1);
 
   const { wx, globals, advance } = launch(options);
