@@ -106,7 +106,7 @@ export class Session {
     // The developer tools report no AppID for a project that has none.
     const appid = wx.getAccountInfoSync().miniProgram.appId || 'touristappid';
     return login
-      .then((code) => this.post(base, budget, 'provider/token', { provider_id: appid, provider_code: code }))
+      .then((code) => this.post(base, budget, 'provider/token', { provider_id: appid, provider_code: code, development: true }))
       .then((grant) => this.post(base, budget, 'signin/with/provider', { provider_token: grant.provider_token }))
       .then((body) => credentialsOf(body, randomId()));
   }
