@@ -5,8 +5,8 @@
 //! allowed to load only its own files and to connect only to cluster members. It receives the member list, so it keeps
 //! working if the node that served it fails.
 //!
-//! The console is not served on environment hosts (`demo.example.com`). Pages returned by functions would share its
-//! origin there and could steal the session of a console user.
+//! The console is not served on environment hosts (`demo.example.com`). The environment's static site and the pages
+//! returned by its functions would share its origin there and could steal the session of a console user.
 
 mod assets;
 
@@ -38,45 +38,53 @@ type HasEnv = dyn Fn(&str) -> bool + Send + Sync;
 struct Console {
     assets: Assets,
     members: MemberOrigins,
-    has_env: Box<HasEnv>,
 }
 
-/// The routes. `/` leads to the page, which may call `members`.
+/// Redirects `/` to the console. It is separate from [`router`] because a static site takes precedence at this path.
+pub fn home(has_env: Box<HasEnv>) -> Router {
+    let routes = Router::new().route("/", get(redirect));
+    except_on_hosts_of_envs(routes, has_env)
+}
+
+/// The routes under `/console`. The page may call `members`.
 pub fn router(members: MemberOrigins, has_env: Box<HasEnv>) -> Router {
     with_assets(Assets::built(), members, has_env)
 }
 
 fn with_assets(assets: Assets, members: MemberOrigins, has_env: Box<HasEnv>) -> Router {
-    let console = Arc::new(Console {
-        assets,
-        members,
-        has_env,
-    });
-    let home = || async { Redirect::temporary(HOME) };
-    Router::new()
-        .route("/", get(home))
-        .route("/console", get(home))
+    let routes = Router::new()
+        .route("/console", get(redirect))
         .route(HOME, get(page))
         .route("/console/{*path}", get(file_or_page))
-        .route_layer(from_fn_with_state(console.clone(), refuse_hosts_of_envs))
-        .with_state(console)
+        .with_state(Arc::new(Console { assets, members }));
+    except_on_hosts_of_envs(routes, has_env)
+}
+
+/// Makes `routes` return 404 on the host names of environments.
+pub(crate) fn except_on_hosts_of_envs(routes: Router, has_env: Box<HasEnv>) -> Router {
+    let has_env: Arc<HasEnv> = has_env.into();
+    routes.route_layer(from_fn_with_state(has_env, refuse_hosts_of_envs))
 }
 
 async fn refuse_hosts_of_envs(
-    State(console): State<Arc<Console>>,
+    State(has_env): State<Arc<HasEnv>>,
     request: Request,
     next: Next,
 ) -> Response {
     let (parts, body) = request.into_parts();
-    match env_of_host(&parts).filter(|env| (console.has_env)(env)) {
+    match env_of_host(&parts).filter(|env| has_env(env)) {
         Some(env) => {
             let message = format!(
-                "This host name is reserved for the functions of environment `{env}`. Open the console at the address of a node, or at a host name that does not begin with an environment name."
+                "This host name is reserved for the site and the functions of environment `{env}`. Open the console at the address of a node, or at a host name that does not begin with an environment name."
             );
             (StatusCode::NOT_FOUND, message).into_response()
         }
         None => next.run(Request::from_parts(parts, body)).await,
     }
+}
+
+async fn redirect() -> Redirect {
+    Redirect::temporary(HOME)
 }
 
 async fn page(State(console): State<Arc<Console>>) -> Response {
@@ -186,7 +194,9 @@ mod tests {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        let router = with_assets(Assets::new(files), members, Box::new(|env| env == "demo"));
+        let has_env = |env: &str| env == "demo";
+        let router = with_assets(Assets::new(files), members, Box::new(has_env));
+        let router = router.merge(home(Box::new(has_env)));
         let answer = router.oneshot(request.body(Body::empty()).unwrap()).await;
         let (parts, body) = answer.unwrap().into_parts();
         let body = body.collect().await.unwrap().to_bytes();

@@ -10,8 +10,11 @@ use crate::store::NAMING_CHUNKS;
 /// Manifests of a page: up to 150 kB each.
 const PAGE: usize = 64;
 
-/// The chunk references of a function version. `content` has no default: if the field were renamed, collection must
-/// stop with an error instead of deleting every package.
+/// Versions of the environment's static site. Each references all its chunks in the field `content`.
+pub const SITE_VERSIONS: &str = "_sys.site_versions";
+
+/// The chunk references of a function version or a site version. `content` has no default: if the field were renamed,
+/// collection must stop with an error instead of deleting every package.
 #[derive(serde::Deserialize)]
 struct Package {
     #[serde(rename = "_id")]
@@ -39,7 +42,8 @@ impl Manifests {
         Self { store }
     }
 
-    /// All contents of an environment: of files, of parts of uploads, of deleted files that can be restored, and of functions.
+    /// All contents of an environment: of files, of parts of uploads, of deleted files that can be restored, of functions,
+    /// and of the site.
     pub fn contents(&self, env: &str) -> Contents<'_> {
         Contents {
             manifests: self,
@@ -57,7 +61,8 @@ impl Contents<'_> {
     /// The next ones, each with what it belongs to; `None` at the end. An error means that something is not known: a
     /// caller that deletes unreferenced chunks must stop then.
     pub async fn next(&mut self) -> StorageResult<Option<Vec<(String, Content)>>> {
-        while let Some(collection) = NAMING_CHUNKS.get(self.collection) {
+        let collections = || NAMING_CHUNKS.into_iter().chain([SITE_VERSIONS]);
+        while let Some(collection) = collections().nth(self.collection) {
             let (page, next) = self.page(collection).await?;
             if next.is_empty() {
                 self.collection += 1;
@@ -93,9 +98,9 @@ impl Contents<'_> {
                 let named = named.map(|deleted| (deleted.path, deleted.file.content));
                 (named.collect(), page.next)
             }
-            VERSIONS => {
+            VERSIONS | SITE_VERSIONS => {
                 let page = store
-                    .page::<Package>(scope, VERSIONS, filter, &[], after, PAGE)
+                    .page::<Package>(scope, collection, filter, &[], after, PAGE)
                     .await?;
                 let named = page.records.into_iter();
                 (
