@@ -10,7 +10,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::system_store::Scope;
-use yunbase_functions::{CallError, Completion, Ended, Reason};
+use yunbase_functions::{CallError, Completion, Ended, LateOutput, Reason};
 use yunbase_insight::{EndedCall, Recorder};
 
 use crate::engine::Engine;
@@ -118,7 +118,10 @@ impl Calls {
             Err(failure) => return Ran::Answered(Err(failure)),
         };
         let started_at_ms = parts.clock.now_unix_ms();
-        let outcome = runner.call(&runnable.worker, invocation).await;
+        let begun = self.begun(call, runnable, started_at_ms);
+        let late_output = self.late_output(&call.env, begun.clone());
+        let outcome = runner.call_with(&runnable.worker, invocation, Some(late_output));
+        let outcome = outcome.await;
         let (ended, outcome) = match outcome {
             Ok(Completion { result, ended }) => {
                 let version = runnable.version.number;
@@ -133,7 +136,13 @@ impl Calls {
                 (ended, Err(failure_of(&error.reason)))
             }
         };
-        let record = self.record(call, runnable, started_at_ms, ended, &outcome);
+        let record = match &outcome {
+            Ok(_) => completed(begun, ended, OK),
+            Err(failure) => LogRecord {
+                message: failure.message.clone(),
+                ..completed(begun, ended, failure.code.as_ref())
+            },
+        };
         parts.metrics.count(&call.env, &record);
         parts
             .recorder
@@ -142,34 +151,51 @@ impl Calls {
         Ran::Answered(outcome)
     }
 
-    fn record(
-        &self,
-        call: &FunctionCall,
-        runnable: &Runnable,
-        started_at_ms: i64,
-        ended: Ended,
-        outcome: &Result<FunctionAnswer, Failure>,
-    ) -> LogRecord {
-        let signed = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
-        let (outcome, message) = match outcome {
-            Ok(_) => (OK.to_owned(), String::new()),
-            Err(failure) => (failure.code.to_string(), failure.message.clone()),
-        };
+    /// The part of a call's log record that is known before it runs.
+    fn begun(&self, call: &FunctionCall, runnable: &Runnable, started_at_ms: i64) -> LogRecord {
         LogRecord {
             request_id: call.request_id.clone(),
             function: call.function.clone(),
             version: runnable.version.number,
             started_at_ms,
-            took_us: i64::try_from(ended.took.as_micros()).unwrap_or(i64::MAX),
-            outcome,
-            message,
+            took_us: 0,
+            outcome: String::new(),
+            message: String::new(),
             source: call.source,
-            cold: ended.is_cold,
-            memory_kib: signed(ended.memory_kib),
-            lines: ended.lines,
-            cut_bytes: signed(ended.cut_bytes),
+            cold: false,
+            memory_kib: 0,
+            lines: Vec::new(),
+            cut_bytes: 0,
             node: signed(self.0.node),
         }
+    }
+
+    /// Logs what a call prints after its answer as further records of that call, which [`CallLog`] joins when it is read.
+    fn late_output(&self, env: &str, begun: LogRecord) -> LateOutput {
+        let (log, env) = (self.0.log.clone(), env.to_owned());
+        LateOutput::new(move |has_failed, ended| {
+            let outcome = match has_failed {
+                true => ErrorCode::FunctionInvocationFailed.as_str(),
+                false => OK,
+            };
+            log.add(&env, completed(begun.clone(), ended, outcome));
+        })
+    }
+}
+
+fn signed(value: u64) -> i64 {
+    i64::try_from(value).unwrap_or(i64::MAX)
+}
+
+fn completed(begun: LogRecord, ended: Ended, outcome: &str) -> LogRecord {
+    LogRecord {
+        took_us: i64::try_from(ended.took.as_micros()).unwrap_or(i64::MAX),
+        outcome: outcome.to_owned(),
+        cold: ended.is_cold,
+        memory_kib: signed(ended.memory_kib),
+        lines: ended.lines,
+        cut_bytes: signed(ended.cut_bytes),
+        ..begun
     }
 }
 

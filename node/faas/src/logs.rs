@@ -4,6 +4,10 @@
 //! Logging never fails or delays a call. While the database is unavailable, entries are buffered, and the oldest are
 //! dropped when the buffer is full. Entries that the database rejects are dropped immediately. The node logs the amount
 //! dropped.
+//!
+//! What a call prints after its answer is stored as further records that differ from the first only in their output.
+
+mod joined;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 use std::sync::Arc;
@@ -21,6 +25,7 @@ use yunbase_base::functions::limits::{
 use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_docdb_core::op::FindOp;
 
+use self::joined::Joined;
 use crate::record::{LOGS, LogBatch, LogRecord};
 
 /// Bytes that a document needs for a call, and for a line of it, beyond their texts.
@@ -219,9 +224,9 @@ impl CallLog {
         limit: usize,
         followed: &mut Followed,
     ) -> Result<Vec<LogRecord>, Failure> {
-        let mut calls = Vec::new();
+        let mut calls = Joined::new(limit);
         let mut before = String::from("~");
-        for _ in 0..LOOKED_AT_MAX / PAGE as usize {
+        'pages: for _ in 0..LOOKED_AT_MAX / PAGE as usize {
             let range = doc! { "$gte": first_id(query.since_ms), "$lt": &before };
             let batches = self.page(scope, query, range, -1).await?;
             let Some(oldest) = batches.last() else {
@@ -229,19 +234,16 @@ impl CallLog {
             };
             before.clone_from(&oldest.id);
             for batch in batches {
+                if calls.is_complete_at(batch.at.timestamp_millis()) {
+                    break 'pages;
+                }
                 followed.see(&batch);
-                let matching = batch.calls.into_iter().rev();
-                calls.extend(matching.filter(|call| query.matches(call)));
-                if calls.len() >= limit {
-                    break;
+                for call in batch.calls.into_iter().rev() {
+                    calls.add_earlier(query.matches(&call), call);
                 }
             }
-            if calls.len() >= limit {
-                break;
-            }
         }
-        calls.truncate(limit);
-        Ok(by_time(calls))
+        Ok(by_time(calls.into_calls()))
     }
 
     /// What has come since `followed` was last asked for.
@@ -267,7 +269,11 @@ impl CallLog {
             }
         }
         followed.forget_old();
-        Ok(by_time(calls))
+        let mut joined = Joined::new(usize::MAX);
+        for call in calls.into_iter().rev() {
+            joined.add_earlier(true, call);
+        }
+        Ok(by_time(joined.into_calls()))
     }
 
     async fn page(
@@ -489,6 +495,29 @@ mod tests {
         assert!(ids(&new).contains(&"r4"));
         let none = log.next(&scope, &all, &mut followed).await.expect("read");
         assert!(none.is_empty(), "{none:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn late_output_is_read_as_part_of_its_call() {
+        let bed = Fixture::new();
+        let store = store::open(bed.clone(), Duration::from_secs(5));
+        let log = CallLog::new(store, Arc::new(SystemClock), 1);
+        let scope = Scope {
+            env: ENV.into(),
+            request_id: "t".into(),
+        };
+        for (number, text) in [(1, "first"), (2, "other"), (1, "late")] {
+            log.add(ENV, call(number, "a", text));
+            log.write().await;
+        }
+        for (limit, expected) in [(1, vec!["r1"]), (9, vec!["r1", "r2"])] {
+            let (all, mut followed) = (LogQuery::default(), Followed::default());
+            let found = log.last(&scope, &all, limit, &mut followed).await;
+            let found = found.expect("read");
+            assert_eq!(ids(&found), expected);
+            let texts: Vec<_> = found[0].lines.iter().map(|line| &line.text).collect();
+            assert_eq!(texts, ["first", "late"]);
+        }
     }
 
     /// A database that takes nothing.

@@ -103,6 +103,26 @@ pub struct Ended {
     pub memory_kib: u64,
 }
 
+/// Receives what a call prints after it has been answered, from work that its handler did not await.
+pub struct LateOutput(Box<dyn Fn(bool, Ended) + Send + Sync>);
+
+impl LateOutput {
+    /// `receive` gets whether the call failed, and the call's [`Ended`] with only the new output. It must not block.
+    pub fn new(receive: impl Fn(bool, Ended) + Send + Sync + 'static) -> Self {
+        Self(Box::new(receive))
+    }
+
+    pub(crate) fn send(&self, has_failed: bool, ended: Ended) {
+        (self.0)(has_failed, ended);
+    }
+}
+
+impl fmt::Debug for LateOutput {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LateOutput").finish_non_exhaustive()
+    }
+}
+
 /// A call that the function has answered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Completion {

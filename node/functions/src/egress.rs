@@ -1,7 +1,7 @@
 //! The only way out of a sandbox: a proxy with a policy.
 //!
-//! A sandbox has a network of its own, in which there is nothing but a listener that is accepted here, outside. Node.js sends
-//! what it sends through it: `CONNECT` for TLS and whatever else is TCP, whole URLs for plain HTTP. Names are looked up here, each
+//! A sandbox has a network of its own, in which there is nothing but a listener that is accepted here, outside. The worker tunnels
+//! every TCP connection through it with `CONNECT`; child processes may also send whole URLs for plain HTTP. Names are looked up here, each
 //! address is checked after that, and the checked address is the one connected to. So a name that changes its address between check
 //! and use gains nothing, and a function reaches neither this machine, nor its neighbours, nor the cloud's metadata.
 //!
@@ -15,11 +15,13 @@
 //! | `hosts` | a function's own list of hosts |
 //! | `dialer` | the way from a name to a connection that is allowed |
 //! | `proxy` | HTTP: tunnels and forwarded requests |
+//! | `handover` | tunnels that start on a second connection |
 //! | `metered` | bytes and idle time of a connection |
 //! | `limits` | every bound |
 
 mod address;
 mod dialer;
+mod handover;
 mod hosts;
 mod limits;
 mod metered;

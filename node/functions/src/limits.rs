@@ -61,6 +61,14 @@ pub(crate) const KILL_MAX: Duration = Duration::from_secs(2);
 pub(crate) const FRAME_EXTRA_BYTES: usize = 128 << 10;
 /// Lines of one call that are kept, whatever their length: each costs the log some fifty bytes more than its text.
 pub(crate) const LOG_LINES_MAX: usize = 4096;
+/// Answered calls of one worker whose further output is logged as their own. That of older ones is logged with the next call.
+pub(crate) const ANSWERED_MAX: usize = 1024;
+/// Such output is collected for this long, so that a burst of lines becomes one entry of the log.
+pub(crate) const LATE_OUTPUT_DELAY: Duration = Duration::from_millis(200);
+/// Of this many workers that a node may have, one more may be finishing work that was not awaited before it ends.
+pub(crate) const WORKERS_PER_DRAINING: usize = 2;
+/// Any further one gets this long. Starting a worker takes tens of milliseconds, which bounds how many those can be.
+pub(crate) const SHORT_DRAIN: Duration = Duration::from_millis(500);
 /// A worker whose call takes longer than this leaves the processor to others as long as they want it: quick calls stay quick while
 /// another function computes for seconds.
 pub(crate) const LONG_CALL: Duration = Duration::from_millis(200);

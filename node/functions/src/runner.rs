@@ -14,6 +14,8 @@ mod pool;
 mod pool_test;
 mod preload;
 mod prewarm;
+#[cfg(test)]
+mod unawaited_test;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -28,7 +30,7 @@ use tokio::time::{timeout, timeout_at};
 pub(crate) use self::pool::{Job, Place};
 use self::pool::{Placed, Pool};
 use self::prewarm::Prewarmed;
-use crate::call::{CallError, Completion, Invocation, Reason, Version};
+use crate::call::{CallError, Completion, Invocation, LateOutput, Reason, Version};
 use crate::egress::Policy;
 use crate::limits::{GROW_AFTER, RunnerLimits};
 use crate::sandbox::{Launcher, SandboxError};
@@ -37,6 +39,11 @@ use crate::sandbox::{Launcher, SandboxError};
 pub trait Gateway: fmt::Debug + Send + Sync + 'static {
     /// Serves a connection until it ends.
     fn serve(&self, connection: TcpStream) -> BoxFuture<'static, ()>;
+
+    /// The origin in the file URLs that it gives out, if that is not the address of a node. Workers connect to the gateway instead.
+    fn public_url(&self) -> Option<String> {
+        None
+    }
 }
 
 /// What a runner needs.
@@ -107,12 +114,23 @@ impl Runner {
         version: &Arc<Version>,
         invocation: Invocation,
     ) -> Result<Completion, CallError> {
+        self.call_with(version, invocation, None).await
+    }
+
+    /// The same. What the call prints after its answer goes to `late_output`, or without one into the output of the next call.
+    pub async fn call_with(
+        &self,
+        version: &Arc<Version>,
+        invocation: Invocation,
+        late_output: Option<LateOutput>,
+    ) -> Result<Completion, CallError> {
         let (bytes, bytes_max) = (invocation.event.len(), self.pool.limits().event_bytes_max);
         if bytes > bytes_max {
             return Err(refused(Reason::EventTooLarge { bytes, bytes_max }));
         }
         let deadline = invocation.deadline;
-        self.run(version, Some(invocation), deadline).await
+        self.run(version, Some(invocation), late_output, deadline)
+            .await
     }
 
     /// Loads a version, so that its first call is warm; tells why it cannot be loaded.
@@ -121,17 +139,18 @@ impl Runner {
         version: &Arc<Version>,
         deadline: Instant,
     ) -> Result<(), CallError> {
-        self.run(version, None, deadline).await.map(|_| ())
+        self.run(version, None, None, deadline).await.map(|_| ())
     }
 
     async fn run(
         &self,
         version: &Arc<Version>,
         invocation: Option<Invocation>,
+        late_output: Option<LateOutput>,
         deadline: Instant,
     ) -> Result<Completion, CallError> {
         let (reply, mut answer) = oneshot::channel();
-        let job = Job::new(invocation, deadline, reply);
+        let job = Job::new(invocation, late_output, deadline, reply);
         if let Placed::Waiting(number) = self.pool.submit(version, job).map_err(refused)? {
             let soon = GROW_AFTER.min(deadline.saturating_duration_since(Instant::now()));
             if let Ok(answer) = timeout(soon, &mut answer).await {

@@ -10,12 +10,14 @@
 //! | `inside` | the processes above it that lock it in |
 //! | `wire` | what these two say to each other |
 //! | `groups`, `tree` | its memory, processes and processor time: limited, or watched |
+//! | `memory` | its memory limit, and the files in its `/tmp` |
 //! | `protections` | how far each protection goes here, and what would help |
 
 mod bounds;
 mod groups;
 mod inside;
 mod locked;
+mod memory;
 mod open;
 mod protections;
 mod tree;

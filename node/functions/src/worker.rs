@@ -3,6 +3,7 @@
 //! A worker is owned by one task, which reads its frames, watches its time limits and kills it. So there is no state of a worker
 //! that two tasks could see differently, and whatever ends that task ends the process.
 
+mod answered;
 mod calls;
 mod channel;
 mod output;
@@ -22,12 +23,15 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until, timeout};
 
+use self::answered::Answered;
 use self::calls::{Calls, Memory, Running};
 use self::channel::{Channel, Closed, Message, Request};
 use self::output::{Output, Pipes};
-use crate::call::{CallError, Completion, Invocation, Reason, Version};
+use crate::call::{CallError, Completion, Ended, Invocation, Reason, Version};
 use crate::egress::Policy;
-use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, LONG_CALL, RunnerLimits, START_MAX};
+use crate::limits::{
+    FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, LONG_CALL, RunnerLimits, SHORT_DRAIN, START_MAX,
+};
 use crate::runner::{Job, Place};
 use crate::sandbox::{Sandbox, SandboxError};
 
@@ -39,24 +43,23 @@ const HEAP_IS_FULL: &str = "JavaScript heap out of memory";
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Start<'a> {
     pub(crate) environment: BTreeMap<&'a str, String>,
-    /// The way out, where there is no other.
-    pub(crate) proxy: Option<Proxy<'a>>,
+    pub(crate) network: Network,
     pub(crate) preload: Option<StartPreload<'a>>,
     pub(crate) line_bytes_max: usize,
     pub(crate) log_bytes_max: usize,
     pub(crate) result_bytes_max: usize,
 }
 
-/// Where a proxy listens, and what needs none.
+/// Where a worker's connections go.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Proxy<'a> {
-    pub(crate) host: &'static str,
-    pub(crate) port: u16,
-    /// Where clients outside reach the cluster, as `host:port`.
-    pub(crate) doors: &'a [String],
-    /// Where the worker finds the same.
+pub(crate) struct Network {
+    /// Where it finds the cluster.
     pub(crate) gateway_port: u16,
+    /// URLs under which clients outside reach the same.
+    pub(crate) origins: Vec<String>,
+    /// The way to other hosts, where there is no other.
+    pub(crate) proxy_port: Option<u16>,
 }
 
 /// Packages that the node offers to functions.
@@ -71,12 +74,14 @@ pub(crate) struct StartPreload<'a> {
 }
 
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 struct Assign<'a> {
     folder: &'a Path,
     module: &'a str,
     member: &'a str,
     environment: &'a BTreeMap<String, String>,
     concurrency: u32,
+    timeout_ms: u128,
 }
 
 /// Why a worker does not serve a function.
@@ -120,6 +125,7 @@ pub(crate) struct Worker {
     memory: Memory,
     /// What was printed while no call ran. It is told with the next one.
     strays: Output,
+    answered: Answered,
     /// What serves its connections to the cluster and to others.
     ways: JoinSet<()>,
 }
@@ -141,6 +147,7 @@ impl Worker {
             limits: limits.clone(),
             memory: Memory::default(),
             strays: Output::default(),
+            answered: Answered::default(),
             ways: JoinSet::new(),
         };
         worker.send_json(Request::Start, start);
@@ -197,6 +204,7 @@ impl Worker {
                 member: &version.member,
                 environment: &version.environment,
                 concurrency: version.concurrency,
+                timeout_ms: version.timeout.as_millis(),
             },
         );
 
@@ -260,6 +268,7 @@ impl Worker {
                     is_open = job.is_some();
                     job
                 }
+                () = self.answered.flush() => None,
                 // Goes off for the first call after a pause, too, and is then set for that one.
                 () = &mut long, if calls.len() > 0 && !stands_back => {
                     let taken = calls.oldest().unwrap_or_else(Instant::now);
@@ -305,6 +314,9 @@ impl Worker {
             true => place.close(),
             false => place.crashed(),
         }
+        if matches!(over, Over::Unused) {
+            self.drain(place).await;
+        }
         let how = self.end(&mut calls, is_asked).await;
         if let Over::Gone(Closed::Gone { is_unread: true }) = over {
             // It never saw the last call that was sent to it.
@@ -322,6 +334,31 @@ impl Worker {
         jobs.close();
         while let Some(job) = jobs.recv().await {
             place.give_back(job);
+        }
+    }
+
+    /// Waits until the process has finished the work that its handlers did not await, or the last call's time limit has ended.
+    async fn drain(&mut self, place: &Place) {
+        let now = Instant::now();
+        let Some(until) = self.answered.until.filter(|until| *until > now) else {
+            return;
+        };
+        let permit = place.permit_to_drain();
+        let until = match permit {
+            Some(_) => until,
+            None => until.min(now + SHORT_DRAIN),
+        };
+        self.channel.send(Request::Drain, 0, b"", b"");
+        let mut late = pin!(sleep_until(until.into()));
+        loop {
+            tokio::select! {
+                message = self.channel.receive() => match message {
+                    Ok((_, Message::Drained)) | Err(_) => return,
+                    Ok((id, message)) => self.print(id, &message, &mut Calls::default()),
+                },
+                () = self.answered.flush() => {}
+                () = &mut late => return,
+            }
         }
     }
 
@@ -345,6 +382,7 @@ impl Worker {
             let head = head(invocation);
             let event = invocation.event.clone();
             let taken = Instant::now();
+            self.answered.until = Some(taken + version.timeout);
             let id = calls.add(Running {
                 taken,
                 until: invocation.deadline.min(taken + version.timeout),
@@ -378,22 +416,38 @@ impl Worker {
             }
         };
         // A late call has been answered already.
-        let call = calls.take(id)?;
+        let mut call = calls.take(id)?;
         // First free, then answered: who calls again at once finds this worker.
         let next = place.done();
-        self.answer(call, |_| result);
+        let (report, has_failed) = (call.job.late_output.take(), result.is_err());
+        let (ended, output) = self.answer(call, |_| result);
+        if let Some(report) = report {
+            self.answered.add(answered::Call {
+                id,
+                has_failed,
+                ended,
+                output,
+                report,
+            });
+        }
         next
     }
 
-    fn answer(&mut self, call: Running, result: impl FnOnce(&Running) -> Result<Bytes, Reason>) {
+    /// Answers the caller. Returns what it was given apart from the output, and what is left of the bounds on the output.
+    fn answer(
+        &mut self,
+        mut call: Running,
+        result: impl FnOnce(&Running) -> Result<Bytes, Reason>,
+    ) -> (Ended, Output) {
         let result = result(&call);
         let took = call.taken.elapsed();
         self.memory.look_again(&self.sandbox);
         let mut output = std::mem::take(&mut self.strays);
         output.merge(self.pipes.take());
-        output.merge(call.output);
-        let ended = calls::ended(output, took, call.is_cold, self.memory.kib);
-        call.job.answer(calls::outcome(result, ended));
+        output.merge(call.output.take());
+        let ended = |output| calls::ended(output, took, call.is_cold, self.memory.kib);
+        call.job.answer(calls::outcome(result, ended(output)));
+        (ended(Output::default()), call.output)
     }
 
     /// Lets the process end, for a moment, then kills it and all that it has started. Takes in what it has still printed.
@@ -434,7 +488,8 @@ impl Worker {
     }
 
     fn print(&mut self, id: u32, message: &Message, calls: &mut Calls) {
-        let output = calls.output(id).unwrap_or(&mut self.strays);
+        let output = calls.output(id).or_else(|| self.answered.output(id));
+        let output = output.unwrap_or(&mut self.strays);
         match message {
             Message::Line(level, line) => output.push(*level, line, &self.limits),
             Message::Cut(bytes) => output.cut_bytes = output.cut_bytes.saturating_add(*bytes),

@@ -1,5 +1,6 @@
 //! The way from a name to a connection that is allowed.
 
+use std::collections::VecDeque;
 use std::fmt::{self, Display};
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
@@ -7,6 +8,7 @@ use std::sync::Arc;
 
 use http::StatusCode;
 use ipnet::IpNet;
+use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
@@ -33,6 +35,7 @@ pub(super) fn look_up(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
 pub(super) struct Target {
     /// As [`normal`] gives it.
     host: String,
+    /// 0 where the name is only resolved.
     port: u16,
 }
 
@@ -50,7 +53,9 @@ impl Target {
 
 impl Display for Target {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.host.contains(':') {
+        if self.port == 0 {
+            formatter.write_str(&self.host)
+        } else if self.host.contains(':') {
             write!(formatter, "[{}]:{}", self.host, self.port)
         } else {
             write!(formatter, "{}:{}", self.host, self.port)
@@ -63,14 +68,37 @@ impl Display for Target {
 pub(super) struct Refusal {
     pub(super) status: StatusCode,
     pub(super) why: String,
+    /// The `code` of the error that the function gets.
+    pub(super) code: &'static str,
 }
 
 impl Refusal {
     pub(super) fn new(status: StatusCode, why: impl Display) -> Self {
+        let code = match status {
+            StatusCode::FORBIDDEN => "EACCES",
+            StatusCode::GATEWAY_TIMEOUT => "ETIMEDOUT",
+            StatusCode::BAD_GATEWAY => "ECONNREFUSED",
+            _ => "EINVAL",
+        };
+        let why = why.to_string();
+        Self { status, why, code }
+    }
+
+    fn not_found(target: &Target, why: impl Display) -> Self {
         Self {
-            status,
-            why: why.to_string(),
+            code: "ENOTFOUND",
+            ..Self::unreachable(target, why)
         }
+    }
+
+    fn not_listed(target: &Target) -> Self {
+        Self::forbidden(
+            target,
+            format_args!(
+                "this host is not in the function's allowed hosts; add {:?} to them and deploy again",
+                target.host
+            ),
+        )
     }
 
     fn forbidden(target: &Target, why: impl Display) -> Self {
@@ -97,6 +125,8 @@ pub(super) struct Dialer {
     pub(super) limits: Limits,
     look_up: Arc<LookUp>,
     lookups: Arc<Semaphore>,
+    /// What [`Dialer::resolve`] has returned, oldest first.
+    resolved: Mutex<VecDeque<(IpAddr, String)>>,
 }
 
 impl Dialer {
@@ -116,6 +146,7 @@ impl Dialer {
             policy,
             hosts: (!hosts.is_empty()).then(allowed),
             lookups: Arc::new(Semaphore::new(limits.lookups_max)),
+            resolved: Mutex::default(),
             limits,
             look_up,
         }
@@ -124,19 +155,11 @@ impl Dialer {
     /// Connects, if the host and its address are allowed.
     pub(super) async fn dial(&self, target: &Target) -> Result<TcpStream, Refusal> {
         let is_door = self.policy.doors.contains(&target.to_string());
-        if !is_door {
+        if !is_door && !self.has_allowed_name(target) {
             self.check_host(target)?;
         }
         let deadline = Instant::now() + self.limits.connect_max;
-        let late = || {
-            Refusal::new(
-                StatusCode::GATEWAY_TIMEOUT,
-                format_args!(
-                    "cannot connect to {target} within {:?}",
-                    self.limits.connect_max
-                ),
-            )
-        };
+        let late = || self.late(target);
         let found = timeout_at(deadline, self.addresses(target)).await;
         let mut addresses = found.map_err(|_| late())??;
         if !is_door {
@@ -160,6 +183,50 @@ impl Dialer {
         Err(refusal)
     }
 
+    /// The addresses of a name that the function may connect to. Its list of hosts then covers them as it covers the name.
+    pub(super) async fn resolve(&self, name: &str) -> Result<Vec<IpAddr>, Refusal> {
+        let host = normal(name).ok_or_else(|| {
+            let why = format_args!("{name:?} is not a valid host name");
+            Refusal::new(StatusCode::BAD_REQUEST, why)
+        })?;
+        let target = Target { host, port: 0 };
+        // A query can carry data to whoever owns the name.
+        if let Some(hosts) = &self.hosts
+            && !hosts.iter().any(|host| host.matches_name(&target.host))
+        {
+            return Err(Refusal::not_listed(&target));
+        }
+        let found = tokio::time::timeout(self.limits.connect_max, self.addresses(&target)).await;
+        let found = self.check_addresses(&target, found.map_err(|_| self.late(&target))??)?;
+        let found: Vec<_> = found.iter().map(SocketAddr::ip).collect();
+        let mut resolved = self.resolved.lock();
+        resolved.retain(|(address, name)| !(*name == target.host && found.contains(address)));
+        resolved.extend(found.iter().map(|address| (*address, target.host.clone())));
+        let excess = resolved.len().saturating_sub(self.limits.resolved_max);
+        resolved.drain(..excess);
+        Ok(found)
+    }
+
+    /// Whether the target is an address that was resolved from a name which is allowed on this port.
+    fn has_allowed_name(&self, target: &Target) -> bool {
+        let Ok(wanted) = target.host.parse::<IpAddr>() else {
+            return false;
+        };
+        self.resolved.lock().iter().any(|(address, name)| {
+            let named = || Target {
+                host: name.clone(),
+                port: target.port,
+            };
+            *address == wanted && self.check_host(&named()).is_ok()
+        })
+    }
+
+    fn late(&self, target: &Target) -> Refusal {
+        let limit = self.limits.connect_max;
+        let why = format_args!("cannot connect to {target} within {limit:?}");
+        Refusal::new(StatusCode::GATEWAY_TIMEOUT, why)
+    }
+
     fn check_host(&self, target: &Target) -> Result<(), Refusal> {
         let hosts = self.hosts.as_deref().unwrap_or_default();
         let mut matching = hosts
@@ -167,13 +234,7 @@ impl Dialer {
             .filter(|allowed| allowed.matches(&target.host, target.port))
             .peekable();
         if self.hosts.is_some() && matching.peek().is_none() {
-            return Err(Refusal::forbidden(
-                target,
-                format_args!(
-                    "this host is not in the function's allowed hosts; add {:?} to them and deploy again",
-                    target.host
-                ),
-            ));
+            return Err(Refusal::not_listed(target));
         }
         if target.port == MAIL_PORT && !matching.any(|allowed| allowed.has_port(MAIL_PORT)) {
             return Err(Refusal::forbidden(
@@ -199,7 +260,7 @@ impl Dialer {
             look_up(&asked.host, asked.port)
         });
         let found = found.await.map_err(io::Error::other).flatten();
-        found.map_err(|error| Refusal::unreachable(target, error))
+        found.map_err(|error| Refusal::not_found(target, error))
     }
 
     /// Those that may be connected to. If there is none, tells why the first may not.
@@ -219,7 +280,7 @@ impl Dialer {
         found.truncate(self.limits.addresses_max);
         match refused {
             _ if !found.is_empty() => Ok(found),
-            None => Err(Refusal::unreachable(
+            None => Err(Refusal::not_found(
                 target,
                 "the host name does not resolve to any address",
             )),

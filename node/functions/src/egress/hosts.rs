@@ -39,13 +39,17 @@ impl Allowed {
 
     /// Whether it lets through to a host in its [`normal`] form.
     pub(super) fn matches(&self, host: &str, port: u16) -> bool {
-        let is_host = if self.is_below {
+        self.matches_name(host) && self.port.is_none_or(|only| only == port)
+    }
+
+    /// Whether it lets through to some port of that host.
+    pub(super) fn matches_name(&self, host: &str) -> bool {
+        if self.is_below {
             host.strip_suffix(&self.name)
                 .is_some_and(|above| above.ends_with('.'))
         } else {
             host == self.name
-        };
-        is_host && self.port.is_none_or(|only| only == port)
+        }
     }
 
     /// Whether it names this port.

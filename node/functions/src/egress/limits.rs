@@ -17,6 +17,8 @@ pub(super) struct Limits {
     pub(super) connect_max: Duration,
     /// Addresses of one name that are tried.
     pub(super) addresses_max: usize,
+    /// Addresses that are remembered with the name that the function resolved them from: the hosts of any ordinary function.
+    pub(super) resolved_max: usize,
     /// A connection on which nothing moves is closed after this to twice this. Language models think for minutes.
     pub(super) idle_max: Duration,
     /// From the end of a request to the last byte of the next one's head.
@@ -36,6 +38,7 @@ impl Default for Limits {
             lookups_max: 4,
             connect_max: Duration::from_secs(10),
             addresses_max: 4,
+            resolved_max: 256,
             idle_max: Duration::from_secs(300),
             head_max: Duration::from_secs(60),
             head_bytes_max: 32 << 10,

@@ -1,6 +1,7 @@
-//! The proxy itself: `CONNECT` makes a tunnel, a whole URL forwards one request.
+//! The proxy itself: `CONNECT` makes a tunnel, a whole URL forwards one request, and `GET /addresses/NAME` resolves a name.
 
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -15,13 +16,14 @@ use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use parking_lot::Mutex;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::dialer::{Dialer, Refusal, Target};
+use super::handover::{self, Handovers};
 use super::metered::Metered;
 
 /// After a failed `accept`, which is mostly for want of file descriptors.
@@ -38,19 +40,45 @@ const HOP_HEADERS: [HeaderName; 8] = [
     HeaderName::from_static("proxy-connection"),
 ];
 
+/// Response headers for the worker: the code that Node.js gives such an error, and the address that a tunnel leads to.
+const ERROR_HEADER: HeaderName = HeaderName::from_static("yunbase-error");
+const ADDRESS_HEADER: HeaderName = HeaderName::from_static("yunbase-address");
+
 type Answer = Response<Either<Full<Bytes>, Forwarded>>;
+
+/// A `CONNECT` that has been granted.
+struct Tunnel {
+    upgrade: OnUpgrade,
+    upstream: TcpStream,
+    /// The connection that is to carry it, if that is not the one that asked.
+    second: Option<oneshot::Receiver<TcpStream>>,
+}
+
+/// What the connections of one worker share.
+struct Shared {
+    dialer: Arc<Dialer>,
+    places: Semaphore,
+    handovers: Handovers,
+}
 
 /// Serves all connections of a worker; they end with this future.
 pub(super) async fn serve(listener: TcpListener, dialer: Arc<Dialer>) {
     let limits = &dialer.limits;
-    let places = Arc::new(Semaphore::new(limits.connections_max));
+    let shared = Arc::new(Shared {
+        dialer: Arc::clone(&dialer),
+        places: Semaphore::new(limits.connections_max),
+        handovers: Handovers::default(),
+    });
     let mut connections = JoinSet::new();
     loop {
         let has_room = connections.len() < limits.connections_max + limits.waiting_max;
         tokio::select! {
             accepted = listener.accept(), if has_room => match accepted {
-                Ok((stream, _)) => {
-                    connections.spawn(connection(stream, Arc::clone(&places), Arc::clone(&dialer)));
+                Ok((stream, source)) => {
+                    let _ = stream.set_nodelay(true);
+                    if let Some(stream) = shared.handovers.offer(source.ip(), stream) {
+                        connections.spawn(connection(stream, source.ip(), Arc::clone(&shared)));
+                    }
                 }
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection from a function");
@@ -62,42 +90,69 @@ pub(super) async fn serve(listener: TcpListener, dialer: Arc<Dialer>) {
     }
 }
 
-async fn connection(mut stream: TcpStream, places: Arc<Semaphore>, dialer: Arc<Dialer>) {
-    let limits = &dialer.limits;
-    let Ok(Ok(_place)) = tokio::time::timeout(limits.wait_max, places.acquire()).await else {
+async fn connection(mut stream: TcpStream, source: IpAddr, shared: Arc<Shared>) {
+    let limits = &shared.dialer.limits;
+    let Ok(Ok(_place)) = tokio::time::timeout(limits.wait_max, shared.places.acquire()).await
+    else {
         let text = format!(
             "the function has reached its limit of {} open connections; close or reuse some\n",
             limits.connections_max
         );
         let head =
             "HTTP/1.1 503 Too many connections\r\nconnection: close\r\ncontent-type: text/plain";
-        let answer = format!("{head}\r\ncontent-length: {}\r\n\r\n{text}", text.len());
+        let answer = format!(
+            "{head}\r\n{ERROR_HEADER}: EMFILE\r\ncontent-length: {}\r\n\r\n{text}",
+            text.len()
+        );
         // It fits into the buffer of any socket, so nothing waits; nobody there is as good.
         let _ = stream.write_all(answer.as_bytes()).await;
         return;
     };
-    let _ = stream.set_nodelay(true);
     let (stream, meter) = Metered::new(stream, limits.bytes_max);
+    let handed_over = tokio::select! {
+        handed_over = talk(stream, source, &shared) => handed_over,
+        () = meter.idle(limits.idle_max) => None,
+    };
+    let Some((stream, mut upstream)) = handed_over else {
+        return;
+    };
+    let (mut stream, meter) = Metered::new(stream, limits.bytes_max);
     tokio::select! {
-        () = talk(stream, &dialer) => {}
+        _ = tokio::io::copy_bidirectional(&mut stream, &mut upstream) => {}
         () = meter.idle(limits.idle_max) => tracing::debug!("closed an idle function connection"),
     }
 }
 
-/// Answers requests until one of them makes a tunnel, then carries that.
-async fn talk(stream: Metered, dialer: &Arc<Dialer>) {
-    let tunnel: Arc<Mutex<Option<(OnUpgrade, TcpStream)>>> = Arc::default();
+/// Answers requests until one of them makes a tunnel, then carries that. If the tunnel is for a second connection, returns that
+/// connection and the one to the remote host instead.
+async fn talk(
+    stream: Metered,
+    source: IpAddr,
+    shared: &Arc<Shared>,
+) -> Option<(TcpStream, TcpStream)> {
+    let dialer = &shared.dialer;
+    let tunnel: Arc<Mutex<Option<Tunnel>>> = Arc::default();
     let service = service_fn(|mut request: Request<Incoming>| {
-        let (dialer, tunnel) = (Arc::clone(dialer), Arc::clone(&tunnel));
+        let (shared, tunnel) = (Arc::clone(shared), Arc::clone(&tunnel));
         async move {
+            let dialer = &shared.dialer;
             let answer = if request.method() == Method::CONNECT {
                 let upgrade = hyper::upgrade::on(&mut request);
-                connect(&dialer, request.uri()).await.map(|upstream| {
-                    *tunnel.lock() = Some((upgrade, upstream));
-                    Response::new(Either::Left(Full::default()))
+                let wants_second = request.headers().contains_key(handover::HEADER);
+                connect(dialer, request.uri()).await.map(|upstream| {
+                    let response = granted(&upstream);
+                    let second = wants_second.then(|| shared.handovers.expect(source));
+                    *tunnel.lock() = Some(Tunnel {
+                        upgrade,
+                        upstream,
+                        second,
+                    });
+                    response
                 })
+            } else if let Some(name) = name_to_resolve(request.uri()) {
+                addresses(dialer, name).await
             } else {
-                forward(&dialer, request).await
+                forward(dialer, request).await
             };
             Ok::<_, Infallible>(answer.unwrap_or_else(refuse))
         }
@@ -109,13 +164,42 @@ async fn talk(stream: Metered, dialer: &Arc<Dialer>) {
         .serve_connection(TokioIo::new(stream), service)
         .with_upgrades()
         .await;
-    let tunnel = tunnel.lock().take();
-    if let (Ok(()), Some((upgrade, mut upstream))) = (served, tunnel)
-        && let Ok(client) = upgrade.await
-    {
+    served.ok()?;
+    let mut tunnel = tunnel.lock().take()?;
+    let mut client = TokioIo::new(tunnel.upgrade.await.ok()?);
+    let Some(second) = tunnel.second else {
         // However it ends, both sides are closed, which is all that they can be told.
-        let _ = tokio::io::copy_bidirectional(&mut TokioIo::new(client), &mut upstream).await;
+        let _ = tokio::io::copy_bidirectional(&mut client, &mut tunnel.upstream).await;
+        return None;
+    };
+    tokio::select! {
+        biased;
+        stream = second => Some((stream.ok()?, tunnel.upstream)),
+        // The worker cancels by closing the first connection.
+        _ = client.read_u8() => None,
     }
+}
+
+fn granted(upstream: &TcpStream) -> Answer {
+    let mut response = Response::new(Either::Left(Full::default()));
+    if let Ok(address) = upstream.peer_addr()
+        && let Ok(address) = HeaderValue::try_from(address.ip().to_string())
+    {
+        response.headers_mut().insert(ADDRESS_HEADER, address);
+    }
+    response
+}
+
+fn name_to_resolve(uri: &Uri) -> Option<&str> {
+    let name = uri.path().strip_prefix("/addresses/");
+    name.filter(|_| uri.host().is_none())
+}
+
+/// The addresses of a name, one on each line.
+async fn addresses(dialer: &Dialer, name: &str) -> Result<Answer, Refusal> {
+    let found = dialer.resolve(name).await?;
+    let lines: Vec<_> = found.iter().map(IpAddr::to_string).collect();
+    Ok(Response::new(Either::Left(Full::from(lines.join("\n")))))
 }
 
 async fn connect(dialer: &Dialer, uri: &Uri) -> Result<TcpStream, Refusal> {
@@ -195,6 +279,8 @@ fn refuse(refusal: Refusal) -> Answer {
     *response.status_mut() = refusal.status;
     let text = HeaderValue::from_static("text/plain; charset=utf-8");
     response.headers_mut().insert(header::CONTENT_TYPE, text);
+    let code = HeaderValue::from_static(refusal.code);
+    response.headers_mut().insert(ERROR_HEADER, code);
     if let Ok(reason) = ReasonPhrase::try_from(refusal.why) {
         response.extensions_mut().insert(reason);
     }

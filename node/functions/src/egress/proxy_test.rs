@@ -319,3 +319,45 @@ async fn slow_lookups_keep_few_threads_and_end_in_an_answer() {
     assert_eq!(asked.load(Ordering::SeqCst), 1);
     drop(release);
 }
+
+#[tokio::test]
+async fn a_resolved_address_is_allowed_where_its_name_is() {
+    let (port, other) = (mirror().await, mirror().await);
+    let entry = format!("db.test:{port}");
+    let proxy = start(&[&entry], Limits::default(), all_at(&["127.0.0.1"])).await;
+    let status = async |request: String| {
+        let (head, _) = ask_once(&proxy, &format!("{request} HTTP/1.1\r\n\r\n")).await;
+        head.split(' ').nth(1).unwrap().to_owned()
+    };
+    assert_eq!(status("GET /addresses/other.test".into()).await, "403");
+    assert_eq!(status(format!("CONNECT 127.0.0.1:{port}")).await, "403");
+    let (_, body) = ask_once(&proxy, "GET /addresses/DB.test HTTP/1.1\r\n\r\n").await;
+    assert_eq!(body, "127.0.0.1");
+    assert_eq!(status(format!("CONNECT 127.0.0.1:{port}")).await, "200");
+    assert_eq!(status(format!("CONNECT 127.0.0.1:{other}")).await, "403");
+}
+
+#[tokio::test]
+async fn a_second_connection_carries_a_tunnel_within_the_same_limit() {
+    let port = mirror().await;
+    let limits = Limits {
+        connections_max: 1,
+        ..Limits::default()
+    };
+    let proxy = start(&[], limits, all_at(&["127.0.0.1"])).await;
+    let request =
+        format!("CONNECT db.test:{port} HTTP/1.1\r\nyunbase-tunnel: next-connection\r\n\r\n");
+    // A tunnel that is cancelled frees its place.
+    ask_once(&proxy, &request).await;
+    let source = async || {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind("127.1.0.1:0".parse().unwrap()).unwrap();
+        socket.connect(proxy.address).await.unwrap()
+    };
+    let mut first = source().await;
+    let (head, _) = ask(&mut first, &request).await;
+    assert!(head.contains("yunbase-address: 127.0.0.1\r\n"), "{head}");
+    let (_, body) = ask(&mut source().await, "anything\r\n\r\n").await;
+    assert_eq!(body, "anything\r\n\r\n");
+    assert!(is_closed(&mut first).await);
+}

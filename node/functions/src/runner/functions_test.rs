@@ -5,8 +5,6 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use serde_json::{Value, json};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
 
 use super::kit_test::{Kit, LONG, invocation, write};
 use crate::call::{Level, Reason, Version};
@@ -302,31 +300,6 @@ async fn no_overlapping_call_ever_sees_the_identity_of_another() {
 }
 
 #[tokio::test]
-async fn what_a_call_has_left_behind_has_no_identity_any_more() {
-    let kit = Kit::new(|_| {}).await;
-    let function = kit.function(
-        "left",
-        r"
-        let seen = 'nothing yet';
-        exports.main = async (event) => {
-            if (event === 'leave') {
-                setTimeout(() => { seen = `${process.env.WX_OPENID}`; }, 5);
-                process.env = { ...process.env, A: 'kept' };
-                return process.env.WX_OPENID;
-            }
-            await new Promise((done) => setTimeout(done, 20));
-            return [seen, process.env.WX_OPENID, process.env.A];
-        };",
-    );
-    let first = invocation(&json!("leave"), "first");
-    let result = kit.runner.call(&function, first).await.unwrap().result;
-    assert_eq!(&result[..], br#""first""#);
-    let second = invocation(&json!("look"), "second");
-    let result = kit.runner.call(&function, second).await.unwrap().result;
-    assert_eq!(&result[..], br#"["undefined","second","kept"]"#);
-}
-
-#[tokio::test]
 async fn a_function_reaches_its_cluster_where_client_packages_look_for_it() {
     let kit = Kit::new(|_| {}).await;
     let function = kit.function(
@@ -374,58 +347,17 @@ async fn a_function_gets_the_loaded_package_unless_it_brings_another_version() {
 }
 
 #[tokio::test]
-async fn requests_to_other_hosts_go_through_the_proxy_where_there_is_one() {
-    let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let port = proxy.local_addr().unwrap().port();
-    let served = tokio::spawn(async move {
-        let mut asked = Vec::new();
-        for _ in 0..3 {
-            let (mut connection, _) = proxy.accept().await.unwrap();
-            let mut request = [0; 4096];
-            let length = connection.read(&mut request).await.unwrap();
-            let text = String::from_utf8_lossy(&request[..length]).into_owned();
-            asked.push(text.lines().next().unwrap().to_owned());
-            if text.contains("secret.test") {
-                let refused = b"HTTP/1.1 403 Forbidden\r\n\r\nnot allowed";
-                connection.write_all(refused).await.unwrap();
-                continue;
-            }
-            connection
-                .write_all(b"HTTP/1.1 200 OK\r\n\r\n")
-                .await
-                .unwrap();
-            assert!(connection.read(&mut request).await.unwrap() > 0);
-            let answer = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\nconnection: close\r\n\r\nhi";
-            connection.write_all(answer).await.unwrap();
-        }
-        asked
-    });
+async fn the_public_url_of_the_cluster_leads_to_the_gateway() {
     let kit = Kit::new(|_| {}).await;
-    // The tests' workers share the machine's network, so the function does what a worker without one does at its start.
     let function = kit.function(
-        "proxied",
+        "public",
         r"
-        const http = require('node:http');
-        const path = require('node:path');
-        exports.main = async (port) => {
-            require(path.join(path.dirname(process.argv[1]), 'proxy.js')).start({ host: '127.0.0.1', port, doors: [], gatewayPort: 0 });
-            const get = (url) => new Promise((done) => {
-                const request = http.get(url, (response) => response.on('data', (data) => done(String(data))));
-                request.on('error', (error) => done(error.message));
-            });
-            const fetched = await (await fetch('http://one.test/')).text();
-            return [fetched, await get('http://two.test:81/'), await get('http://secret.test/')];
-        };",
+        const url = 'https://localhost:8443/storage/demo/a.txt';
+        exports.main = async () => [
+            await (await fetch(url)).text(),
+            await new Promise((done) => require('https').get(url, (got) => got.on('data', (data) => done(`${data}`)))),
+        ];",
     );
-    let answers = kit.value(&function, json!(port)).await;
-    assert_eq!(answers[0], "hi");
-    assert_eq!(answers[1], "hi");
-    let refused = answers[2].as_str().unwrap();
-    assert!(
-        refused.starts_with("secret.test:80 cannot be reached"),
-        "{refused}"
-    );
-    let hosts = ["one.test:80", "two.test:81", "secret.test:80"];
-    let asked = hosts.map(|host| format!("CONNECT {host} HTTP/1.1"));
-    assert_eq!(served.await.unwrap(), asked);
+    let answers = kit.value(&function, json!({})).await;
+    assert_eq!(answers, json!(["hello", "hello"]));
 }

@@ -33,6 +33,10 @@ impl Gateway for Greeter {
             let _ = connection.write_all(answer).await;
         })
     }
+
+    fn public_url(&self) -> Option<String> {
+        Some("https://localhost:8443".to_owned())
+    }
 }
 
 pub(super) struct Kit {

@@ -9,15 +9,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
 use tokio::task::JoinSet;
 
 use super::RunnerFacts;
 use super::crashes::Crashes;
 use super::prewarm::Prewarmed;
-use crate::call::{CallError, Completion, Invocation, Reason, Version};
+use crate::call::{CallError, Completion, Invocation, LateOutput, Reason, Version};
 use crate::limits::{
     FAIR_AFTER, GONE_MAX, GROW_AFTER, LOAD_FAILURES_MAX, LOAD_PAUSE, RunnerLimits, SWEEP_EVERY,
+    WORKERS_PER_DRAINING,
 };
 use crate::worker::LoadError;
 
@@ -27,6 +28,7 @@ type Answer = Result<Completion, CallError>;
 #[derive(Debug)]
 pub(crate) struct Job {
     pub(crate) invocation: Option<Invocation>,
+    pub(crate) late_output: Option<LateOutput>,
     pub(crate) queued: Instant,
     deadline: Instant,
     reply: oneshot::Sender<Answer>,
@@ -39,11 +41,13 @@ pub(crate) struct Job {
 impl Job {
     pub(super) fn new(
         invocation: Option<Invocation>,
+        late_output: Option<LateOutput>,
         deadline: Instant,
         reply: oneshot::Sender<Answer>,
     ) -> Self {
         Self {
             invocation,
+            late_output,
             queued: Instant::now(),
             deadline,
             reply,
@@ -113,6 +117,8 @@ pub(super) struct Pool {
     state: Mutex<State>,
     limits: Arc<RunnerLimits>,
     prewarmed: Prewarmed,
+    /// Workers that have left the pool and are finishing work that was not awaited.
+    draining: Semaphore,
 }
 
 /// The place of one worker in the pool.
@@ -233,6 +239,12 @@ impl Pool {
     pub(super) fn start(prewarmed: Prewarmed, limits: Arc<RunnerLimits>) -> Arc<Self> {
         let pool = Arc::new(Self {
             state: Mutex::default(),
+            draining: Semaphore::new(
+                limits
+                    .workers_max
+                    .div_ceil(WORKERS_PER_DRAINING)
+                    .min(Semaphore::MAX_PERMITS),
+            ),
             limits,
             prewarmed,
         });
@@ -614,6 +626,11 @@ impl Place {
         }
         self.pool.feed(&mut state);
         self.pool.add_workers(&mut state, &self.version.id);
+    }
+
+    /// Whether the node has room for a worker that stays after it has left the pool.
+    pub(crate) fn permit_to_drain(&self) -> Option<SemaphorePermit<'_>> {
+        self.pool.draining.try_acquire().ok()
     }
 
     /// The worker has not begun this call: another one takes it.

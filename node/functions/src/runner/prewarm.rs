@@ -18,10 +18,9 @@ use crate::call::Version;
 use crate::egress::Policy;
 use crate::limits::{CRASH_PAUSE, IDLE_START_MAX, RunnerLimits, START_PAUSE};
 use crate::sandbox::{Launcher, Priority, SandboxError};
-use crate::worker::{Proxy, Start, StartPreload, Worker, scripts};
+use crate::worker::{Network, Start, StartPreload, Worker, scripts};
 
 /// Where a worker in a network of its own finds the way out.
-const PROXY_HOST: &str = "127.0.0.1";
 const PROXY_PORT: u16 = 3128;
 
 type Ready = Result<Worker, SandboxError>;
@@ -74,7 +73,7 @@ impl Maker {
             Some(_) => gateway::PORT,
             None => self.gateway_port,
         };
-        let mut environment = BTreeMap::from([
+        let environment = BTreeMap::from([
             ("PATH", "/usr/local/bin:/usr/bin:/bin".to_owned()),
             ("HOME", "/tmp".to_owned()),
             // Where client packages look for the cluster.
@@ -83,24 +82,18 @@ impl Maker {
                 format!(r#"{{"URL":"http://127.0.0.1:{port}/admin"}}"#),
             ),
         ]);
-        let proxy = sandbox.egress.as_ref().map(|_| Proxy {
-            host: PROXY_HOST,
-            port: PROXY_PORT,
-            doors: &self.policy.doors,
+        let proxy_port = sandbox.egress.as_ref().map(|_| PROXY_PORT);
+        // A worker in the machine's network reaches the nodes by itself.
+        let nodes = self.policy.doors.iter().filter(|_| proxy_port.is_some());
+        let origins = nodes.map(|node| format!("http://{node}"));
+        let network = Network {
             gateway_port: port,
-        });
-        if let Some(Proxy { host, port, .. }) = &proxy {
-            for name in ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"] {
-                environment.insert(name, format!("http://{host}:{port}"));
-            }
-            environment.insert("NO_PROXY", "127.0.0.1,localhost".to_owned());
-            environment.insert("no_proxy", "127.0.0.1,localhost".to_owned());
-            // For processes that the function starts.
-            environment.insert("NODE_USE_ENV_PROXY", "1".to_owned());
-        }
+            origins: origins.chain(self.gateway.public_url()).collect(),
+            proxy_port,
+        };
         let start = Start {
             environment,
-            proxy,
+            network,
             preload: self.preload.as_ref().map(|preload| StartPreload {
                 folder: &preload.folder,
                 names: &preload.names,

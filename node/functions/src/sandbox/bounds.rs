@@ -8,8 +8,12 @@ pub(super) const PROCESSES: u64 = 128;
 pub(super) const OPEN_FILES: u64 = 1024;
 /// Bytes of one file that it writes.
 pub(super) const FILE_BYTES: u64 = 512 << 20;
-/// Size of its own `/tmp`. It lies in memory, so that all workers together must stay within the machine.
-pub(super) const TMP: &str = "size=64m,nr_inodes=16k,mode=1777";
+/// Size of its own `/tmp`. It lies in memory: `memory` keeps all workers together within the machine.
+pub(super) const TMP: &str = "size=512m,nr_inodes=16k,mode=1777";
+/// The files in `/tmp` of all workers get this fraction of the machine's memory beyond the workers' own limits.
+pub(super) const TMP_MACHINE_DIVISOR: u64 = 8;
+/// The most that they get, in MiB. A container may have far less memory than its machine reports.
+pub(super) const TMP_SHARED_MIB_MAX: u64 = 2048;
 /// Processor time in each [`PROCESSOR_PERIOD_US`]: one core. More would let one function take the database's.
 pub(super) const PROCESSOR_US: u64 = 100_000;
 /// See [`PROCESSOR_US`].
@@ -24,7 +28,7 @@ pub(super) const NICE: i32 = 5;
 pub(super) const NICE_IDLE: i32 = 19;
 /// From the start of the launcher to the start of Node.js. Some 2 ms on an idle machine.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(10);
-/// Shortest time between two looks at a worker's memory, where no control group bounds it.
+/// Shortest time between two looks at a worker's memory.
 pub(super) const WATCH_MIN: Duration = Duration::from_millis(20);
 /// Longest such time.
 pub(super) const WATCH_MAX: Duration = Duration::from_millis(250);

@@ -217,7 +217,9 @@ fn serve(
                 ..found
             };
             let (egress, gateway) = &place.listeners;
-            let files = [egress.as_fd(), gateway.as_fd()];
+            let tmp =
+                std::fs::File::open("/tmp").map_err(|error| Refusal::new("open /tmp", error))?;
+            let files = [egress.as_fd(), gateway.as_fd(), tmp.as_fd()];
             send(control, &Said::Ready(found), &files).map_err(lost)?;
         }
         None => send(control, &Said::Ready(found), &[]).map_err(lost)?,
@@ -259,22 +261,12 @@ impl Worker {
     fn new(setup: &Setup, place: Option<&Place>, channel: OwnedFd) -> Self {
         let tmp = setup.tmp.as_deref().unwrap_or(Path::new("/tmp"));
         let tmp = tmp.to_string_lossy().into_owned();
-        let mut environment = vec![
+        let environment = vec![
             ("PATH", "/usr/local/bin:/usr/bin:/bin".to_owned()),
             ("LANG", "C.UTF-8".to_owned()),
             ("HOME", tmp.clone()),
             ("TMPDIR", tmp),
         ];
-        if place.is_some() {
-            let proxy = format!("http://127.0.0.1:{}", network::EGRESS_PORT);
-            environment.extend([
-                ("HTTP_PROXY", proxy.clone()),
-                ("HTTPS_PROXY", proxy),
-                ("NO_PROXY", "127.0.0.1,localhost".to_owned()),
-                // Node.js reads it once, when it starts; from version 22 on.
-                ("NODE_USE_ENV_PROXY", "1".to_owned()),
-            ]);
-        }
         let scripts = place.map_or(setup.scripts.as_path(), |_| Path::new(root::SCRIPTS));
         Self {
             node: place.map_or(&setup.node, |place| &place.root.node).clone(),

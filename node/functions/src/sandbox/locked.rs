@@ -6,8 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
+use std::sync::atomic::Ordering;
 
 use rustix::process::{Pid, Signal, kill_process_group, pidfd_send_signal};
 use serde::de::DeserializeOwned;
@@ -20,6 +19,7 @@ use tokio::task::JoinHandle;
 
 use super::groups::{Controller, Group, Groups};
 use super::inside::root::PACKAGE;
+use super::memory::{self, Watched};
 use super::wire::{Assign, Found, Inbox, Said, Setup, send};
 use super::{Inner, Priority, Sandbox, SandboxError, SandboxOptions, bounds, io_error, tree};
 
@@ -29,7 +29,9 @@ pub(super) struct Locked {
     control: UnixStream,
     inbox: Inbox,
     tree: Tree,
-    group: Option<Group>,
+    group: Option<Arc<Group>>,
+    /// The root of its own `/tmp`.
+    own_tmp: Option<Arc<OwnedFd>>,
     watch: Option<JoinHandle<()>>,
     memory: Arc<Watched>,
     packages: PathBuf,
@@ -55,12 +57,6 @@ impl Tree {
             Self::Group(group) => kill_process_group(*group, Signal::KILL),
         };
     }
-}
-
-#[derive(Debug, Default)]
-struct Watched {
-    peak_kib: AtomicU64,
-    is_over: AtomicBool,
 }
 
 /// Starts a worker; tells also what the machine could not do for it.
@@ -144,7 +140,8 @@ async fn start(
     };
     let mut locked = Locked {
         tree,
-        group: Some(group),
+        group: Some(Arc::new(group)),
+        own_tmp: None,
         watch: None,
         memory: Arc::default(),
         packages: options.packages.clone(),
@@ -169,6 +166,13 @@ async fn start(
     } else {
         (None, None)
     };
+    if namespaces {
+        let tmp = locked
+            .inbox
+            .take_file()
+            .map_err(io_error("open the worker's /tmp"))?;
+        locked.own_tmp = Some(Arc::new(tmp));
+    }
     let sandbox = Sandbox {
         channel: Some(into_tokio(channel).map_err(socket)?),
         stdout: locked.child.stdout.take(),
@@ -240,9 +244,7 @@ impl Locked {
             .as_ref()
             .map(|group| group.limit_memory(memory_mib));
         let limited = limited.transpose().map_err(io_error("limit memory"))?;
-        if limited != Some(true) {
-            self.watch = self.watch_memory(u64::from(memory_mib) << 10);
-        }
+        self.watch = self.watch_memory(memory_mib, limited == Some(true));
         let order = Assign {
             package: PathBuf::from(package),
         };
@@ -259,22 +261,18 @@ impl Locked {
         Ok(())
     }
 
-    /// Kills the worker when it holds more than `limit_kib`.
-    fn watch_memory(&self, limit_kib: u64) -> Option<JoinHandle<()>> {
+    /// Keeps the worker within its memory. `is_limited`: whether its control group enforces that.
+    fn watch_memory(&self, memory_mib: u32, is_limited: bool) -> Option<JoinHandle<()>> {
+        let tmp = self.own_tmp.as_ref().map(Arc::downgrade);
+        if is_limited {
+            let group = Arc::downgrade(self.group.as_ref()?);
+            return Some(tokio::spawn(memory::follow_tmp(group, tmp?, memory_mib)));
+        }
         let keeper = self.child.id()?;
         let (tree, watched) = (self.tree.clone(), Arc::clone(&self.memory));
         Some(tokio::spawn(async move {
-            loop {
-                let memory = tree::memory(keeper);
-                watched.peak_kib.fetch_max(memory.peak, Ordering::Relaxed);
-                let Some(left) = limit_kib.checked_sub(memory.own) else {
-                    watched.is_over.store(true, Ordering::Relaxed);
-                    tree.kill();
-                    return;
-                };
-                let wait = Duration::from_millis(left / bounds::FILL_KIB_PER_MS);
-                tokio::time::sleep(wait.clamp(bounds::WATCH_MIN, bounds::WATCH_MAX)).await;
-            }
+            memory::exceeded(keeper, tmp.unwrap_or_default(), memory_mib, watched).await;
+            tree.kill();
         }))
     }
 
@@ -325,7 +323,7 @@ impl Locked {
     }
 
     pub(super) fn is_out_of_memory(&self) -> bool {
-        let is_killed = self.group.as_ref().is_some_and(Group::is_out_of_memory);
+        let is_killed = self.group.as_deref().is_some_and(Group::is_out_of_memory);
         is_killed || self.memory.is_over.load(Ordering::Relaxed)
     }
 }
@@ -337,7 +335,9 @@ impl Drop for Locked {
             watch.abort();
         }
         if let (Some(group), Ok(runtime)) = (self.group.take(), Handle::try_current()) {
-            runtime.spawn_blocking(move || drop(group));
+            // Closing `/tmp` frees its files, which takes a while.
+            let tmp = self.own_tmp.take();
+            runtime.spawn_blocking(move || drop((tmp, group)));
         }
     }
 }

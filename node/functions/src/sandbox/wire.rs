@@ -45,7 +45,7 @@ pub(super) struct Assign {
 pub(super) enum Said {
     /// There are namespaces; with a handle on their first process.
     Born,
-    /// Node.js runs; with the two listeners, where there are namespaces.
+    /// Node.js runs; with the two listeners and its `/tmp`, where there are namespaces.
     Ready(Found),
     /// The package is there, and no other.
     Assigned,
@@ -64,7 +64,7 @@ pub(super) struct Found {
     pub(super) proc: Option<String>,
 }
 
-/// Sends a message, and up to two open files with it.
+/// Sends a message, and up to three open files with it.
 pub(super) fn send(
     socket: impl AsFd,
     message: &impl Serialize,
@@ -72,7 +72,7 @@ pub(super) fn send(
 ) -> io::Result<()> {
     let mut line = serde_json::to_vec(message)?;
     line.push(b'\n');
-    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(2))];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(3))];
     let mut control = SendAncillaryBuffer::new(&mut space);
     if !files.is_empty() && !control.push(SendAncillaryMessage::ScmRights(files)) {
         return Err(io::Error::other("too many files in one message"));
@@ -101,7 +101,7 @@ impl Inbox {
     /// Reads once from the socket. An error of the kind `UnexpectedEof` = the other side is gone.
     pub(super) fn fill(&mut self, socket: impl AsFd) -> io::Result<()> {
         let mut bytes = [0; 4096];
-        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(2))];
+        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(3))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
         let received = recvmsg(
             socket,

@@ -27,6 +27,8 @@ pub(super) enum Request {
     Assign = 2,
     Invoke = 3,
     End = 4,
+    /// Asks for [`Message::Drained`].
+    Drain = 5,
 }
 
 /// What a worker says.
@@ -40,6 +42,8 @@ pub(super) enum Message {
     Threw(Thrown),
     /// Something was thrown that nobody waited for: the worker is not to be used again.
     Spoiled,
+    /// The process has nothing left to do.
+    Drained,
     /// Bytes of output that the worker has left out.
     Cut(u64),
     Line(Level, Bytes),
@@ -163,6 +167,7 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         21 => Message::Threw(serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?),
         22 => Message::Spoiled,
         23 => Message::Cut(text(&payload).parse().map_err(|_| Closed::Garbled)?),
+        24 => Message::Drained,
         32 => Message::Line(Level::Debug, payload),
         33 => Message::Line(Level::Info, payload),
         34 => Message::Line(Level::Warn, payload),

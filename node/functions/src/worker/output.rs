@@ -25,6 +25,8 @@ pub(super) struct Output {
     pub(super) lines: Vec<LogLine>,
     pub(super) cut_bytes: u64,
     bytes: usize,
+    /// Lines that [`Output::take`] has removed.
+    taken: usize,
 }
 
 fn now_ms() -> i64 {
@@ -37,7 +39,7 @@ fn now_ms() -> i64 {
 impl Output {
     /// Adds a line, as far as the bounds allow.
     pub(super) fn push(&mut self, level: Level, line: &[u8], limits: &RunnerLimits) {
-        let left = match self.lines.len() {
+        let left = match self.lines.len() + self.taken {
             LOG_LINES_MAX.. => 0,
             _ => limits.log_bytes_max.saturating_sub(self.bytes),
         };
@@ -53,6 +55,16 @@ impl Output {
             level,
             text: String::from_utf8_lossy(kept).into_owned(),
         });
+    }
+
+    /// Removes what it has. That still counts against the bounds.
+    pub(super) fn take(&mut self) -> Self {
+        self.taken += self.lines.len();
+        Self {
+            lines: std::mem::take(&mut self.lines),
+            cut_bytes: std::mem::take(&mut self.cut_bytes),
+            ..Self::default()
+        }
     }
 
     /// Adds what another has, in the order of time.

@@ -3,13 +3,19 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-const FILES: [(&str, &str); 7] = [
+const FILES: [(&str, &str); 13] = [
+    ("advice.js", include_str!("js/advice.js")),
     ("calls.js", include_str!("js/calls.js")),
+    ("children.js", include_str!("js/children.js")),
+    ("egress.js", include_str!("js/egress.js")),
     ("frames.js", include_str!("js/frames.js")),
     ("load.js", include_str!("js/load.js")),
+    ("names.js", include_str!("js/names.js")),
+    ("network.js", include_str!("js/network.js")),
     ("packages.js", include_str!("js/packages.js")),
     ("printing.js", include_str!("js/printing.js")),
-    ("proxy.js", include_str!("js/proxy.js")),
+    ("shared.js", include_str!("js/shared.js")),
+    ("thread.js", include_str!("js/thread.js")),
     ("worker.js", include_str!("js/worker.js")),
 ];
 

@@ -4,39 +4,56 @@
  *
  * Client packages read who asks from `process.env`, each time anew. So the environment is a proxy: it shows the identity of the
  * call that looks, and the variables of the process behind it. `AsyncLocalStorage` tells the calls apart, also those that overlap.
- * Work that a call has left behind has no identity any more: it must not act for the next user.
+ * Work that a handler did not await keeps the identity of its call until the time limit, and has none afterwards.
  */
 const { AsyncLocalStorage } = require('node:async_hooks');
+
+const { uptime } = process;
+const uptimeMs = () => uptime() * 1000;
 
 const storage = new AsyncLocalStorage();
 /** The calls that have not ended. */
 const open = new Set();
 let isOneAtATime = true;
+let timeLimitMs = 0;
+/** The call that was answered last, as long as no other has run since. */
+let alone;
+/** The context of code that may be working for any call. */
+const NOBODY = { isOver: true, until: 0 };
 
-/** Tells how many calls there may be at once. */
-function start(concurrency) {
+/** Tells how many calls there may be at once, and how long each may take. */
+function start(concurrency, timeoutMs) {
+  timeLimitMs = timeoutMs;
   isOneAtATime = concurrency === 1;
 }
 
 /** The call that is looking; `undefined` outside of calls. */
 function current() {
-  const call = storage.getStore();
-  if (call !== undefined) return call.isOver ? undefined : call;
   // Some packages lose track of who called. With one call at a time there is no doubt.
-  return isOneAtATime ? open.values().next().value : undefined;
+  const call = storage.getStore() ?? (isOneAtATime ? (open.values().next().value ?? alone) : undefined);
+  return call?.isOver && uptimeMs() >= call.until ? undefined : call;
+}
+
+/** Calls a function that a later call may have registered: it gets the identity of an answered call only if there was none. */
+function guard(callback, self, values) {
+  const call = storage.getStore();
+  if (!call?.isOver || call === alone || call === NOBODY) return Reflect.apply(callback, self, values);
+  return storage.run(NOBODY, Reflect.apply, callback, self, values);
 }
 
 /** Runs `body(call)` as that call. */
 function run(call, body) {
+  call.until = uptimeMs() + timeLimitMs;
+  alone = undefined;
   open.add(call);
   storage.run(call, body, call);
 }
 
-/** From now on nothing is done or seen in the name of this call. */
+/** The call has been answered. */
 function end(call) {
   call.isOver = true;
-  call.identity = null;
   open.delete(call);
+  if (open.size === 0 && isOneAtATime) alone = call;
 }
 
 /** Names that tell who asks. Where a call has none of them, writing one must not show it to others. */
@@ -78,4 +95,4 @@ Object.defineProperty(process, 'env', {
   set: (values) => Object.assign(environment, values),
 });
 
-module.exports = { start, current, run, end, running: () => [...open] };
+module.exports = { start, current, guard, run, end, running: () => [...open] };

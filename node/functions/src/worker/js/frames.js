@@ -114,14 +114,25 @@ function listen(onFrame) {
   Object.defineProperty(process, 'stdin', { configurable: true, value: Readable.from([]) });
 }
 
+/** Calls `onIdle` when nothing but the host's frames keeps this process running. */
+function whenIdle(onIdle) {
+  socket.unref();
+  process.once('beforeExit', () => {
+    socket.ref();
+    onIdle();
+  });
+}
+
 module.exports = {
   listen,
+  whenIdle,
   send,
   // From the host.
   START: 1,
   ASSIGN: 2,
   INVOKE: 3,
   END: 4,
+  DRAIN: 5,
   // To the host.
   READY: 16,
   LOADED: 17,
@@ -131,6 +142,7 @@ module.exports = {
   THREW: 21,
   SPOILED: 22,
   CUT: 23,
+  DRAINED: 24,
   /** A printed line; its level is added: 0 debug, 1 info, 2 warn, 3 error. */
   LINE: 32,
 };

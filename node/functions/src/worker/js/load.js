@@ -6,6 +6,7 @@ const fs = require('node:fs');
 const { createRequire } = require('node:module');
 const path = require('node:path');
 const { pathToFileURL } = require('node:url');
+const { advise } = require('./advice');
 
 /** The errors with which `require` refuses ES modules. */
 const IS_ES_MODULE = new Set(['ERR_REQUIRE_ESM', 'ERR_REQUIRE_ASYNC_MODULE', 'ERR_REQUIRE_CYCLE_MODULE']);
@@ -32,6 +33,8 @@ function locate(folder, name) {
 
 /** What went wrong while loading, with what to do. */
 function explain(error, folder) {
+  const advice = advise(error);
+  if (advice !== undefined) return advice;
   const text = String(error?.message ?? error);
   if (error?.code === 'MODULE_NOT_FOUND' || error?.code === 'ERR_MODULE_NOT_FOUND') {
     const [, name] = /Cannot find (?:module|package) '([^']+)'/.exec(text) ?? [];

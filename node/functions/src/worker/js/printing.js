@@ -24,7 +24,10 @@ const outside = { id: 0, printed: 0, cut: 0 };
 
 function cut(call, bytes) {
   call.cut += bytes;
-  if (call.cut >= CUT_REPORT_BYTES) finish(call);
+  // An answered call has no end to report it at, so its first cut is reported at once.
+  const isFirstLate = call.isOver && !call.hasLateCut;
+  if (isFirstLate) call.hasLateCut = true;
+  if (call.cut >= CUT_REPORT_BYTES || isFirstLate) finish(call);
 }
 
 function print(level, text) {

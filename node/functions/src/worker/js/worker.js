@@ -9,8 +9,10 @@
 const calls = require('./calls');
 const frames = require('./frames');
 const { load } = require('./load');
+const network = require('./network');
 const packages = require('./packages');
 const printing = require('./printing');
+const shared = require('./shared');
 
 /** The function: `{ module, member }`, called as a method as the module itself would do. */
 let target = null;
@@ -19,21 +21,23 @@ let resultBytesMax = 0;
 
 const isPromise = (value) => typeof value?.then === 'function';
 
-/** Prepares the process: `{environment, proxy, preload: {folder, names, isAhead}, lineBytesMax, logBytesMax, resultBytesMax}`. */
+/** Prepares the process: `{environment, network, preload: {folder, names, isAhead}, lineBytesMax, logBytesMax, resultBytesMax}`. */
 function start(options) {
   Object.assign(process.env, options.environment);
   resultBytesMax = options.resultBytesMax;
   printing.start(options);
-  if (options.proxy !== null) require('./proxy').start(options.proxy);
+  shared.start(calls.guard);
+  network.start(options.network);
   if (options.preload !== null) packages.offer(options.preload);
   frames.send(frames.READY, 0, process.version);
 }
 
-/** Loads the function: `{folder, module, member, environment, concurrency}`. */
+/** Loads the function: `{folder, module, member, environment, concurrency, timeoutMs}`. */
 async function assign(options) {
   Object.assign(process.env, options.environment);
-  calls.start(options.concurrency);
+  calls.start(options.concurrency, options.timeoutMs);
   try {
+    process.chdir(options.folder);
     target = await load(options);
     frames.send(frames.LOADED, 0, '');
   } catch (error) {
@@ -116,8 +120,9 @@ process.on('uncaughtException', (error) => {
   // First, so that no further call comes here.
   frames.send(frames.SPOILED, 0, '');
   const call = calls.current();
+  const wasAnswered = call?.isOver;
   for (const broken of call ? [call] : calls.running()) fail(broken, error);
-  if (!call) console.error('Uncaught', error);
+  if (!call || wasAnswered) console.error('Uncaught', error);
 });
 // A promise that nobody looked at does not fail the call: much existing code forgets an `await`.
 process.on('unhandledRejection', (error) => console.error('Unhandled rejection:', error));
@@ -126,5 +131,6 @@ frames.listen((type, id, payload) => {
   if (type === frames.INVOKE) invoke(id, payload);
   else if (type === frames.START) start(JSON.parse(payload.toString()));
   else if (type === frames.ASSIGN) assign(JSON.parse(payload.toString()));
+  else if (type === frames.DRAIN) frames.whenIdle(() => frames.send(frames.DRAINED, 0, ''));
   else if (type === frames.END) end();
 });

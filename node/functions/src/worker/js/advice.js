@@ -1,0 +1,44 @@
+'use strict';
+// Explains the load errors that come from how a package is built or installed, and says how to proceed.
+
+/** What packages say when their compiled part is missing, or was built for another system. */
+const NATIVE = /Cannot find module '[^']*(\.node|\/build\/(Release|Debug)\/[^']*)'|Could not locate the bindings file|No native build was found|went wrong installing the|NODE_MODULE_VERSION|invalid ELF header/;
+/** Packages that only search for the compiled part of another. */
+const LOADERS = new Set(['bindings', 'node-gyp-build']);
+
+/**
+ * The packages whose files a text names, in order.
+ * @param {string} text
+ */
+const packagesIn = (text) => [...text.matchAll(/(?:\/[^\s:()]*)?\/node_modules\/((?:@[^/\s]+\/)?[^/\s]+)\//g)].map((match) => match[1]);
+
+/** @param {string} message */
+function hiddenPath(message) {
+  const [name = 'a package', importer] = packagesIn(message);
+  const subpath = /subpath '\.\/([^']*)'/.exec(message)?.[1];
+  const older = `pin an older version of ${importer ?? name} in package.json`;
+  if (subpath === undefined) return `the package ${name} cannot be loaded with require(); load it with import(), or ${older}, and deploy again`;
+  return `it needs ${name}/${subpath}, which the "exports" of the installed version of ${name} do not include; use a path that ${name} exports, `
+    + `require the file directly ("./node_modules/${name}/${subpath}"), or ${older}, and deploy again`;
+}
+
+/** @param {string} text The message and the stack. */
+function missingBinary(text) {
+  const name = packagesIn(text).find((found) => !LOADERS.has(found)) ?? 'one of its packages';
+  const upgrade = name === 'sharp' ? 'sharp 0.33 or later' : 'a version that includes prebuilt binaries';
+  return `${name} has no compiled module for this node, and deploying does not run install scripts; use ${upgrade}, or run "npm install" `
+    + `in the function's directory on Linux ${process.arch} with Node.js ${parseInt(process.versions.node, 10)} and deploy it with its node_modules`;
+}
+
+/**
+ * The explanation of a load error, if it is of a known kind.
+ * @param {any} error
+ */
+function advise(error) {
+  const message = String(error?.message);
+  if (error?.code === 'ERR_PACKAGE_PATH_NOT_EXPORTED') return hiddenPath(message);
+  if (!NATIVE.test(message)) return undefined;
+  return `${missingBinary(String(error.stack))} (${message.trim().split('\n')[0]})`;
+}
+
+module.exports = { advise };

@@ -1,0 +1,8 @@
+'use strict';
+// Runs first in every thread that a function starts, and routes its connections.
+const { getEnvironmentData } = require('node:worker_threads');
+const { SETTINGS } = require('./children');
+
+const settings = /** @type {import('./network').Settings | undefined} */ (getEnvironmentData(SETTINGS));
+// A process that the thread forks inherits its arguments, but no settings.
+if (settings !== undefined) require('./network').start(settings);
