@@ -156,5 +156,5 @@ async function together(count, atOnce, work) {
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 module.exports = {
-  ...cluster, ANEW, call, cli, cliAside, deploy, deployProject, folderOf, newFunction, nextNode, pause, refusal, rows, together,
+  ...cluster, ANEW, call, cli, cliAside, deploy, deployProject, folderOf, install, newFunction, nextNode, pause, refusal, rows, together,
 };

@@ -1,0 +1,152 @@
+'use strict';
+// What functions expect of their surroundings: work that is not awaited, old SDKs, files, and help when they cannot be loaded.
+/* global cloud */
+
+const test = require('node:test');
+const assert = require('node:assert/strict');
+const harness = require('./harness');
+const { newWechatUser } = require('./callers');
+const { folderWith } = require('./runtime-folders');
+
+const { cli, collection, dev, eventually, newFunction, refusal, rows } = harness;
+const OLD_SDKS = ['0.8', '1', '2.0', '2.2'];
+const SDK = "const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });";
+const names = Object.fromEntries(['unawaited', 'busy', 'files', 'who', ...OLD_SDKS].map((key) => [key, newFunction()]));
+const call = (key, data, user) => harness.call(names[key], data, { node: dev.http[0], token: user?.token });
+const users = [];
+
+const unawaited = async ({ name, delayMs }) => {
+  const store = async () => {
+    const { OPENID } = cloud.getWXContext();
+    await cloud.database().collection(name).add({ data: { openid: OPENID, delayMs } });
+    console.log(`stored for ${OPENID}`);
+  };
+  console.log('answering');
+  if (delayMs === 0) store();
+  else setTimeout(store, delayMs);
+  return process.env.TCB_SEQID;
+};
+
+const busy = async () => {
+  globalThis.server ??= require('net').createServer().listen(0);
+  globalThis.socket ??= require('net').connect(globalThis.server.address().port);
+  globalThis.interval ??= setInterval(() => globalThis.socket.write('ping'), 50);
+  setTimeout(() => {}, 20_000);
+  globalThis.calls = (globalThis.calls ?? 0) + 1;
+  return globalThis.calls;
+};
+
+const files = async ({ mib }) => {
+  const fs = require('fs');
+  const block = Buffer.alloc(1 << 20, 1);
+  for (let count = 0; count < mib; count++) {
+    await fs.promises.appendFile('/tmp/large', block);
+    await new Promise((resolve) => setTimeout(resolve, 5));
+  }
+  const { blocks, bsize } = fs.statfsSync('/tmp');
+  const written = fs.statSync('/tmp/large').size >> 20;
+  fs.rmSync('/tmp/large');
+  return { folder: process.cwd(), text: fs.readFileSync('./data.txt', 'utf8'), written, size: (blocks * bsize) >> 20 };
+};
+
+const oldSdk = async ({ name, other }) => {
+  const { OPENID, APPID } = cloud.getWXContext();
+  const notes = cloud.database().collection(name);
+  const { _id } = await notes.add({ data: { openid: OPENID } });
+  const { data } = await notes.doc(_id).get();
+  const { fileID } = await cloud.uploadFile({ cloudPath: `${name}/${_id}.txt`, fileContent: Buffer.from(OPENID) });
+  const { fileContent } = await cloud.downloadFile({ fileID });
+  const { fileList } = await cloud.getTempFileURL({ fileList: [fileID] });
+  const fetched = await (await fetch(fileList[0].tempFileURL)).text();
+  const deleted = await cloud.deleteFile({ fileList: [fileID] });
+  const { result } = await cloud.callFunction({ name: other, data: {} });
+  // The oldest version sends this one by HTTPS. The node refuses it, since the function has no such permission.
+  const refused = await cloud.openapi.subscribeMessage.send({ touser: OPENID }).catch((error) => error.errCode);
+  return { openids: [OPENID, data.openid, String(fileContent), fetched, result], appid: APPID, deleted: deleted.fileList[0].status, refused };
+};
+
+test.before(async () => {
+  cli('deploy', folderWith(harness, {
+    [names.unawaited]: { preamble: SDK, main: unawaited },
+    [names.busy]: { main: busy, config: { timeout: 2 } },
+    [names.files]: { main: files, files: { 'data.txt': 'packaged' }, config: { memorySize: 128 } },
+    [names.who]: { main: async () => process.env.WX_OPENID },
+    ...Object.fromEntries(OLD_SDKS.map((version) => [names[version], {
+      // With this list, a request that is not led to the cluster fails instead of leaving the machine.
+      preamble: SDK, main: oldSdk, packages: [`wx-server-sdk-${version}`], config: { allowedHosts: ['localhost'] },
+    }])),
+  }));
+  users.push(await newWechatUser(), await newWechatUser());
+});
+
+test('work that is not awaited completes for its own user, and is logged with its own call', async () => {
+  const notes = await collection();
+  const calls = [];
+  for (const delayMs of [300, 0]) {
+    for (const user of users) {
+      calls.push({ openid: user.openid, delayMs, id: await call('unawaited', { name: notes.collectionName, delayMs }, user) });
+    }
+  }
+  const texts = (list) => list.map(({ openid, delayMs }) => `${openid} ${delayMs}`).sort();
+  await eventually(1, async () => assert.deepEqual(texts((await notes().get()).data), texts(calls)), 30_000);
+  await eventually(1, () => {
+    const entries = rows('fn', 'logs', names.unawaited);
+    assert.equal(entries.length, calls.length);
+    for (const { id, openid } of calls) {
+      const { outcome, lines } = entries.find((entry) => entry.request_id === id);
+      assert.deepEqual([outcome, ...lines.map((line) => line.text)], ['ok', 'answering', `stored for ${openid}`]);
+    }
+  });
+});
+
+test('work that is not awaited completes although its function is deployed again', async () => {
+  const [name, notes] = [newFunction(), await collection()];
+  const deploy = (main) => cli('deploy', folderWith(harness, { [name]: { preamble: SDK, main } }));
+  deploy(async (event) => {
+    const collected = cloud.database().collection(event.name);
+    (async () => {
+      while ((await collected.count()).total === 0) await new Promise((resolve) => setTimeout(resolve, 100));
+      await collected.add({ data: { from: 'old version' } });
+    })();
+  });
+  await harness.call(name, { name: notes.collectionName }, { node: dev.http[0] });
+  deploy(async () => 'new version');
+  assert.equal(await harness.call(name, {}, { node: dev.http[0] }), 'new version');
+  await harness.pause(1000);
+  await notes().add({ from: 'test' });
+  await eventually(1, async () => assert.equal((await notes().where({ from: 'old version' }).count()).total, 1));
+});
+
+test('a function that keeps a socket, an interval and timers stays warm beyond its time limit', async () => {
+  const counts = [await call('busy'), await call('busy'), await call('busy')];
+  await harness.pause(2200);
+  assert.deepEqual([...counts, await call('busy')], [1, 2, 3, 4]);
+  await eventually(1, () => assert.deepEqual(rows('fn', 'logs', names.busy).map((entry) => entry.outcome), Array(4).fill('ok')));
+});
+
+for (const version of OLD_SDKS) {
+  test(`wx-server-sdk ${version} uses the database, files and other functions of this cluster`, async () => {
+    const { collectionName } = await collection();
+    for (const user of users) {
+      const answer = await call(version, { name: collectionName, other: names.who }, user);
+      assert.deepEqual(answer, { openids: Array(5).fill(user.openid), appid: user.appid, deleted: 0, refused: -604101 });
+    }
+  });
+}
+
+test('the working folder is the package, and /tmp holds more than the memory of the function', async () => {
+  assert.deepEqual(await call('files', { mib: 160 }), { folder: '/var/user', text: 'packaged', written: 160, size: 512 });
+});
+
+test('a package that hides a path, or lacks its compiled module, is refused with the remedy', () => {
+  const refused = (request, packageFiles) => {
+    const definition = { preamble: `require('${request}');`, main: () => 1, files: packageFiles };
+    return refusal('deploy', folderWith(harness, { [newFunction()]: definition })).stderr;
+  };
+  assert.match(refused('modern/lib/part', {
+    'node_modules/modern/package.json': '{"exports": "./index.js"}', 'node_modules/modern/lib/part.js': '',
+  }), /needs modern\/lib\/part.*"\.\/node_modules\/modern\/lib\/part".*pin an older version of modern/);
+  assert.match(refused('sharp', {
+    'node_modules/sharp/index.js': "require('./build/Release/sharp-linux-x64.node');",
+  }), /sharp has no compiled module.*install scripts; use sharp 0\.33 or later, or run "npm install"/);
+});
