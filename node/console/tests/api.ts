@@ -9,12 +9,11 @@ export interface Credentials {
 
 /** An error of the cluster, with its code as the message. */
 async function post<M extends keyof Methods>(
-  origin: string | undefined,
   method: M,
   request: Methods[M]['request'],
   token = '',
 ): Promise<Methods[M]['answer']> {
-  const answer = await fetch(`${origin}/yunbase.v1.${method}`, {
+  const answer = await fetch(`${cluster?.http[0]}/yunbase.v1.${method}`, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...(token ? { authorization: `Bearer ${token}` } : {}) },
     body: JSON.stringify(request),
@@ -27,10 +26,10 @@ async function post<M extends keyof Methods>(
 export type Call = <M extends keyof Methods>(method: M, request: Methods[M]['request']) => Promise<Methods[M]['answer']>;
 
 /** Signs in, by default as the operator of `dev.json`, and answers with what calls methods as that one. */
-export async function apiOf(operator: Credentials | undefined = cluster?.operator, origin = cluster?.http[0]): Promise<Call> {
+export async function apiOf(operator: Credentials | undefined = cluster?.operator): Promise<Call> {
   if (!operator) throw new Error('YUNBASE_DEV_JSON names no cluster');
-  const { accessToken } = await post(origin, 'Operators/SignIn', { name: operator.username, password: operator.password });
-  return (method, request) => post(origin, method, request, accessToken);
+  const { accessToken } = await post('Operators/SignIn', { name: operator.username, password: operator.password });
+  return (method, request) => post(method, request, accessToken);
 }
 
 let made = 0;

@@ -1,16 +1,10 @@
-// Payments need `public_url`, which the shared cluster does not have, so this starts a node of its own.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { apiOf } from '../api.ts';
-import { runCommands } from '../cli.ts';
-import { expect, expectAccessible, test } from '../console.ts';
-import { type Cluster, cluster } from '../environment.ts';
+// Orders that are paid at the stand-in for WeChat Pay, and a function that refuses their notices.
+import { apiOf, newName } from '../api.ts';
+import { expect, expectAccessible, signIn, test } from '../console.ts';
+import { cluster } from '../environment.ts';
 import { runInMiniProgram } from '../miniProgram.ts';
 import { type StandIn, startStandIn } from '../wechat.ts';
 
-const port = Number(new URL(cluster?.http[0] ?? '').port) + 100;
-const origin = `http://127.0.0.1:${port}`;
 const [APPID, SECRET] = ['wx0123456789abcdef', 'very-secret'];
 
 const ORDER = `const cloud = require('wx-server-sdk')
@@ -18,24 +12,17 @@ cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV })
 exports.main = ({ order }) => cloud.cloudPay.unifiedOrder({ body: 'Tea', spbillCreateIp: '127.0.0.1', functionName: 'paid', ...order })
 `;
 
-let folder: string;
 let wechat: StandIn;
-test.use({ baseURL: `${origin}/console/` });
 test.beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'yunbase-pay-'));
   wechat = await startStandIn({ apps: { [APPID]: SECRET } });
-  await runCommands(folder, {}, `YUNBASE_PUBLIC_URL=${origin} yunbase dev --port ${port} --dir dev --ephemeral --detach`);
 });
-test.afterAll(async () => {
-  wechat.close();
-  await runCommands(folder, {}, 'yunbase dev stop --dir dev');
-  rmSync(folder, { recursive: true, force: true });
-});
+test.afterAll(() => wechat.close());
 
 test('notices that their function does not accept are listed, discarded and retried', async ({ page }) => {
   test.slow();
-  const { env, operator } = JSON.parse(readFileSync(join(folder, 'dev/dev.json'), 'utf8')) as Cluster;
-  const call = await apiOf(operator, origin);
+  const call = await apiOf();
+  const env = newName('shop');
+  await call('Cluster/CreateEnvironment', { name: env });
   const manifest = { path: 'package.json', text: '{ "dependencies": { "wx-server-sdk": "^4.0.0" } }' };
   const deploy = (name: string, text: string, base = 0) =>
     call('Functions/DeploySource', { env, name, base, files: [{ path: 'index.js', text }, manifest] });
@@ -46,7 +33,7 @@ test('notices that their function does not accept are listed, discarded and retr
   const client = await (await page.request.get('/sdk/wx-cloud.js')).text();
   for (const outTradeNo of ['order-1', 'order-2']) {
     const order = JSON.stringify({ outTradeNo, totalFee: 1205, envId: env, subMchId: wechat.pay.credentials.mchId });
-    const code = `require('./wx-cloud.js').install({ url: '${origin}' });
+    const code = `require('./wx-cloud.js').install({ url: '${cluster?.http[0]}' });
 wx.cloud.init({ env: '${env}' });
 wx.cloud.callFunction({ name: 'order', data: { order: ${order} } }).then(({ result }) => console.log(result), console.error);`;
     const placed = (await runInMiniProgram(client, code, { appid: APPID, loginCode: () => 'o-ann' })) as { payment: object };
@@ -54,11 +41,8 @@ wx.cloud.callFunction({ name: 'order', data: { order: ${order} } }).then(({ resu
     expect(await wechat.pay.send(wechat.pay.requestPayment(placed.payment))).toBeLessThan(300);
   }
 
+  await signIn(page);
   await page.goto(`${env}/wechat`);
-  await page.getByLabel('Name').fill(operator.username);
-  await page.getByLabel('Password').fill(operator.password);
-  await page.getByRole('button', { name: 'Sign in', exact: true }).click();
-  await expect(page.getByRole('definition')).toContainText(`${origin}/wechat/pay/${env}`);
   await page.getByRole('tab', { name: 'Undelivered notices' }).click();
   const first = page.getByRole('row', { name: 'order-1' });
   await expect(first).toContainText('¥12.05');

@@ -60,7 +60,7 @@ test('the keys of a merchant are saved and never shown again', async ({ page, al
   const { credentials } = wechat.pay;
   await signIn(page);
   await page.goto(`${env}/wechat`);
-  await expect(page.getByRole('note')).toContainText('Set public_url');
+  await expect(page.getByRole('definition')).toContainText(`/wechat/pay/${env}`);
   await page.getByRole('button', { name: 'Add merchant' }).click();
   const form = page.getByRole('dialog');
   await form.getByLabel('Merchant ID').fill(credentials.mchId);

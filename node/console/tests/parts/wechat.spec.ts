@@ -18,3 +18,10 @@ test('notices come in pages that fit on a phone, and a refund is named by its ow
   await page.getByRole('button', { name: 'First page' }).click();
   await expect(page.getByRole('cell', { name: '¥129.00' })).toBeVisible();
 });
+
+test('a cluster without a public URL says that it cannot take orders', async ({ page }) => {
+  await fake(page, { 'Wechat/ListPayMerchants': () => ({ merchants: [], notifyUrl: '' }) });
+  await asOperator(page);
+  await page.goto('demo/wechat');
+  await expect(page.getByRole('note')).toContainText('Set public_url');
+});
