@@ -10,8 +10,10 @@ mod checkpoint;
 mod convert;
 mod csv_rows;
 mod dump;
+mod exported;
 mod format;
 mod json_rows;
+mod json_sequence;
 mod metadata;
 mod pipeline;
 mod rows;
@@ -35,6 +37,7 @@ use crate::index_wait;
 use crate::progress::{Progress, Unit};
 
 pub use convert::Conversion;
+pub use exported::read_documents;
 pub use format::Format;
 pub(crate) use format::{is_gzip_name, plain_name};
 pub use types::FieldType;
@@ -64,6 +67,8 @@ pub enum Conflict {
 
 /// Batches that are being written at once.
 const BATCHES_IN_FLIGHT: usize = 8;
+/// Default for `--max-rejected`: more invalid rows than this suggest the wrong file or format.
+const REJECTED_ROWS_MAX: u64 = 1000;
 
 impl Conflict {
     fn batches_in_flight(self) -> usize {
@@ -112,7 +117,7 @@ pub struct ImportArgs {
     #[arg(long, value_name = "FILE")]
     rejects: Option<PathBuf>,
     /// Stop after this many rejected rows
-    #[arg(long, default_value_t = 1000)]
+    #[arg(long, default_value_t = REJECTED_ROWS_MAX)]
     max_rejected: u64,
     /// Save progress to this file and resume from it
     #[arg(long, value_name = "FILE")]
@@ -134,6 +139,9 @@ pub struct ImportArgs {
     /// Convert values of these types instead of rejecting their rows or keeping their ObjectIds
     #[arg(long, value_enum, value_name = "TYPE,...", value_delimiter = ',')]
     convert: Vec<Conversion>,
+    /// Derive missing `_id`s from this text and the row number.
+    #[arg(skip)]
+    id_seed: Option<String>,
 }
 
 /// What an import did.
@@ -316,7 +324,10 @@ impl ImportArgs {
             conflict: self.conflict,
             dry_run,
             resumed,
-            stable_ids: self.resume.is_some().then(|| name.clone()),
+            stable_ids: self
+                .id_seed
+                .clone()
+                .or_else(|| self.resume.is_some().then(|| name.clone())),
         };
         let opened = part.open(self.options(), &import.checkpoint);
         let opened =

@@ -8,11 +8,13 @@
 //! | `plan`, `task` | execute a plan, several files at a time |
 //! | `download`, `landing` | download a file and validate its destination |
 //! | `local` | lists the files in a local folder |
+//! | `folder` | uploads a folder for other commands |
 //! | `look` | listings, details, URLs, usage and verification |
 //! | `meter` | progress |
 
 mod copy;
 mod download;
+mod folder;
 mod landing;
 mod local;
 mod look;
@@ -30,6 +32,7 @@ use crate::environment::{Environment, EnvironmentArgs};
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::output::{OutputArgs, Printed};
+pub use folder::{FolderUpload, LocalFolder};
 use remote::{Remote, environment_of};
 
 /// What the help says of places.

@@ -13,7 +13,7 @@ const GZIP_MAGIC: &[u8] = b"\x1f\x8b\x08";
 /// How a file is written; each may be compressed by gzip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// One JSON object per line.
+    /// JSON objects one after another: one per line, or indented.
     Jsonl,
     /// One JSON array of objects.
     Json,

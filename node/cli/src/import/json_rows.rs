@@ -1,4 +1,4 @@
-//! Splits JSON input into rows: lines, or the elements of one array.
+//! Splits a JSON array into rows, one for each element.
 
 use std::io::{self, BufRead, Read};
 
@@ -34,23 +34,6 @@ impl<R: BufRead> BufRead for Counting<R> {
         self.count += amount as u64;
         self.reader.consume(amount);
     }
-}
-
-/// One line with its end, or false at the end of the file.
-pub(super) fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<bool> {
-    let bytes_max = ROW_BYTES_MAX as u64 + 1;
-    let count = reader.take(bytes_max).read_until(b'\n', line)?;
-    if line.len() > ROW_BYTES_MAX {
-        return Err(too_long());
-    }
-    Ok(count > 0)
-}
-
-/// What of a line is JSON.
-pub(super) fn trimmed(line: &[u8]) -> &[u8] {
-    line.strip_prefix(BYTE_ORDER_MARK)
-        .unwrap_or(line)
-        .trim_ascii()
 }
 
 /// What is next in a sequence of values.

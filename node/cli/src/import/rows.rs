@@ -15,7 +15,8 @@ use super::bson_rows::{read_document, shown};
 use super::convert::{Conversion, convert};
 use super::csv_rows::{self, CsvRows};
 use super::format::Format;
-use super::json_rows::{Counting, Next, read_element, read_line, trimmed};
+use super::json_rows::{Counting, Next, read_element};
+use super::json_sequence::Sequence;
 use super::transcode;
 use super::types::FieldType;
 
@@ -105,7 +106,7 @@ pub(super) struct Rows<R> {
 }
 
 enum Source<R> {
-    Lines(Counting<R>),
+    Sequence(Sequence<R>),
     Array(Counting<R>),
     Csv(CsvRows<R>),
     Bson(Counting<R>),
@@ -144,7 +145,7 @@ impl<R: BufRead> Rows<R> {
             }
         };
         let source = match format {
-            Format::Jsonl => Source::Lines(Counting::new(reader)),
+            Format::Jsonl => Source::Sequence(Sequence::new(reader)),
             Format::Json => Source::Array(Counting::new(reader)),
             Format::Bson => Source::Bson(Counting::new(reader)),
             Format::Csv => {
@@ -201,15 +202,9 @@ impl<R: BufRead> Rows<R> {
         text.clear();
         let cut = || Err("is truncated by the end of the file".to_owned());
         let read = match &mut self.source {
-            Source::Lines(reader) => loop {
-                text.clear();
-                if !read_line(reader, text)? {
-                    return Ok(None);
-                }
-                let line = trimmed(text);
-                if !line.is_empty() {
-                    break of_json(line);
-                }
+            Source::Sequence(sequence) => match sequence.read(text)? {
+                true => of_json(text),
+                false => return Ok(None),
             },
             Source::Array(reader) => match read_element(reader, text)? {
                 Next::Value => of_json(text),
@@ -408,10 +403,8 @@ impl<R: BufRead> Source<R> {
     /// Bytes that rows have used up.
     fn count(&self) -> u64 {
         match self {
-            Self::Lines(reader)
-            | Self::Array(reader)
-            | Self::Bson(reader)
-            | Self::Archive(reader, _) => reader.count,
+            Self::Array(reader) | Self::Bson(reader) | Self::Archive(reader, _) => reader.count,
+            Self::Sequence(sequence) => sequence.count(),
             Self::Csv(csv) => csv.count(),
         }
     }

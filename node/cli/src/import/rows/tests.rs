@@ -72,6 +72,56 @@ fn json_lines_with_blank_and_bad_ones() {
 }
 
 #[test]
+fn objects_one_after_another_in_any_layout() {
+    let expected = [
+        Ok(doc! {"_id": "a", "tags": [{"k": 1}, {"k": "}\"{"}]}),
+        Ok(doc! {"_id": "b"}),
+    ];
+    let indented = "{\n  \"_id\": \"a\",\n  \"tags\": [\n    {\"k\": 1},\n    {\"k\": \"}\\\"{\"}\n  ]\n}\n{\n  \"_id\": \"b\"\n}\n";
+    for text in [
+        indented.to_owned(),
+        format!("\u{feff}{}", indented.replace('\n', "\r\n")),
+        indented.replace("  ", ""),
+        indented.replace('\n', ""),
+        indented.replace("}\n{", "},\n\n{"),
+    ] {
+        assert_eq!(documents(&text, Some(Format::Jsonl)), expected, "{text}");
+    }
+    assert_eq!(documents(indented, None), expected);
+}
+
+#[test]
+fn a_line_truncated_anywhere_costs_only_that_line() {
+    let line = r#"{"a":[1,{"b":"x\"y"},[2]],"c":{"d":null}}"#;
+    for length in 1..line.len() {
+        let text = format!("{}\n{{\"n\":1}}\n{{\"n\":2}}\n", &line[..length]);
+        let rows = rows(&text, options(None));
+        assert_eq!(rows.len(), 3, "{text}");
+        assert!(rows[0].document.is_err(), "{text}");
+        assert_eq!(rows[0].text, line[..length]);
+        assert_eq!(rows[0].end_offset, length as u64 + 1);
+        assert_eq!(rows[1].document, Ok(doc! {"n": 1}));
+        assert_eq!(rows[2].document, Ok(doc! {"n": 2}));
+    }
+}
+
+#[test]
+fn no_part_of_a_malformed_object_becomes_a_document() {
+    for malformed in [
+        "{\n  \"a\": \"open,\n  \"tags\": [\n    {\"k\": 1}\n  ]\n}",
+        "{\n  \"tags\": [\n    {\"k\": 1}\n    {\"k\": 2}\n  ]\n}",
+        "{\n  \"tags\": [\n    {\"k\": 1}\n  ]",
+        "{\n  \"a\": {\"x\": 1}},\n  \"tags\": [\n    {\"k\": 1}\n  ]\n}",
+        "{\"a\":1} trailing",
+    ] {
+        let documents = documents(&format!("{malformed}\n{{\n  \"n\": 1\n}}\n"), None);
+        assert_eq!(documents.len(), 2, "{malformed}");
+        assert!(documents[0].is_err(), "{malformed}");
+        assert_eq!(documents[1], Ok(doc! {"n": 1}));
+    }
+}
+
+#[test]
 fn one_array_however_it_is_laid_out() {
     let expected = vec![Ok(doc! {"a": "x]},{\\\""}), Ok(doc! {"b": [1, {"c": 2}]})];
     let compact = r#"[{"a":"x]},{\\\""},{"b":[1,{"c":2}]}]"#;
@@ -217,7 +267,11 @@ fn reading_goes_on_behind_any_row() {
         .iter()
         .flat_map(|text| doc! {"a": *text}.to_vec().unwrap())
         .collect();
-    let files: [(Format, &[u8]); 4] = [
+    let files: [(Format, &[u8]); 5] = [
+        (
+            Format::Jsonl,
+            b"{\n \"a\":\"1\"\n}{\"a\":\n\"2\"},\n{\n \"a\":\"3\"\n}",
+        ),
         (
             Format::Jsonl,
             b"{\"a\":\"1\"}\n\n{\"a\":\"2\"}\n{\"a\":\"3\"}\n",
