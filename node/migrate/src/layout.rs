@@ -1,0 +1,248 @@
+//! Finds the kind of a project, the root of its Mini Program, its entry files and its functions.
+
+use serde_json::Value;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+
+use crate::tree::{Tree, child, file_name, is_within, parent, resolve};
+
+const PROJECT_CONFIG: &str = "project.config.json";
+
+/// What runs the source code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    MiniProgram,
+    MiniGame,
+    Taro,
+    UniApp,
+}
+
+impl Kind {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::MiniProgram => "Mini Program",
+            Self::MiniGame => "Mini Game",
+            Self::Taro => "Taro",
+            Self::UniApp => "uni-app",
+        }
+    }
+
+    pub(crate) fn is_bundled(self) -> bool {
+        matches!(self, Self::Taro | Self::UniApp)
+    }
+
+    /// The files in `root` that run first. A TypeScript project may also have the compiled file.
+    fn entries(self, tree: &Tree, root: &str) -> Vec<String> {
+        let names: &[&str] = match self {
+            Self::MiniProgram => &["app.ts", "app.js"],
+            Self::MiniGame => &["game.ts", "game.js"],
+            Self::Taro => &["app.tsx", "app.ts", "app.jsx", "app.js"],
+            Self::UniApp => &["main.ts", "main.js"],
+        };
+        let paths = names.iter().map(|name| child(root, name));
+        let exists = |path: &String| tree.has(path) || tree.skipped.contains(path);
+        paths.filter(exists).collect()
+    }
+}
+
+/// Code that starts without any other: the main package, or an independent subpackage.
+#[derive(Debug)]
+pub(crate) struct Package {
+    pub(crate) root: String,
+    /// The scripts that may be the first to run.
+    pub(crate) entries: Vec<String>,
+}
+
+/// Where the parts of a project are.
+#[derive(Debug)]
+pub(crate) struct Layout {
+    pub(crate) kind: Kind,
+    /// The folder in which `yunbase deploy` runs.
+    pub(crate) project: String,
+    /// The main package comes first.
+    pub(crate) packages: Vec<Package>,
+    pub(crate) function_roots: Vec<String>,
+    pub(crate) appid: Option<String>,
+}
+
+impl Layout {
+    pub(crate) fn find(tree: &Tree) -> Result<Self, CliError> {
+        let project = project_folder(tree)?;
+        let config = tree.json(&child(&project, PROJECT_CONFIG))?;
+        let declared = config["miniprogramRoot"].as_str().unwrap_or_default();
+        let root = resolve(&project, declared).ok_or_else(|| {
+            let message = format!(
+                "miniprogramRoot `{declared}` is outside {}; specify a folder that contains both",
+                tree.display("")
+            );
+            CliError::new(Exit::Unsafe, message)
+        })?;
+        let (kind, root) = application(tree, &project, &root, &config)?;
+        let mut packages = vec![Package {
+            entries: kind.entries(tree, &root),
+            root,
+        }];
+        packages.extend(independent_packages(tree, kind, &packages[0].root)?);
+        let appid = config["appid"].as_str();
+        let is_appid = |id: &&str| id.starts_with("wx") && id.chars().all(char::is_alphanumeric);
+        Ok(Self {
+            kind,
+            function_roots: function_roots(tree, &project, &config, &packages[0].root),
+            appid: appid.filter(is_appid).map(str::to_owned),
+            packages,
+            project,
+        })
+    }
+
+    pub(crate) fn root(&self) -> &str {
+        &self.packages[0].root
+    }
+
+    /// The root of the package whose copy of the client `path` can reach.
+    pub(crate) fn package_root(&self, path: &str) -> &str {
+        let mut roots = self.packages.iter().rev().map(|package| &*package.root);
+        let found = roots.find(|root| is_within(path, root));
+        found.unwrap_or(self.root())
+    }
+
+    pub(crate) fn is_function(&self, path: &str) -> bool {
+        self.function_roots.iter().any(|root| is_within(path, root))
+    }
+
+    pub(crate) fn is_application(&self, path: &str) -> bool {
+        let is_output = self.kind == Kind::UniApp
+            && ["unpackage", "dist"]
+                .map(|name| child(self.root(), name))
+                .iter()
+                .any(|output| is_within(path, output));
+        is_within(path, self.root()) && !self.is_function(path) && !is_output
+    }
+}
+
+/// The shallowest folder that has a project's configuration.
+fn project_folder(tree: &Tree) -> Result<String, CliError> {
+    let is_marker = |path: &&str| match file_name(path) {
+        PROJECT_CONFIG => true,
+        "pages.json" => is_uni_app(tree, parent(path)),
+        _ => false,
+    };
+    let markers = tree.files().chain(tree.skipped.iter().map(String::as_str));
+    let mut folders: Vec<&str> = markers.filter(is_marker).map(parent).collect();
+    let depth = |folder: &str| folder.split_terminator('/').count();
+    let least = folders.iter().map(|folder| depth(folder)).min();
+    folders.retain(|folder| Some(depth(folder)) == least);
+    folders.dedup();
+    let has_own_application = ["app.json", "game.json"].iter().any(|name| tree.has(name));
+    match folders[..] {
+        _ if has_own_application => Ok(String::new()),
+        [] => Ok(String::new()),
+        ["src"] if is_uni_app(tree, "src") => Ok(String::new()),
+        [folder] => Ok(folder.to_owned()),
+        _ => Err(CliError::usage(format!(
+            "{} contains several projects ({}); specify one of them",
+            tree.display(""),
+            folders.join(", ")
+        ))),
+    }
+}
+
+fn is_uni_app(tree: &Tree, folder: &str) -> bool {
+    tree.has(&child(folder, "pages.json")) && tree.has(&child(folder, "App.vue"))
+}
+
+fn is_taro(tree: &Tree, folder: &str) -> bool {
+    let manifest = tree.json(&child(folder, "package.json"));
+    manifest.is_ok_and(|manifest| {
+        ["dependencies", "devDependencies"]
+            .iter()
+            .any(|group| manifest[group].get("@tarojs/taro").is_some())
+    })
+}
+
+/// The kind and the root. Source code is preferred to its build output, which the next build replaces.
+fn application(
+    tree: &Tree,
+    project: &str,
+    root: &str,
+    config: &Value,
+) -> Result<(Kind, String), CliError> {
+    let mut candidates = Vec::new();
+    for folder in [project, parent(root)] {
+        let source = child(folder, "src");
+        if is_taro(tree, folder) {
+            candidates.push((Kind::Taro, source.clone()));
+        }
+        let folders = [folder.to_owned(), source].into_iter();
+        let uni_apps = folders.filter(|folder| is_uni_app(tree, folder));
+        candidates.extend(uni_apps.map(|folder| (Kind::UniApp, folder)));
+    }
+    let mut roots = vec![root.to_owned()];
+    if config["miniprogramRoot"].is_null() {
+        roots.push(child(project, "miniprogram"));
+    }
+    for root in roots {
+        if config["compileType"] == "game" || tree.has(&child(&root, "game.json")) {
+            candidates.push((Kind::MiniGame, root.clone()));
+        }
+        if tree.has(&child(&root, "app.json")) {
+            candidates.push((Kind::MiniProgram, root));
+        }
+    }
+    candidates.retain(|(kind, root)| !kind.entries(tree, root).is_empty());
+    candidates.into_iter().next().ok_or_else(|| {
+        if let Some(link) = tree.skipped.iter().find(|link| is_within(root, link)) {
+            let link = tree.display(link);
+            let message = format!("{link} is a symbolic link; specify the folder it leads to");
+            return CliError::new(Exit::Unsafe, message);
+        }
+        let message = format!(
+            "no app.json with app.js or app.ts, and no game.js, in {}; specify the folder that contains {PROJECT_CONFIG}, and build the project first if it has a build step",
+            tree.display(root)
+        );
+        CliError::new(Exit::NotFound, message)
+    })
+}
+
+/// These can start without the main package, and cannot use its files.
+fn independent_packages(tree: &Tree, kind: Kind, root: &str) -> Result<Vec<Package>, CliError> {
+    let manifest = match kind {
+        Kind::MiniProgram => tree.json(&child(root, "app.json"))?,
+        Kind::MiniGame => tree.json(&child(root, "game.json"))?,
+        Kind::Taro | Kind::UniApp => return Ok(Vec::new()),
+    };
+    let lists = ["subPackages", "subpackages"].map(|name| manifest[name].as_array());
+    let declared = lists.into_iter().flatten().flatten();
+    let independent = declared.filter(|package| package["independent"] == true);
+    let folders = independent.filter_map(|package| resolve(root, package["root"].as_str()?));
+    let packages = folders
+        .filter(|folder| folder != root && is_within(folder, root))
+        .map(|folder| Package {
+            entries: match kind {
+                Kind::MiniGame => kind.entries(tree, &folder),
+                _ => view_scripts(tree, &folder),
+            },
+            root: folder,
+        });
+    Ok(packages.filter(|found| !found.entries.is_empty()).collect())
+}
+
+/// The scripts of all pages and components, because a component loads before the page that uses it.
+fn view_scripts(tree: &Tree, folder: &str) -> Vec<String> {
+    let views = tree.files().filter(|path| is_within(path, folder));
+    let stems = views.filter_map(|path| path.strip_suffix(".wxml"));
+    let scripts = stems.flat_map(|stem| [format!("{stem}.ts"), format!("{stem}.js")]);
+    scripts.filter(|path| tree.has(path)).collect()
+}
+
+fn function_roots(tree: &Tree, project: &str, config: &Value, root: &str) -> Vec<String> {
+    let cloudbaserc = tree.json(&child(project, "cloudbaserc.json"));
+    let cloudbaserc = cloudbaserc.unwrap_or_default();
+    let declared = [&config["cloudfunctionRoot"], &cloudbaserc["functionRoot"]];
+    let mut names: Vec<&str> = declared.into_iter().filter_map(Value::as_str).collect();
+    names.push("cloudfunctions");
+    if !cloudbaserc.is_null() {
+        names.push("functions");
+    }
+    let folders = names.iter().filter_map(|name| resolve(project, name));
+    folders.filter(|folder| !is_within(root, folder)).collect()
+}

@@ -1,0 +1,166 @@
+//! `yunbase migrate`: adapts an existing `wx.cloud` project to yunbase.
+//!
+//! The command edits only what it must and keeps every other byte, and a second run changes nothing. It needs a cluster
+//! only to import exported data and files.
+//!
+//! # Modules
+//! | module | purpose |
+//! |---|---|
+//! | `plan` | runs the steps below in memory |
+//! | `tree`, `layout` | the project's files and staged changes; its kind, root and entry files |
+//! | `install` | adds the client and the install call |
+//! | `views` | makes `cloud://` ids load in WXML |
+//! | `survey`, `project_file` | find names and unsupported features; write `yunbase.json` |
+//! | `export` | imports collections and files |
+//! | `report`, `diff` | output |
+//! | `script`, `wxml`, `server` | parse scripts, markup and `--url` |
+
+#![forbid(unsafe_code)]
+
+mod diff;
+mod export;
+mod install;
+mod layout;
+mod plan;
+mod project_file;
+mod report;
+mod script;
+mod server;
+mod survey;
+#[cfg(test)]
+mod testing;
+mod tree;
+mod views;
+mod wxml;
+
+use std::path::PathBuf;
+
+use clap::parser::ValueSource;
+use clap::{ArgMatches, FromArgMatches};
+use yunbase_base::collections::check_env_name;
+use yunbase_cli::dispatch;
+use yunbase_cli::environment::EnvironmentArgs;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::{CliError, conclude};
+use yunbase_cli::output::{self, Format, OutputArgs};
+
+use export::Export;
+use server::ServerUrl;
+
+const HELP: &str = "\
+Without --data and --files the command works offline and needs no credentials.
+--env, if given on the command line, is also written into the install call and replaces the app's own environment name.
+The report is text unless -o json or -o jsonl is given.
+
+Examples:
+  yunbase migrate ./shop --url https://api.example.com --dry-run
+  yunbase migrate ./shop --url https://api.example.com --data ./export --files ./storage";
+
+/// Adapt an existing wx.cloud project to yunbase
+#[derive(Debug, clap::Args)]
+#[command(after_help = HELP, group = clap::ArgGroup::new("import").multiple(true))]
+pub struct MigrateCommand {
+    /// Project directory, usually the one that contains project.config.json
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+    /// URL at which the app reaches the cluster; repeat it to give several for failover
+    #[arg(long, value_name = "URL", required = true, value_delimiter = ',')]
+    url: Vec<ServerUrl>,
+    /// Print a diff and the report without changing anything
+    #[arg(long)]
+    dry_run: bool,
+    /// Import the exported collections in this directory, one COLLECTION.json each
+    #[arg(long, value_name = "DIR", group = "import")]
+    data: Option<PathBuf>,
+    /// Upload the files in this directory, which corresponds to the root of the old storage
+    #[arg(long, value_name = "DIR", group = "import")]
+    files: Option<PathBuf>,
+    /// Replace documents and files that already exist instead of keeping them
+    #[arg(long, requires = "import")]
+    overwrite: bool,
+    #[command(flatten)]
+    target: EnvironmentArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// The command, and the environment to write into the app.
+struct Invocation {
+    command: MigrateCommand,
+    env: Option<String>,
+}
+
+impl FromArgMatches for Invocation {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        // `YUNBASE_ENV` is a default for the shell session and must not end up in the app.
+        let is_explicit = matches.value_source("env") == Some(ValueSource::CommandLine);
+        Ok(Self {
+            command: MigrateCommand::from_arg_matches(matches)?,
+            env: matches
+                .get_one::<String>("env")
+                .filter(|_| is_explicit)
+                .cloned(),
+        })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl Invocation {
+    async fn run(self) -> Result<(), CliError> {
+        let Self { command, env } = self;
+        if let Some(env) = &env {
+            check_env_name(env).map_err(|failure| CliError::usage(failure.message))?;
+        }
+        // Everything that can be checked is checked before the first write.
+        let mut findings = Vec::new();
+        let export = Export::read(
+            command.data.as_deref(),
+            command.files.as_deref(),
+            &mut findings,
+        )?;
+        let mut target = None;
+        if command.data.is_some() || command.files.is_some() {
+            let resolved = target.insert(command.target.resolve()?);
+            resolved.cluster.require_credentials()?;
+        }
+        let options = install::Options {
+            urls: command.url,
+            env,
+        };
+        let (tree, mut report) = plan::plan(
+            &command.directory,
+            &options,
+            &export,
+            command.dry_run,
+            findings,
+        )?;
+        if !command.dry_run {
+            tree.commit()?;
+        }
+        let mut verdict = Ok(());
+        if let Some(target) = &target {
+            let imported = report.imported.get_or_insert_default();
+            verdict = export
+                .import(target, command.overwrite, command.dry_run, imported)
+                .await;
+        }
+        match command.output.output {
+            None | Some(Format::Table) => output::line(&report),
+            Some(Format::Json | Format::Jsonl) => {
+                command.output.value(&serde_json::json!(report))?;
+            }
+        }
+        verdict
+    }
+}
+
+/// Runs the command.
+pub fn run_command(matches: &ArgMatches) -> Exit {
+    dispatch::parsed(matches, |invocation: Invocation| async {
+        conclude(invocation.run().await)
+    })
+}

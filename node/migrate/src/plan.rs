@@ -1,0 +1,115 @@
+//! Works out all changes to a project, and the report, without writing anything.
+
+use std::path::Path;
+
+use yunbase_base::cluster::aliases::ALIASES_MAX;
+use yunbase_cli::failure::CliError;
+
+use crate::export::Export;
+use crate::layout::{Kind, Layout};
+use crate::report::{Changed, Domains, Finding, Report, Step};
+use crate::survey::{self, Survey};
+use crate::tree::{Tree, child};
+use crate::{diff, install, project_file, views};
+
+/// Returns the project with its staged changes. `findings` are those about the export.
+pub(crate) fn plan(
+    folder: &Path,
+    options: &install::Options,
+    export: &Export,
+    dry_run: bool,
+    mut findings: Vec<Finding>,
+) -> Result<(Tree, Report), CliError> {
+    let mut tree = Tree::open(folder)?;
+    let layout = Layout::find(&tree)?;
+    install::stage(&mut tree, &layout, options, &mut findings)?;
+    if layout.kind == Kind::MiniProgram {
+        views::stage(&mut tree, &layout, &mut findings)?;
+    }
+    let mut survey = survey::run(&tree, &layout, !dry_run, &mut findings);
+    survey
+        .collections
+        .extend(export.collections.keys().cloned());
+    survey
+        .environments
+        .extend(export.environments.iter().cloned());
+    survey
+        .environments
+        .retain(|name| Some(name) != options.env.as_ref());
+    let path = child(&layout.project, project_file::NAME);
+    if survey.environments.len() > ALIASES_MAX {
+        let message = format!(
+            "found {} old environment names, and an environment can have {ALIASES_MAX} aliases; keep only those that are in use",
+            survey.environments.len()
+        );
+        findings.push(Finding::new(&path, None, "aliases", &message));
+    }
+    project_file::stage(&mut tree, &path, &survey.environments, &survey.collections)?;
+    findings.sort();
+    findings.dedup();
+    let report = Report {
+        dry_run,
+        kind: layout.kind.name(),
+        root: tree.display(layout.root()),
+        changes: tree.changes.iter().map(Changed::of).collect(),
+        diff: dry_run.then(|| diff::unified(&tree.changes)),
+        configure: steps(&tree, &layout, &survey),
+        aliases: survey.environments,
+        collections: survey.collections,
+        imported: None,
+        findings,
+        domains: Domains::of(&options.urls),
+    };
+    Ok((tree, report))
+}
+
+fn steps(tree: &Tree, layout: &Layout, survey: &Survey) -> Vec<Step> {
+    let mut steps = Vec::new();
+    let mut add = |topic, message: String| steps.push(Step { topic, message });
+    let appid = layout.appid.as_deref().unwrap_or("APPID");
+    let purpose = match survey.uses_openapi {
+        true => {
+            "Sign-in, cloud.openapi and open data need it; sign-in under `yunbase dev` does not"
+        }
+        false => "Sign-in needs it, except under `yunbase dev`",
+    };
+    add(
+        "appSecret",
+        format!(
+            "Store the AppSecret with `yunbase auth wechat set {appid} --secret-file FILE`. {purpose}."
+        ),
+    );
+    if survey.uses_payment {
+        add("payment", "cloudPay needs your own merchant credentials; store them with `yunbase auth wechat pay set MCH_ID`, and set `public_url` so that payment notices arrive.".to_owned());
+    }
+    add(
+        "rules",
+        format!(
+            "Copy the access rules of collections and files, and the indexes, from the vendor's console into {}; a project folder does not contain them.",
+            project_file::NAME
+        ),
+    );
+    if !survey.variables.is_empty() {
+        let names: Vec<&str> = survey.variables.iter().map(String::as_str).collect();
+        let message = format!(
+            "Functions read the environment variables {}. Copy those that are set in the vendor's console to `envVariables` in cloudbaserc.json.",
+            names.join(", ")
+        );
+        add("variables", message);
+    }
+    let has_library_changes = tree
+        .changes
+        .iter()
+        .any(|change| survey::is_library(&change.path));
+    if has_library_changes {
+        add("npm", "Run this command again after each npm build (构建 npm), which replaces the converted files in miniprogram_npm.".to_owned());
+    }
+    add(
+        "deploy",
+        format!(
+            "Run `yunbase deploy` in {} to apply the aliases and collections and to deploy the functions.",
+            tree.display(&layout.project)
+        ),
+    );
+    steps
+}

@@ -1,0 +1,133 @@
+//! Tests of the names and findings that are taken from source code.
+
+use crate::testing::{Project, places};
+
+#[test]
+fn environment_names_are_found_wherever_they_are_defined() {
+    let project = Project::with(&[
+        (
+            "app.js",
+            "wx.cloud.init({ env: config.env })\n// wx.cloud.init({env: 'commented'})\nlet env = ''",
+        ),
+        ("config.js", "module.exports = {env: 'configured'}"),
+        ("minified.js", "this.env=t;t='unrelated'"),
+        (
+            "a.js",
+            "const db = wx.cloud.database({env: debug ? 'test' : NAME}), NAME = 'live'\nx = 'cloud://in-script.b/a.png'",
+        ),
+        (
+            "b.js",
+            "wx.cloud.init({env: {database: 'for-data'}}); call({config: {env: 'per-call'}})",
+        ),
+        (
+            "envList.js",
+            r#"const envList = [{"envId": "listed", "alias": "cloud1"}]"#,
+        ),
+        ("a.wxml", "<image src='cloud://in-view.b/a.png'/>"),
+        (
+            "cloudbaserc.json",
+            r#"{"envId": "from-rc", "functions": [{"envVariables": {"A": "{{env.A}}"}}]}"#,
+        ),
+        (
+            "cloudfunctions/f/index.js",
+            "const env = 'in-function'\ncloud.init({ env })\ncloud.init({env: cloud.DYNAMIC_CURRENT_ENV})",
+        ),
+        (
+            "cloudfunctions/f/node_modules/x/index.js",
+            "cloud.init({env: 'library'})",
+        ),
+    ]);
+    let aliases: Vec<_> = project.migrate().aliases.into_iter().collect();
+    assert_eq!(
+        aliases,
+        [
+            "configured",
+            "for-data",
+            "from-rc",
+            "in-function",
+            "in-script",
+            "in-view",
+            "listed",
+            "live",
+            "per-call",
+            "test"
+        ]
+    );
+}
+
+#[test]
+fn collections_are_found_and_computed_names_are_reported() {
+    let project = Project::with(&[
+        (
+            "names.ts",
+            "export const ORDERS: string = 'orders'\nconst name = 'unrelated'",
+        ),
+        (
+            "a.js",
+            "db.collection('todos'); db.collection(names.ORDERS)\ndb.collection(name); db.collection('log_' + day)",
+        ),
+        (
+            "cloudfunctions/f/index.js",
+            "db.collection(`users`).aggregate().lookup({from: \"books\", as: 'b'})",
+        ),
+        ("a.test.js", "db.collection('fixture')"),
+    ]);
+    let report = project.migrate();
+    assert!(
+        report
+            .collections
+            .iter()
+            .eq(["books", "orders", "todos", "users"]),
+        "{:?}",
+        report.collections
+    );
+    assert_eq!(places(&report), ["a.js:2 collection"]);
+}
+
+#[test]
+fn unsupported_features_are_reported_at_their_lines_after_the_edit() {
+    let function = "cloud.openapi.subscribeMessage.send(a)
+        cloud.openapi.templateMessage.send(a)
+        cloud.openapi({appid}).security.mediaCheckAsync(a)
+        cloud.openapi.ocr.idcard(a)
+        update({data: {'items.$.count': 1, price: '$.5'}})
+        cloud.cloudPay.refund(process.env.MCH_ID, process.env.TCB_ENV) // cloud.callContainer()";
+    let project = Project::with(&[
+        (
+            "app.js",
+            "wx.cloud.callContainer({})\nwx.cloud.extend.AI.createModel()",
+        ),
+        ("app.json", "{\n\"plugins\": {\"p\": {}}}"),
+        ("app.wxss", "a {}\nb { background: url(cloud://e.b/a.png) }"),
+        (
+            "b.js",
+            "html = '<img src=\"cloud://e.b/a\">'\nurl = 'https://b.tcb.qcloud.la/a.png'",
+        ),
+        ("cloudfunctions/f/index.js", function),
+        (
+            "miniprogram_npm/bot/index.js",
+            "db.collection(a)\nwx.cloud.extend.AI.a()\nwx.cloud.extend.AI.b()",
+        ),
+    ]);
+    let report = project.migrate();
+    let expected = [
+        "app.js:2 container",
+        "app.js:3 ai",
+        "app.json:2 plugin",
+        "app.wxss:2 style",
+        "b.js:1 rich-text",
+        "b.js:2 vendor-url",
+        "cloudfunctions/f/index.js:2 openapi",
+        "cloudfunctions/f/index.js:3 openapi",
+        "cloudfunctions/f/index.js:4 openapi",
+        "cloudfunctions/f/index.js:5 positional-update",
+        "miniprogram_npm/bot/index.js:2 library",
+    ];
+    assert_eq!(places(&report), expected);
+    let topics: Vec<_> = report.configure.iter().map(|step| step.topic).collect();
+    assert_eq!(
+        topics,
+        ["appSecret", "payment", "rules", "variables", "deploy"]
+    );
+    assert!(report.configure[3].message.contains("variables MCH_ID. "));
+}

@@ -1,0 +1,78 @@
+//! Projects in temporary folders, for tests.
+
+use std::fs;
+
+use tempfile::TempDir;
+use yunbase_cli::failure::CliError;
+
+use crate::export::Export;
+use crate::install::Options;
+use crate::plan::plan;
+use crate::report::Report;
+
+pub(crate) const URL: &str = "https://api.example.com";
+
+pub(crate) fn folder(files: &[(&str, &str)]) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    for (path, text) in files {
+        let path = folder.path().join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    folder
+}
+
+pub(crate) struct Project(pub(crate) TempDir);
+
+impl Project {
+    /// A minimal Mini Program with these files added or replaced.
+    pub(crate) fn with(files: &[(&str, &str)]) -> Self {
+        let base = [("app.json", "{}"), ("app.js", "App({})\n")];
+        Self(folder(&[&base, files].concat()))
+    }
+
+    pub(crate) fn run(&self, urls: &[&str], env: Option<&str>) -> Result<Report, CliError> {
+        let options = Options {
+            urls: urls.iter().map(|url| url.parse().unwrap()).collect(),
+            env: env.map(str::to_owned),
+        };
+        let (tree, report) = plan(
+            self.0.path(),
+            &options,
+            &Export::default(),
+            false,
+            Vec::new(),
+        )?;
+        tree.commit()?;
+        Ok(report)
+    }
+
+    /// Migrates, and checks that a second run changes nothing and finds the same.
+    pub(crate) fn migrate(&self) -> Report {
+        let report = self.run(&[URL], None).unwrap();
+        let again = self.run(&[URL], None).unwrap();
+        assert!(again.changes.is_empty(), "{:?}", again.changes);
+        assert_eq!(again.findings, report.findings);
+        report
+    }
+
+    pub(crate) fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.0.path().join(path)).unwrap()
+    }
+
+    pub(crate) fn write(&self, path: &str, bytes: impl AsRef<[u8]>) {
+        fs::write(self.0.path().join(path), bytes).unwrap();
+    }
+
+    pub(crate) fn has(&self, path: &str) -> bool {
+        self.0.path().join(path).exists()
+    }
+}
+
+/// Each finding as `file:line kind`.
+pub(crate) fn places(report: &Report) -> Vec<String> {
+    let findings = report.findings.iter();
+    findings
+        .map(|found| format!("{}:{} {}", found.file, found.line.unwrap_or(0), found.kind))
+        .collect()
+}

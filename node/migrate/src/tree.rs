@@ -1,0 +1,241 @@
+//! The files of the project, and the changes to them.
+//!
+//! Changes stay in memory until [`Tree::commit`], so a refusal leaves the project untouched. Paths are relative and
+//! `/`-separated, and the top folder is the empty path. Symbolic links are never followed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File, Permissions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+
+use crate::script;
+
+/// Far more than a project has; stops a walk through a home folder.
+const ENTRIES_MAX: usize = 500_000;
+/// WeChat limits a package to 2 MB, so a larger file is not source code.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// A file that is created or replaced.
+#[derive(Debug)]
+pub(crate) struct Change {
+    pub(crate) path: String,
+    pub(crate) before: Option<String>,
+    pub(crate) after: String,
+}
+
+/// A project folder without its hidden folders and `node_modules`.
+#[derive(Debug)]
+pub(crate) struct Tree {
+    folder: PathBuf,
+    files: BTreeSet<String>,
+    /// Symbolic links, special files, and names that are not UTF-8.
+    pub(crate) skipped: BTreeSet<String>,
+    /// In the order in which they are written.
+    pub(crate) changes: Vec<Change>,
+    positions: BTreeMap<String, usize>,
+}
+
+impl Tree {
+    pub(crate) fn open(folder: &Path) -> Result<Self, CliError> {
+        let (mut files, mut skipped) = (BTreeSet::new(), BTreeSet::new());
+        let mut pending = vec![String::new()];
+        let mut entries = 0;
+        while let Some(parent) = pending.pop() {
+            let path = folder.join(&parent);
+            let failed = |error: io::Error| {
+                let exit = match error.kind() {
+                    io::ErrorKind::NotFound => Exit::NotFound,
+                    _ => Exit::Failed,
+                };
+                CliError::new(exit, format!("cannot read {}: {error}", path.display()))
+            };
+            for entry in fs::read_dir(&path).map_err(failed)? {
+                let entry = entry.map_err(failed)?;
+                let (name, kind) = (entry.file_name(), entry.file_type().map_err(failed)?);
+                let path = child(&parent, &name.to_string_lossy());
+                match name.to_str() {
+                    Some(name) if name.starts_with('.') || name == "node_modules" => {}
+                    Some(_) if kind.is_dir() => pending.push(path),
+                    Some(_) if kind.is_file() => drop(files.insert(path)),
+                    _ => drop(skipped.insert(path)),
+                }
+                entries += 1;
+                if entries > ENTRIES_MAX {
+                    let folder = folder.display();
+                    let message = format!(
+                        "{folder} has more than {ENTRIES_MAX} files; specify the folder of one project"
+                    );
+                    return Err(CliError::new(Exit::Limit, message));
+                }
+            }
+        }
+        Ok(Self {
+            folder: folder.to_owned(),
+            files,
+            skipped,
+            changes: Vec::new(),
+            positions: BTreeMap::new(),
+        })
+    }
+
+    /// The regular files that existed when the tree was opened.
+    pub(crate) fn files(&self) -> impl Iterator<Item = &str> {
+        self.files.iter().map(String::as_str)
+    }
+
+    pub(crate) fn has(&self, path: &str) -> bool {
+        self.files.contains(path)
+    }
+
+    /// The path as the user would type it.
+    pub(crate) fn display(&self, path: &str) -> String {
+        self.folder.join(path).display().to_string()
+    }
+
+    /// The text of a file on disk, or the reason why it cannot be used.
+    pub(crate) fn read(&self, path: &str) -> Result<String, String> {
+        let path = self.folder.join(path);
+        let unreadable = |error: io::Error| format!("cannot be read: {error}");
+        let bytes = fs::metadata(&path).map_err(unreadable)?.len();
+        if bytes > FILE_BYTES_MAX {
+            return Err(format!("has {bytes} bytes; the limit is {FILE_BYTES_MAX}"));
+        }
+        String::from_utf8(fs::read(&path).map_err(unreadable)?)
+            .map_err(|_| "is not UTF-8; convert it and run the command again".to_owned())
+    }
+
+    /// The text of a file that the migration cannot skip, or `None` if there is no such file.
+    pub(crate) fn require(&self, path: &str) -> Result<Option<String>, CliError> {
+        if self.has(path) {
+            let failed = |reason| CliError::failed(format!("{} {reason}", self.display(path)));
+            return self.read(path).map(Some).map_err(failed);
+        }
+        if fs::symlink_metadata(self.folder.join(path)).is_ok() {
+            let message = format!(
+                "{} is a symbolic link or not a regular file; replace it with a regular file",
+                self.display(path)
+            );
+            return Err(CliError::new(Exit::Unsafe, message));
+        }
+        Ok(None)
+    }
+
+    /// The content of a JSON file, or null if there is no such file.
+    pub(crate) fn json(&self, path: &str) -> Result<Value, CliError> {
+        let Some(text) = self.require(path)? else {
+            return Ok(Value::Null);
+        };
+        script::parse_json(&text).map_err(|error| {
+            CliError::failed(format!("{} is not valid JSON: {error}", self.display(path)))
+        })
+    }
+
+    /// The text that a file will have, if it changes.
+    pub(crate) fn staged(&self, path: &str) -> Option<&str> {
+        Some(&self.changes[*self.positions.get(path)?].after)
+    }
+
+    /// Plans to give a file this text.
+    pub(crate) fn stage(&mut self, path: &str, after: String) -> Result<(), CliError> {
+        if let Some(&position) = self.positions.get(path) {
+            self.changes[position].after = after;
+            return Ok(());
+        }
+        let before = self.require(path)?;
+        if before.as_ref() != Some(&after) {
+            let path = path.to_owned();
+            self.positions.insert(path.clone(), self.changes.len());
+            self.changes.push(Change {
+                path,
+                before,
+                after,
+            });
+        }
+        Ok(())
+    }
+
+    /// Writes the changes. Each file is replaced atomically, and another run completes an interrupted one.
+    pub(crate) fn commit(&self) -> Result<(), CliError> {
+        let failed = |path: &str, error| {
+            CliError::failed(format!("cannot write {}: {error}", self.display(path)))
+        };
+        let mut folders = BTreeSet::new();
+        for change in &self.changes {
+            let folder = parent(&change.path);
+            self.replace(folder, change)
+                .map_err(|error| failed(&change.path, error))?;
+            folders.insert(folder);
+        }
+        folders.into_iter().try_for_each(|folder| {
+            let synced = File::open(self.folder.join(folder)).and_then(|folder| folder.sync_all());
+            synced.map_err(|error| failed(folder, error))
+        })
+    }
+
+    fn replace(&self, folder: &str, change: &Change) -> io::Result<()> {
+        let path = self.folder.join(&change.path);
+        let mut file = tempfile::Builder::new()
+            .permissions(Permissions::from_mode(0o666))
+            .tempfile_in(self.folder.join(folder))?;
+        file.write_all(change.after.as_bytes())?;
+        if change.before.is_some() {
+            let old = fs::symlink_metadata(&path)?;
+            // Only root may give a file away; anyone else becomes its owner, as with any editor.
+            let _ = fchown(file.as_file(), Some(old.uid()), Some(old.gid()));
+            file.as_file().set_permissions(old.permissions())?;
+        }
+        file.as_file().sync_all()?;
+        file.persist(path)?;
+        Ok(())
+    }
+}
+
+pub(crate) fn child(folder: &str, name: &str) -> String {
+    match folder {
+        "" => name.to_owned(),
+        _ => format!("{folder}/{name}"),
+    }
+}
+
+pub(crate) fn parent(path: &str) -> &str {
+    path.rsplit_once('/').map_or("", |(folder, _)| folder)
+}
+
+pub(crate) fn file_name(path: &str) -> &str {
+    path.rsplit_once('/').map_or(path, |(_, name)| name)
+}
+
+pub(crate) fn extension(path: &str) -> &str {
+    file_name(path).rsplit_once('.').map_or("", |(_, end)| end)
+}
+
+pub(crate) fn is_within(path: &str, folder: &str) -> bool {
+    Path::new(path).starts_with(folder)
+}
+
+/// Resolves `relative` from `folder`; `None` if the result is outside the tree.
+pub(crate) fn resolve(folder: &str, relative: &str) -> Option<String> {
+    let mut parts = Vec::new();
+    for part in folder.split('/').chain(relative.split(['/', '\\'])) {
+        match part {
+            "" | "." => {}
+            ".." => drop(parts.pop()?),
+            _ => parts.push(part),
+        }
+    }
+    Some(parts.join("/"))
+}
+
+/// How `file` refers to `name` in `root`, which is one of the folders above it.
+pub(crate) fn reference(file: &str, root: &str, name: &str) -> String {
+    let depth = |path: &str| Path::new(path).components().count();
+    match depth(parent(file)) - depth(root) {
+        0 => format!("./{name}"),
+        levels => "../".repeat(levels) + name,
+    }
+}

@@ -1,0 +1,353 @@
+//! Rewrites WXML so that `cloud://` ids load in media components.
+//!
+//! A converted attribute needs the WXS module and the page's `yunbaseFiles` data, and each has its own scope. A template
+//! sees the modules of the file that defines it, but only the data that its caller passes. An included file sees the
+//! data and the modules of the file that includes it. No edit moves a line, so reported line numbers stay valid.
+
+mod source;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use yunbase_cli::failure::CliError;
+
+use crate::install::VIEW_MODULE;
+use crate::layout::Layout;
+use crate::report::Finding;
+use crate::script::{self, line_ending, line_of, starts_with};
+use crate::survey::{FILE_ID_SCHEME, is_library};
+use crate::tree::{self, Tree};
+use crate::wxml::{self, Document, Piece, Tag};
+
+/// The member that the client adds to the data of every page and component.
+const FILES_DATA: &str = "yunbaseFiles";
+const MODULE: &str = "yunbase";
+
+/// The attributes that load a file. Those of component libraries are converted in the page as well as in the library,
+/// because `miniprogram_npm` is often missing from a checkout and is replaced by each npm build.
+fn source_attributes(tag: &str) -> &'static [&'static str] {
+    match tag {
+        "image" | "cover-image" | "van-image" | "t-image" => &["src"],
+        "video" | "audio" => &["src", "poster"],
+        "van-card" => &["thumb"],
+        "van-empty" | "t-avatar" | "t-empty" => &["image"],
+        _ => &[],
+    }
+}
+
+struct View<'a> {
+    path: &'a str,
+    text: &'a str,
+    document: Document<'a>,
+    edits: Vec<(Range<usize>, String)>,
+    /// The templates, and as `None` the rest of the file, that use `yunbaseFiles`.
+    needs_data: BTreeSet<Option<&'a str>>,
+    needs_module: bool,
+    /// The views that the `<import>` and `<include>` tags refer to, by the index of the tag.
+    links: BTreeMap<usize, usize>,
+}
+
+impl View<'_> {
+    fn finding(&self, offset: usize, message: &str) -> Finding {
+        Finding::new(self.path, Some(line_of(self.text, offset)), "view", message)
+    }
+}
+
+/// Stages the WXML files that change.
+pub(crate) fn stage(
+    tree: &mut Tree,
+    layout: &Layout,
+    findings: &mut Vec<Finding>,
+) -> Result<(), CliError> {
+    let paths = tree
+        .files()
+        .filter(|path| path.ends_with(".wxml") && layout.is_application(path));
+    let mut files = Vec::new();
+    for path in paths {
+        match tree.read(path) {
+            Ok(text) => files.push((path.to_owned(), text)),
+            Err(reason) => findings.push(Finding::unreadable(path, &reason)),
+        }
+    }
+    let mut views = parse(&files, layout.root(), findings);
+    let module = module_name(&views);
+    for view in &mut views {
+        convert_sources(view, &module, findings);
+    }
+    propagate(&mut views, findings);
+    for mut view in views {
+        if view.needs_module {
+            declare(&mut view, &module, layout);
+        }
+        if !view.edits.is_empty() {
+            tree.stage(view.path, script::splice(view.text, view.edits))?;
+        }
+    }
+    Ok(())
+}
+
+fn parse<'a>(
+    files: &'a [(String, String)],
+    root: &str,
+    findings: &mut Vec<Finding>,
+) -> Vec<View<'a>> {
+    let mut views = Vec::new();
+    for (path, text) in files {
+        match wxml::parse(text) {
+            Ok(document) => views.push(View {
+                path,
+                text,
+                document,
+                edits: Vec::new(),
+                needs_data: BTreeSet::new(),
+                needs_module: false,
+                links: BTreeMap::new(),
+            }),
+            Err(offset) => {
+                let message = "the WXML is not well-formed here, so the file was not converted";
+                findings.push(Finding::new(
+                    path,
+                    Some(line_of(text, offset)),
+                    "view",
+                    message,
+                ));
+            }
+        }
+    }
+    let indexes: BTreeMap<&str, usize> = views.iter().map(|view| view.path).zip(0..).collect();
+    for view in &mut views {
+        let target = |tag: &Tag<'_>| {
+            let src = tag
+                .value("src")
+                .filter(|_| matches!(tag.name, "import" | "include"))?;
+            let base = if src.starts_with('/') {
+                root
+            } else {
+                tree::parent(view.path)
+            };
+            let path = tree::resolve(base, src.strip_suffix(".wxml").unwrap_or(src))?;
+            indexes.get(&*format!("{path}.wxml")).copied()
+        };
+        let tags = view.document.tags.iter().enumerate();
+        view.links = tags
+            .filter_map(|(index, tag)| Some((index, target(tag)?)))
+            .collect();
+    }
+    views
+}
+
+fn is_own_module(tag: &Tag<'_>) -> bool {
+    tag.name == "wxs" && tag.value("src").map(tree::file_name) == Some(VIEW_MODULE)
+}
+
+/// A name that hides nothing. It is the same in all files, because modules reach into included files.
+fn module_name(views: &[View<'_>]) -> String {
+    let mut taken = BTreeSet::new();
+    for document in views.iter().map(|view| &view.document) {
+        for tag in document.tags.iter().filter(|tag| !is_own_module(tag)) {
+            let declared = ["module", "wx:for-item", "wx:for-index"].map(|name| tag.value(name));
+            taken.extend(declared.into_iter().flatten());
+        }
+        for binding in document
+            .bindings
+            .iter()
+            .filter(|binding| binding.contains(MODULE))
+        {
+            let tokens = script::tokens(binding);
+            let is_variable = |index: &usize| {
+                let is_member = *index > 0
+                    && tokens[index - 1].text == "."
+                    && (*index < 2 || tokens[index - 2].text != ".");
+                !is_member && !starts_with(&tokens[index + 1..], &[".", "url", "("])
+            };
+            taken.extend(
+                (0..tokens.len())
+                    .filter(is_variable)
+                    .map(|index| tokens[index].text),
+            );
+        }
+    }
+    let mut name = MODULE.to_owned();
+    let mut number = 1;
+    while taken.contains(&*name) {
+        number += 1;
+        name = format!("{MODULE}{number}");
+    }
+    name
+}
+
+fn convert_sources(view: &mut View<'_>, module: &str, findings: &mut Vec<Finding>) {
+    let call = format!("{module}.url(");
+    let is_library = is_library(view.path);
+    for tag in &view.document.tags {
+        for attribute in &tag.attributes {
+            let mut value = attribute.value.to_owned();
+            let mut report = |message| findings.push(view.finding(attribute.range.start, message));
+            if source_attributes(tag.name).contains(&attribute.name) {
+                match source::wrap(attribute, module) {
+                    Ok(Some(wrapped)) => {
+                        value.clone_from(&wrapped);
+                        view.edits.push((attribute.range.clone(), wrapped));
+                    }
+                    Ok(None) => {}
+                    Err(source::Unquotable) => report(
+                        "this value contains a quote, a backslash or a line break and was not converted; move it to the page's data",
+                    ),
+                }
+            } else if attribute.name == "style" && value.contains(FILE_ID_SCHEME) {
+                report(
+                    "cloud:// ids do not load in styles; use an <image>, or the URL from fileUrl(id)",
+                );
+            } else if (tag.name, attribute.name) == ("rich-text", "nodes")
+                && !is_library
+                && (value.contains("{{") || value.contains(FILE_ID_SCHEME))
+            {
+                report(
+                    "if this rich text contains cloud:// ids, replace them with the URLs from fileUrl(id)",
+                );
+            }
+            if value.contains(FILES_DATA) {
+                view.needs_data.insert(tag.template);
+                view.needs_module |= value.contains(&call);
+            }
+        }
+    }
+}
+
+/// A tag through which the needs of other markup reach its own scope.
+struct Dependency<'a> {
+    view: usize,
+    tag: usize,
+    on: Vec<(usize, Option<&'a str>)>,
+}
+
+/// Passes the data to every template that needs it, and marks the files that include a user of the module.
+fn propagate(views: &mut [View<'_>], findings: &mut Vec<Finding>) {
+    let dependencies = dependencies(views);
+    let mut passed = BTreeSet::new();
+    let mut changed = true;
+    while changed {
+        changed = false;
+        for Dependency { view, tag, on } in &dependencies {
+            let needs_data = on
+                .iter()
+                .any(|(other, scope)| views[*other].needs_data.contains(scope));
+            let needs_module = on
+                .iter()
+                .any(|(other, scope)| scope.is_none() && views[*other].needs_module);
+            let (index, view) = (*view, &mut views[*view]);
+            changed |= needs_module && !std::mem::replace(&mut view.needs_module, true);
+            if needs_data && passed.insert((index, *tag)) {
+                changed = true;
+                view.needs_data.insert(view.document.tags[*tag].template);
+                pass_data(view, *tag, findings);
+            }
+        }
+    }
+}
+
+fn dependencies<'a>(views: &[View<'a>]) -> Vec<Dependency<'a>> {
+    let mut neighbors = vec![Vec::new(); views.len()];
+    for (index, view) in views.iter().enumerate() {
+        for (&tag, &other) in &view.links {
+            neighbors[index].push(other);
+            if view.document.tags[tag].name == "include" {
+                neighbors[other].push(index);
+            }
+        }
+    }
+    let mut dependencies = Vec::new();
+    for (index, view) in views.iter().enumerate() {
+        // More than the compiler searches, which at worst passes data that is not used.
+        let mut reachable = BTreeSet::from([index]);
+        let mut pending = vec![index];
+        while let Some(next) = pending.pop() {
+            pending.extend(
+                neighbors[next]
+                    .iter()
+                    .filter(|other| reachable.insert(**other)),
+            );
+        }
+        let templates = reachable.into_iter().flat_map(|other| {
+            let tags = views[other].document.tags.iter();
+            tags.filter_map(move |tag| Some((other, Some(tag.template?))))
+        });
+        let templates: BTreeSet<_> = templates.collect();
+        for (at, tag) in view.document.tags.iter().enumerate() {
+            let on = match (tag.name, tag.value("is"), view.links.get(&at)) {
+                ("include", _, Some(&other)) => vec![(other, None)],
+                ("template", Some(name), _) => {
+                    let may_be = |(_, defined): &(usize, Option<&str>)| {
+                        name.contains("{{") || *defined == Some(name)
+                    };
+                    templates.iter().copied().filter(may_be).collect()
+                }
+                _ => continue,
+            };
+            dependencies.push(Dependency {
+                view: index,
+                tag: at,
+                on,
+            });
+        }
+    }
+    dependencies
+}
+
+fn pass_data(view: &mut View<'_>, tag: usize, findings: &mut Vec<Finding>) {
+    let tag = &view.document.tags[tag];
+    let Some(is) = tag.attribute("is") else {
+        return;
+    };
+    let (at, text) = match tag.attribute("data") {
+        None => (
+            is.range.end + 1,
+            format!(" data={0}{{{{{FILES_DATA}}}}}{0}", is.quote),
+        ),
+        Some(data) => match data.pieces[..] {
+            _ if data.value.contains(FILES_DATA) => return,
+            [] => (data.range.start, format!("{{{{{FILES_DATA}}}}}")),
+            // First, because the compiler drops members that follow a spread conditional.
+            [Piece::Binding(members)] if !members.trim().is_empty() => {
+                let padding = members.len() - members.trim_start().len();
+                (data.range.start + 2 + padding, format!("{FILES_DATA}, "))
+            }
+            _ => {
+                let message = format!(
+                    "the template's data is not a single binding; add {FILES_DATA} to it yourself"
+                );
+                return findings.push(view.finding(data.range.start, &message));
+            }
+        },
+    };
+    view.edits.push((at..at, text));
+}
+
+/// Declares the module at the end of the file, since `<page-meta>` must stay the first element.
+fn declare(view: &mut View<'_>, module: &str, layout: &Layout) {
+    let root = layout.package_root(view.path);
+    let src = tree::reference(view.path, root, VIEW_MODULE);
+    let mut declarations = view.document.tags.iter().filter(|tag| is_own_module(tag));
+    let declared = declarations.find(|tag| tag.value("module") == Some(module));
+    if let Some(existing) = declared.and_then(|tag| tag.attribute("src")) {
+        // The file may have moved since the last run.
+        let base = match existing.value.starts_with('/') {
+            true => layout.root(),
+            false => tree::parent(view.path),
+        };
+        if tree::resolve(base, existing.value) != Some(tree::child(root, VIEW_MODULE)) {
+            view.edits.push((existing.range.clone(), src));
+        }
+        return;
+    }
+    let (ending, end) = (line_ending(view.text), view.text.len());
+    let tag = format!("<wxs module=\"{module}\" src=\"{src}\"/>");
+    let text = match view.text.ends_with('\n') {
+        true => format!("{tag}{ending}"),
+        false => format!("{ending}{tag}"),
+    };
+    view.edits.push((end..end, text));
+}
+
+#[cfg(test)]
+mod tests;

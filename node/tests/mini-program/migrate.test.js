@@ -1,0 +1,180 @@
+// A project written for the vendor's cloud is migrated with its exported data and files, deployed, and shown on a phone.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { spawnSync } = require('node:child_process');
+const { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } = require('node:fs');
+const os = require('node:os');
+const path = require('node:path');
+const test = require('node:test');
+
+const { Phone } = require('./runner');
+
+const scratch = mkdtempSync(path.join(os.tmpdir(), 'yunbase-migrate-'));
+const clusterDir = path.join(scratch, 'cluster');
+const target = ['--target', clusterDir];
+const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 1400;
+const url = `http://127.0.0.1:${port}`;
+
+const run = (words, env) => spawnSync(process.env.YUNBASE_BIN || 'yunbase', words, { encoding: 'utf8', cwd: scratch, env: { ...process.env, ...env } });
+function yunbase(...words) {
+  const { status, stdout, stderr } = run(words);
+  assert.equal(status, 0, stderr);
+  return stdout;
+}
+const json = (...words) => JSON.parse(yunbase(...words, '-o', 'json'));
+
+function folder(files) {
+  const root = mkdtempSync(path.join(scratch, 'folder-'));
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(path.dirname(path.join(root, name)), { recursive: true });
+    writeFileSync(path.join(root, name), content);
+  }
+  return root;
+}
+
+function contents(root) {
+  const files = readdirSync(root, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  const paths = files.map((entry) => path.join(entry.parentPath, entry.name));
+  return Object.fromEntries(paths.map((file) => [path.relative(root, file), readFileSync(file, 'utf8')]));
+}
+
+const OLD = 'cloud://shop-1a2b3c.7368-shop-1a2b3c-1250000000';
+const PROJECT = {
+  'project.config.json': '\ufeff{ // written by the developer tools\r\n"miniprogramRoot": "miniprogram/"}',
+  'miniprogram/app.json': '{"pages": ["pages/index/index"]}',
+  'miniprogram/app.js': "import { db } from './db.js';\r\nApp({ db });\r\n",
+  'miniprogram/db.js': "wx.cloud.init({ env: 'shop-1a2b3c' });\nexport const db = wx.cloud.database();\n",
+  'miniprogram/pages/index/index.json': '{"usingComponents": {"photo": "/components/photo"}}',
+  'miniprogram/pages/index/index.js': `Page({
+    data: { teas: [], one: 1, two: 2, yunbase: 'mine', layout: 'row' },
+    async onLoad() { this.setData({ teas: (await getApp().db.collection('teas').orderBy('_id', 'asc').get()).data }); },
+    ask() { wx.cloud.callContainer({}); },
+  });`,
+  'miniprogram/pages/index/index.wxml': `<import src="/templates/row.wxml"/>
+    <text class="own">{{yunbase}}</text>
+    <image class="literal" src="${OLD}/图片/logo 1.png"/>
+    <image class="mixed" src='${OLD}/{{one}}{{two}}{{absent}}.png'/>
+    <image class="local" src="{{absent}}/icons/{{one + two}}.png"/>
+    <block wx:for="{{teas}}" wx:key="_id">
+      <template is="{{layout}}" data="{{...item}}"/>
+      <photo wx:if="{{item.picture}}" source="{{item.picture}}"/>
+    </block>`,
+  'miniprogram/templates/row.wxml': '<template name="row"><view class="tea"><text>{{name}}</text><include src="picture.wxml"/></view></template>',
+  'miniprogram/templates/picture.wxml': `<image src="{{picture || '/icons/none.png'}}"/>`,
+  'miniprogram/components/photo.json': '{"component": true}',
+  'miniprogram/components/photo.js': 'Component({ properties: { source: String } });',
+  'miniprogram/components/photo.wxml': '<video class="clip" poster="{{source}}"/>',
+};
+const TEAS = [
+  { _id: 't1', _openid: 'oAnn', name: '龙井', picture: `${OLD}/users/ann.png`, added: { $date: '2024-03-05T06:30:00.123Z' }, tags: [{ k: 1 }] },
+  { _id: 't2', name: '普洱' },
+];
+const FILES = { '图片/logo 1.png': 'logo', '12.png': 'twelve', 'users/ann.png': 'ann' };
+
+test.before(() => yunbase('dev', '--dir', clusterDir, '--port', String(port), '--ephemeral', '--detach'));
+test.after(() => {
+  run(['dev', 'stop', '--dir', clusterDir]);
+  rmSync(scratch, { recursive: true, force: true });
+});
+
+test('a dry run changes nothing, and its diff is what a real run does', () => {
+  const [project, patched] = [folder(PROJECT), folder(PROJECT)];
+  const words = ['migrate', project, '--url', 'https://a.example.com', '--url', 'https://b.example.com:8443/'];
+  const printed = yunbase(...words, '--dry-run');
+  assert.deepEqual(contents(project), PROJECT);
+  assert.match(printed, /miniprogram\/pages\/index\/index\.js:4: Cloud Run containers/);
+  assert.match(printed, /socket +wss:\/\/a\.example\.com;wss:\/\/b\.example\.com:8443/);
+  assert.doesNotMatch(printed, /不校验合法域名/);
+  const applied = spawnSync('git', ['apply', '-'], { cwd: patched, input: printed, encoding: 'utf8' });
+  assert.equal(applied.status, 0, applied.stderr);
+
+  assert.deepEqual(json(...words).domains.uploadFile, ['https://a.example.com', 'https://b.example.com:8443']);
+  const { 'miniprogram/wx-cloud.js': client, 'miniprogram/wx-cloud.wxs': viewModule, ...rest } = contents(project);
+  assert.deepEqual(rest, contents(patched));
+  assert.match(client + viewModule, /^\/\*! yunbase/);
+  assert.deepEqual(JSON.parse(rest['yunbase.json']), { aliases: ['shop-1a2b3c'], httpPaths: 'relative', collections: { teas: {} } });
+  assert.deepEqual(json(...words).changes, []);
+});
+
+test('only --env on the command line reaches the app', () => {
+  const project = folder(PROJECT);
+  const setup = () => contents(project)['miniprogram/wx-cloud-install.js'];
+  assert.match(run(['migrate', project, '--url', url], { YUNBASE_ENV: 'shell' }).stdout, /不校验合法域名/);
+  assert.ok(setup().includes(`install({ url: '${url}' })`));
+  yunbase('migrate', project, '--url', url, '--env', 'prod');
+  assert.ok(setup().includes(`install({ url: '${url}', env: 'prod' })`));
+});
+
+test('bad arguments are refused before anything is written', () => {
+  const project = folder(PROJECT);
+  for (const [words, status, message] of [
+    [['--url', 'api.example.com'], 2, /expected http:\/\/ or https:\/\//],
+    [['--url', url, '--env', "a'b"], 2, /invalid environment name/],
+    [['--url', url, '--data', folder({ 'database_export-Zk3.json': '{}' }), ...target], 2, /rename each .* to COLLECTION\.json/],
+    [['--url', url, '--files', folder(FILES), '--target', url, '--env', 'demo'], 3, /no credentials/],
+  ]) {
+    const result = run(['migrate', project, ...words]);
+    assert.equal(result.status, status, result.stderr);
+    assert.match(result.stderr, message);
+  }
+  assert.deepEqual(contents(project), PROJECT);
+});
+
+test('data and files move in once, and the old ids load in every kind of view', async (t) => {
+  const project = folder(PROJECT);
+  const data = folder({ 'teas.json': TEAS.map((tea) => JSON.stringify(tea, null, 2)).join('\n'), 'notes.jsonl': '{"text":"a"}\n{"text":"a"}\n' });
+  const words = ['migrate', project, '--url', url, '--data', data, '--files', folder(FILES), ...target];
+  const imported = (fresh) => ({
+    collections: ['notes', 'teas'].map((name) => ({ name, written: fresh ? 2 : 0, skipped: fresh ? 0 : 2, rejected: 0 })),
+    files: { uploaded: fresh ? 3 : 0, skipped: fresh ? 0 : 3, with_owner: 1 },
+  });
+  assert.deepEqual(json(...words, '--dry-run').imported, imported(true));
+  assert.deepEqual(json(...words).imported, imported(true));
+  assert.deepEqual(json(...words).imported, imported(false));
+  assert.deepEqual(json('db', 'find', 'teas', ...target), TEAS);
+  assert.equal(json('db', 'find', 'notes', ...target).length, 2);
+  assert.equal(json('storage', 'stat', 'users/ann.png', ...target).owner, 'oAnn');
+
+  const declared = JSON.parse(contents(project)['yunbase.json']);
+  declared.collections.teas.rules = 'READONLY';
+  writeFileSync(path.join(project, 'yunbase.json'), JSON.stringify(declared));
+  yunbase('deploy', project, ...target);
+
+  const phone = new Phone(path.join(project, 'miniprogram')).launch();
+  t.after(() => phone.close());
+  const shows = (find, attribute, content) => phone.until(async () => {
+    const response = await fetch(find().attribute(attribute), { headers: { connection: 'close' } });
+    assert.equal(await response.text(), content);
+  });
+  await shows(() => phone.screen.find('.literal'), 'src', 'logo');
+  await shows(() => phone.screen.find('.mixed'), 'src', 'twelve');
+  await shows(() => phone.screen.find('.tea', '龙井').find('image'), 'src', 'ann');
+  await shows(() => phone.screen.find('.clip'), 'poster', 'ann');
+  assert.equal(phone.screen.find('.tea', '普洱').find('image').attribute('src'), '/icons/none.png');
+  assert.equal(phone.screen.find('.local').attribute('src'), '/icons/3.png');
+  assert.equal(phone.screen.find('.own').text, 'mine');
+  assert.deepEqual(phone.errors, []);
+});
+
+test('existing data is kept unless --overwrite is given, and a rejected row fails the command', () => {
+  const project = folder(PROJECT);
+  const migrate = (rows, file, ...flags) =>
+    run(['migrate', project, '--url', url, '--data', folder({ 'stock.json': rows }), '--files', folder({ 'stock.txt': file }), ...target, ...flags]);
+  const stored = () => [json('db', 'find', 'stock', ...target), yunbase('storage', 'cp', ':stock.txt', '-', ...target)];
+  const first = migrate('{"_id":"cut","n":\n{"_id":"a","n":1}\n', 'first');
+  assert.equal(first.status, 1);
+  assert.match(first.stderr, /1 rows of .*stock\.json were rejected/);
+  assert.match(migrate('{"_id":"a","n":2}', 'second').stdout, /--overwrite replaces it/);
+  assert.deepEqual(stored(), [[{ _id: 'a', n: 1 }], 'first']);
+  assert.equal(migrate('{"_id":"a","n":2}', 'second', '--overwrite').status, 0);
+  assert.deepEqual(stored(), [[{ _id: 'a', n: 2 }], 'second']);
+});
+
+test('a Taro project gets the client as an ES module', async () => {
+  const project = folder({ 'package.json': '{"type": "module", "dependencies": {"@tarojs/taro": "4"}}', 'src/app.js': 'export default {};\n' });
+  yunbase('migrate', project, '--url', url);
+  const { install, fileUrl } = await import(path.join(project, 'src/wx-cloud.js'));
+  assert.throws(() => install({ url: 'nonsense' }), /must be an address/);
+  assert.throws(() => fileUrl('a'), /before install/);
+});
