@@ -11,12 +11,12 @@ use yunbase_net::head;
 
 use crate::actions::{self, CallContext};
 use crate::bearer::Identity;
-use crate::envelope::Answer;
 use crate::environment::Named;
-use crate::handler::Trace;
+use crate::form::{self, Form};
+use crate::handler::{Reply, Trace};
 use crate::params::Params;
 use crate::signature::{self, SignedRequest};
-use crate::{GatewayState, functions, operator, storage, ws_sign};
+use crate::{GatewayState, functions, operator, storage, wechat, ws_sign};
 
 /// Authenticates the request, settles its environment and carries out its action.
 pub(super) async fn answer(
@@ -26,10 +26,22 @@ pub(super) async fn answer(
     request_id: &str,
     deadline: Instant,
     trace: &mut Trace,
-) -> Result<Answer, Failure> {
+) -> Result<Reply, Failure> {
     let now_unix_ms = state.clock.now_unix_ms();
-    head::check_headers(&parts.headers, state.limits.header_bytes_max)?;
-    let members = Members::parse(body, &state.limits)?;
+    let form = match form::boundary(&parts.headers) {
+        Some(boundary) => {
+            head::check_header_bytes(&parts.headers, state.limits.header_bytes_max)?;
+            Some(Form::parse(body, boundary, &state.limits)?)
+        }
+        None => {
+            head::check_headers(&parts.headers, state.limits.header_bytes_max)?;
+            None
+        }
+    };
+    let (members, binary) = match &form {
+        Some(form) => (form.members(), &form.binary[..]),
+        None => (Members::parse(body, &state.limits)?, &[][..]),
+    };
     let request = SignedRequest {
         method: parts.method.as_str(),
         host: head::host(parts),
@@ -41,12 +53,15 @@ pub(super) async fn answer(
         whole_body: false,
     };
     let params = Params::new(&members, &state.limits, now_unix_ms);
+    if form.is_some() {
+        wechat::check_action(&params)?;
+    }
     let named = || Ok(Named::of(state, parts, params.env_name()?));
     let identity = match operator::identify(state, parts, named).await? {
         Some(identity) => identity,
         None => {
-            let proven =
-                signature::authenticate(&request, &*state.keys, now_unix_ms, &state.limits)?;
+            let (keys, limits) = (&*state.keys, &state.limits);
+            let proven = signature::authenticate_form(&request, binary, keys, now_unix_ms, limits)?;
             trace.caller.clone_from(&proven.key_id);
             Identity::administrator(state, proven, named()?)?
         }
@@ -65,7 +80,7 @@ pub(super) async fn answer(
                 Retry::Never,
             ));
         }
-        return ws_sign::answer(state, parts, &identity, now_unix_ms);
+        return ws_sign::answer(state, parts, &identity, now_unix_ms).map(Reply::Json);
     }
     let access = identity.access.clone();
     let gate = operator::gate(state, parts, identity.access);
@@ -77,17 +92,21 @@ pub(super) async fn answer(
         deadline,
         request_id,
     };
-    if functions::is_action(&action) {
-        return functions::dispatch(state, parts, &gate, &action, &params, &context).await;
+    if let Some(form) = &form {
+        return wechat::dispatch(state, parts, &gate, form, &params, &context).await;
     }
-    if storage::is_action(&action) {
-        return storage::dispatch(state, parts, &gate, &action, &params, &context).await;
-    }
-    match &state.auth {
+    let answer = match &state.auth {
+        _ if functions::is_action(&action) => {
+            functions::dispatch(state, parts, &gate, &action, &params, &context).await
+        }
+        _ if storage::is_action(&action) => {
+            storage::dispatch(state, parts, &gate, &action, &params, &context).await
+        }
         Some(auth) if action == actions::USER_INFO => {
             access.check(Action::UserView, Place::Environment(&context.env))?;
             actions::user_info(auth, &params, &context).await
         }
         _ => actions::dispatch(&action, params, &context).await,
-    }
+    };
+    answer.map(Reply::Json)
 }

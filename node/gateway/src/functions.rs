@@ -31,7 +31,7 @@ use crate::envelope::Answer;
 use crate::handler::{DeadlineExtension, Trace};
 use crate::params::{Params, wrong};
 use crate::rest::{Proving, credentials, method};
-use crate::{GatewayState, operator};
+use crate::{GatewayState, operator, wechat};
 
 /// The one action.
 const INVOKE: &str = "functions.invokeFunction";
@@ -74,6 +74,7 @@ pub(super) async fn dispatch(
         context,
         function,
         qualifier: params.text("qualifier")?,
+        cloud_ids: Vec::new(),
     };
     let result = calling.call(event).await.map_err(as_actions_spell_it)?;
     let result = String::from_utf8_lossy(&result);
@@ -139,6 +140,7 @@ pub(super) async fn answer(
         context: &context,
         function: name.to_owned(),
         qualifier: head::text(&parts.headers, "x-qualifier").map(str::to_owned),
+        cloud_ids: wechat::cloud_id_members(parts)?,
     };
     let result = calling.call(Bytes::copy_from_slice(body)).await?;
     Ok(Answer::of(String::from_utf8_lossy(&result).into_owned()))
@@ -152,6 +154,8 @@ struct Calling<'a> {
     context: &'a CallContext<'a>,
     function: String,
     qualifier: Option<String>,
+    /// The members of the event that are cloud IDs.
+    cloud_ids: Vec<String>,
 }
 
 impl Calling<'_> {
@@ -160,6 +164,8 @@ impl Calling<'_> {
         self.gate.permit(Action::DataWrite, env, request_id).await?;
         let door = door(self.state)?;
         check_event(&event, self.state.limits.json_depth_max)?;
+        let (state, parts, context) = (self.state, self.parts, self.context);
+        let event = wechat::open_cloud_ids(state, parts, context, &self.cloud_ids, event).await?;
         let key = self.parts.headers.get(IDEMPOTENCY_KEY);
         let key = key.filter(|key| !key.is_empty());
         let limits = &self.state.limits;

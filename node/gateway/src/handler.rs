@@ -9,8 +9,9 @@ use std::time::Instant;
 
 use axum::body::Body;
 use axum::extract::{Request, State};
-use axum::http::Response;
 use axum::http::request::Parts;
+use axum::http::{HeaderValue, Response, header};
+use bytes::Bytes;
 use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -38,6 +39,23 @@ enum Protocol {
     Storages,
     /// The same, for functions.
     Functions,
+}
+
+/// What a successful request returns.
+pub(super) enum Reply {
+    /// JSON, in the form of the request's protocol.
+    Json(Answer),
+    /// Bytes that the client decodes itself.
+    Binary(Bytes),
+}
+
+impl Reply {
+    fn len(&self) -> usize {
+        match self {
+            Self::Json(answer) => answer.data.len(),
+            Self::Binary(bytes) => bytes.len(),
+        }
+    }
 }
 
 /// An extended deadline for a long-running request: the gateway waits as long as the called operation may take.
@@ -114,7 +132,7 @@ impl Gateway {
         });
         let mut trace = Trace::default();
         let outcome = Box::pin(self.answer(&head, body, &mut trace)).await;
-        let answer_bytes = outcome.as_ref().map(|answer| answer.data.len());
+        let answer_bytes = outcome.as_ref().map(Reply::len);
         log(
             &self.state.recorder,
             answer_bytes,
@@ -130,7 +148,17 @@ impl Gateway {
                 rest::respond(outcome, &head.request_id)
             }
         };
-        let held = self.outgoing.hold(respond(outcome)).await;
+        let response = match outcome {
+            Ok(Reply::Json(answer)) => respond(Ok(answer)),
+            Ok(Reply::Binary(bytes)) => {
+                let mut response = respond(Ok(Answer::default())).map(|_| Body::from(bytes));
+                let media_type = HeaderValue::from_static("application/octet-stream");
+                (response.headers_mut()).insert(header::CONTENT_TYPE, media_type);
+                response
+            }
+            Err(failure) => respond(Err(failure)),
+        };
+        let held = self.outgoing.hold(response).await;
         held.unwrap_or_else(|failure| respond(Err(failure)))
     }
 
@@ -210,7 +238,7 @@ impl Gateway {
         head: &Arc<Head>,
         body: &Arc<HeldBody>,
         trace: &mut Trace,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Reply, Failure> {
         if body.bytes.len() < LARGE_BODY_BYTES {
             return self.carry_out_here(head, &body.bytes, trace).await;
         }
@@ -230,10 +258,12 @@ impl Gateway {
         head: &Head,
         body: &[u8],
         trace: &mut Trace,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Reply, Failure> {
         let (state, parts, id) = (&self.state, &head.parts, head.request_id.as_str());
-        match head.protocol {
-            Protocol::Admin => admin::answer(state, parts, body, id, head.deadline, trace).await,
+        let answer = match head.protocol {
+            Protocol::Admin => {
+                return admin::answer(state, parts, body, id, head.deadline, trace).await;
+            }
             Protocol::Web => web::answer(state, parts, body, id, head.deadline, trace).await,
             Protocol::Rest => rest::answer(state, parts, body, id, head.deadline, trace).await,
             Protocol::Storages => {
@@ -242,7 +272,8 @@ impl Gateway {
             Protocol::Functions => {
                 functions::answer(state, parts, body, id, head.deadline, trace).await
             }
-        }
+        };
+        answer.map(Reply::Json)
     }
 
     /// Carries out one request within its permits and its time.
@@ -251,7 +282,7 @@ impl Gateway {
         head: &Arc<Head>,
         body: Body,
         trace: &mut Trace,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Reply, Failure> {
         let work = async {
             let body = Arc::new(body::read(body, &self.state.limits, &self.body_memory).await?);
             match self.carry_out(head, &body, trace).await {

@@ -12,6 +12,7 @@ mod admin;
 mod bearer;
 mod envelope;
 mod environment;
+mod form;
 mod functions;
 mod handler;
 mod operator;
@@ -21,6 +22,7 @@ mod rest;
 mod signature;
 mod storage;
 mod web;
+mod wechat;
 mod ws_sign;
 
 use std::sync::Arc;
@@ -93,7 +95,7 @@ impl GatewayState {
 }
 
 /// The gateway's routes: `POST /admin`, `POST /web`, everything under `/v1/database`, `/v1/storages` and `/v1/functions`,
-/// and the paths of functions under `/http`.
+/// and the paths of functions under `/http`. Calls to WeChat need an `Arc<yunbase_wechat::Wechat>` as a request extension.
 pub fn router(state: GatewayState) -> Router {
     let door = Arc::new(handler::Gateway::new(state));
     Router::new()

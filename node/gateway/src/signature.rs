@@ -7,6 +7,7 @@ mod hmac_sha1;
 mod tc3;
 
 use std::borrow::Cow;
+use std::collections::HashSet;
 
 use axum::http::{HeaderMap, header};
 use sha2::{Digest, Sha256};
@@ -56,9 +57,24 @@ pub(crate) struct Proven {
     pub(crate) env: Option<String>,
 }
 
+/// The parts of a multipart body that are not text, by name.
+pub(crate) type BinaryParts<'a> = &'a [(&'a str, &'a [u8])];
+
 /// Checks whatever credentials the request carries.
 pub(crate) fn authenticate(
     request: &SignedRequest<'_>,
+    keys: &dyn KeyDirectory,
+    now_unix_ms: i64,
+    limits: &Limits,
+) -> Result<Proven, Failure> {
+    authenticate_form(request, &[], keys, now_unix_ms, limits)
+}
+
+/// Like [`authenticate`], for a body that has `binary` parts beside its members. A TC3 signature must cover them. The
+/// clients that sign with HMAC-SHA1 never do.
+pub(crate) fn authenticate_form(
+    request: &SignedRequest<'_>,
+    binary: BinaryParts<'_>,
     keys: &dyn KeyDirectory,
     now_unix_ms: i64,
     limits: &Limits,
@@ -88,9 +104,10 @@ pub(crate) fn authenticate(
                         "the signature covers individual members of the body, but this endpoint requires it to cover the whole body",
                     ));
                 }
-                claim.check_members(request)?;
+                claim.check_members(request, binary)?;
                 session_token = session_token.or(claim.session_token.map(Cow::Borrowed));
-                prove(keys, claim.key_id, |secret| claim.verify(request, secret))?
+                let verify = |secret: &str| claim.verify(request, binary, secret);
+                prove(keys, claim.key_id, verify)?
             }
             _ => {
                 return Err(refusal(
@@ -208,6 +225,7 @@ fn mismatch() -> Failure {
 /// The members that any action acts on. One of them outside the signature could be exchanged on the way.
 const MEMBERS_ACTED_ON: &[&str] = &[
     "action",
+    "apiName",
     "collectionName",
     "data",
     "database",
@@ -227,18 +245,24 @@ const MEMBERS_ACTED_ON: &[&str] = &[
     "upsert",
 ];
 
-/// Refuses a member that an action acts on when the signature (whose list `is_signed` knows) leaves it out.
+/// Checks that `list`, the names that a signature covers, has all `binary` parts and all members that an action acts on.
 fn check_signed(
     request: &SignedRequest<'_>,
-    is_signed: impl Fn(&str) -> bool,
+    binary: BinaryParts<'_>,
+    list: &str,
 ) -> Result<(), Failure> {
-    for (name, raw) in request.members.iter() {
-        let empty = raw == r#""""#;
-        if !empty && MEMBERS_ACTED_ON.contains(&name) && !is_signed(&name.to_lowercase()) {
-            return Err(refusal(
-                "the signature does not cover a member of the body that the action uses",
-            ));
-        }
+    let mut signed = HashSet::new();
+    // Each mention is hashed before the caller is known, so repetitions would multiply the work for a large body.
+    if !list.split(';').all(|name| signed.insert(name)) {
+        return Err(refusal("the signature names a member of the body twice"));
+    }
+    let members = request.members.iter();
+    let acted_on = members.filter(|(name, raw)| *raw != r#""""# && MEMBERS_ACTED_ON.contains(name));
+    let mut required = (acted_on.map(|(name, _)| name)).chain(binary.iter().map(|(name, _)| *name));
+    if !required.all(|name| signed.contains(&*name.to_lowercase())) {
+        return Err(refusal(
+            "the signature does not cover a member of the body that the action uses",
+        ));
     }
     Ok(())
 }
@@ -265,5 +289,7 @@ impl Window {
     }
 }
 
+#[cfg(test)]
+mod form_test;
 #[cfg(test)]
 mod tests;

@@ -58,9 +58,7 @@ impl<'a> Claim<'a> {
 
     /// Refuses a signature that leaves out what the action acts on.
     pub(super) fn check_members(&self, request: &SignedRequest<'_>) -> Result<(), Failure> {
-        check_signed(request, |name| {
-            self.member_list.split(';').any(|signed| signed == name)
-        })
+        check_signed(request, &[], self.member_list)
     }
 
     /// Whether the signature was made with `secret`.

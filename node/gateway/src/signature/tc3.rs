@@ -7,7 +7,7 @@ use yunbase_base::call::Failure;
 use yunbase_base::clock::utc_date;
 use yunbase_net::body::string_of;
 
-use super::{SignedRequest, check_signed, refusal, same};
+use super::{BinaryParts, SignedRequest, check_signed, refusal, same};
 
 /// The scheme's name in the `Authorization` header.
 pub(super) const ALGORITHM: &str = "TC3-HMAC-SHA256";
@@ -95,12 +95,14 @@ impl<'a> Claim<'a> {
     }
 
     /// Refuses a signature that leaves out what the action acts on.
-    pub(super) fn check_members(&self, request: &SignedRequest<'_>) -> Result<(), Failure> {
+    pub(super) fn check_members(
+        &self,
+        request: &SignedRequest<'_>,
+        binary: BinaryParts<'_>,
+    ) -> Result<(), Failure> {
         match self.signed_params {
             None => Ok(()),
-            Some(list) => {
-                check_signed(request, |name| list.split(';').any(|signed| signed == name))
-            }
+            Some(list) => check_signed(request, binary, list),
         }
     }
 
@@ -108,10 +110,11 @@ impl<'a> Claim<'a> {
     pub(super) fn verify(
         &self,
         request: &SignedRequest<'_>,
+        binary: BinaryParts<'_>,
         secret: &str,
     ) -> Result<bool, Failure> {
         // mgr writes the method in capitals, node3 as its caller wrote it: the Cloud API flavour takes both.
-        let rest = self.canonical_after_method(request)?;
+        let rest = self.canonical_after_method(request, binary)?;
         let genuine_as = |method: &str| {
             same(
                 self.sign(method, &rest, secret).as_bytes(),
@@ -124,11 +127,15 @@ impl<'a> Claim<'a> {
         Ok(lower | upper)
     }
 
-    fn canonical_after_method(&self, request: &SignedRequest<'_>) -> Result<String, Failure> {
+    fn canonical_after_method(
+        &self,
+        request: &SignedRequest<'_>,
+        binary: BinaryParts<'_>,
+    ) -> Result<String, Failure> {
         let mut canonical = String::with_capacity(512);
         let (payload, path) = match self.signed_params {
             Some(list) => (
-                payload_hash(list, request),
+                payload_hash(list, request, binary),
                 format!("//{}{}", request.host, request.path),
             ),
             None => (
@@ -191,10 +198,17 @@ impl<'a> Claim<'a> {
     }
 }
 
-/// The hash over the members that `list` names, in its order; empty texts are skipped.
-fn payload_hash(list: &str, request: &SignedRequest<'_>) -> String {
+/// The hash over the members that `list` names, in its order; empty texts are skipped. Binary parts count as they are,
+/// even if they are empty.
+fn payload_hash(list: &str, request: &SignedRequest<'_>, binary: BinaryParts<'_>) -> String {
     let mut hash = Sha256::new();
     for name in list.split(';') {
+        if let Some((_, content)) = binary.iter().find(|(own, _)| encoded_name(own) == name) {
+            for part in [b"&", name.as_bytes(), b"=", content, b"\r\n"] {
+                hash.update(part);
+            }
+            continue;
+        }
         let Some((_, raw)) = request
             .members
             .iter()

@@ -2,11 +2,14 @@
 //!
 //! Messages name an argument in camelCase, as the function wrote it.
 
+use std::collections::HashMap;
 use std::net::IpAddr;
 
 use jiff::civil::DateTime;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::{Map, Value, json};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use yunbase_net::body::string_of;
 
 use super::results::{camel_case, without_nulls};
 use crate::error::{Error, Result, excerpt};
@@ -15,8 +18,8 @@ use crate::error::{Error, Result, excerpt};
 const NAME_BYTES_MAX: usize = 64;
 const NOT_IN_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
 
-/// The arguments of one call, by their snake_case names.
-pub(super) struct Arguments(Map<String, Value>);
+/// The arguments of one call, by their snake_case names. Values stay JSON text, because parsing can round a number.
+pub(super) struct Arguments(HashMap<String, Box<RawValue>>);
 
 fn wrong(name: &str, expected: &str) -> Error {
     Error::Argument(format!("`{}` must be {expected}", camel_case(name)))
@@ -29,13 +32,18 @@ impl Arguments {
         })
     }
 
+    fn raw(&self, name: &str) -> &str {
+        self.0.get(name).map_or("null", |raw| raw.get())
+    }
+
     /// API v2 is XML, so a number is as good as its text, and an empty text is absent.
     pub(super) fn text(&self, name: &str) -> Result<Option<String>> {
-        match self.0.get(name) {
-            None | Some(Value::Null) => Ok(None),
-            Some(Value::String(text)) => Ok(Some(text.clone()).filter(|text| !text.is_empty())),
-            Some(Value::Number(number)) => Ok(Some(number.to_string())),
-            Some(_) => Err(wrong(name, "a string")),
+        let raw = self.raw(name);
+        match string_of(raw) {
+            Some(text) => Ok(Some(text.into_owned()).filter(|text| !text.is_empty())),
+            None if raw == "null" => Ok(None),
+            None if raw.parse::<f64>().is_ok() => Ok(Some(raw.to_owned())),
+            None => Err(wrong(name, "a string")),
         }
     }
 
@@ -92,10 +100,8 @@ impl Arguments {
 
     /// An object, which API v2 takes as JSON text. Plain text in its place has no meaning to WeChat Pay.
     fn object(&self, name: &str) -> Value {
-        match self.0.get(name) {
-            Some(Value::String(text)) => serde_json::from_str(text).unwrap_or_default(),
-            other => other.cloned().unwrap_or_default(),
-        }
+        let raw = self.raw(name);
+        serde_json::from_str(string_of(raw).as_deref().unwrap_or(raw)).unwrap_or_default()
     }
 
     /// The goods of an order, which item coupons apply to.
@@ -205,7 +211,8 @@ mod tests {
         let mut all = json!({ "body": "tea", "out_trade_no": 20_260_101, "total_fee": "990" });
         let members = all.as_object_mut().unwrap();
         members.extend(changes.as_object().unwrap().clone());
-        Arguments(members.clone()).order("wx1", "19", Some("caller"), "https://n.test")
+        let arguments = Arguments::parse(all.to_string().as_bytes())?;
+        arguments.order("wx1", "19", Some("caller"), "https://n.test")
     }
 
     #[test]

@@ -150,6 +150,14 @@ impl Shop {
         (self.wechat.accept(&context(env), headers, body.as_bytes())).await
     }
 
+    fn has_expired_records_after(&self, days: i64) -> bool {
+        self.database.pass(days * 86_400_000);
+        self.database.finish_builds();
+        let now_ms = self.database.now_unix_ms();
+        let removals = self.database.database().pending_expirations(now_ms, 0);
+        !removals.unwrap().is_empty()
+    }
+
     /// Delivers the earliest notice, and returns in how many milliseconds it is due again.
     async fn attempt(&self, result: &'static str) -> Option<i64> {
         *self.function.result.lock() = result;
@@ -220,9 +228,8 @@ async fn a_notice_is_delivered_until_it_is_accepted_and_then_never_again() {
     assert_eq!((ids.len(), &*calls[0].function), (4, "paid"));
     assert!(calls.iter().all(|call| call.event == calls[0].event));
 
-    shop.database.pass(8 * 86_400_000);
-    shop.database.finish_builds();
-    assert!(shop.database.documents(ENV, NOTICES).is_empty());
+    assert!(!shop.has_expired_records_after(6));
+    assert!(shop.has_expired_records_after(2));
 }
 
 #[tokio::test]
@@ -233,8 +240,7 @@ async fn attempts_slow_down_to_one_an_hour_and_end_after_thirty_days() {
     for _ in 0..70 {
         assert!(shop.attempt("null").await <= Some(3_600_000));
     }
-    shop.database.pass(29 * 86_400_000);
-    shop.database.finish_builds();
+    assert!(!shop.has_expired_records_after(29));
     assert_eq!(shop.attempt("null").await, Some(3_600_000));
     shop.database.pass(86_400_000);
     assert_eq!(shop.attempt("null").await, None);
