@@ -1,18 +1,17 @@
 //! `yunbase auth`: the sign-in settings for the users of an environment.
 
-use std::path::PathBuf;
+mod wechat;
 
 use bson::doc;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use yunbase_client::proto::{
-    CreateTicketKeyRequest, DeleteTicketKeyRequest, ListTicketKeysRequest, ListWechatRequest,
-    RotateSigningKeyRequest, SetWechatRequest,
+    CreateTicketKeyRequest, DeleteTicketKeyRequest, ListTicketKeysRequest, RotateSigningKeyRequest,
 };
 
+use super::Shared;
 use super::connection::Connection;
 use super::user::time;
-use super::{Shared, secret};
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
@@ -31,9 +30,9 @@ enum Verb {
     /// Manage the keys that your own server uses to sign login tickets
     #[command(subcommand)]
     TicketKey(TicketKeyVerb),
-    /// Manage the Mini Programs whose users can sign in
+    /// Manage Mini Programs: sign-in, server APIs and payments
     #[command(subcommand)]
-    Wechat(WechatVerb),
+    Wechat(wechat::Verb),
     /// Rotate the access token signing key; clients then refresh their tokens
     RotateSigningKey,
 }
@@ -51,28 +50,6 @@ enum TicketKeyVerb {
     },
 }
 
-#[derive(Debug, Subcommand)]
-enum WechatVerb {
-    /// Set the secret of a Mini Program
-    Set {
-        /// The appid of the Mini Program
-        appid: String,
-        /// File whose first line is the app's secret, `-` for standard input
-        #[arg(long)]
-        secret_file: PathBuf,
-        /// Base URL of the WeChat API, for a proxy or a mock server [default: https://api.weixin.qq.com]
-        #[arg(long, default_value = "")]
-        base_url: String,
-    },
-    /// Print the appids of all Mini Programs
-    List,
-    /// Remove a Mini Program, disabling sign-in through it
-    Remove {
-        /// The appid of the Mini Program
-        appid: String,
-    },
-}
-
 impl AuthCommand {
     /// Runs the command.
     pub async fn run(self) -> Exit {
@@ -85,7 +62,7 @@ impl AuthCommand {
         let mut connection = Connection::of(&target).await?;
         match verb {
             Verb::TicketKey(verb) => ticket_key(&mut connection, &target, &shared, verb).await,
-            Verb::Wechat(verb) => wechat(&mut connection, &target, &shared, verb).await,
+            Verb::Wechat(verb) => wechat::run(&mut connection, &target, &shared, verb).await,
             Verb::RotateSigningKey => {
                 if shared.only_say(&target, "rotate the signing key") {
                     return Ok(());
@@ -145,49 +122,4 @@ async fn ticket_key(
             shared.output.value(&result)
         }
     }
-}
-
-async fn wechat(
-    connection: &mut Connection,
-    target: &Environment,
-    shared: &Shared,
-    verb: WechatVerb,
-) -> Result<(), CliError> {
-    let (appid, secret, base_url) = match verb {
-        WechatVerb::Set {
-            appid,
-            secret_file,
-            base_url,
-        } => {
-            if shared.only_say(target, &format!("set the Mini Program {appid}")) {
-                return Ok(());
-            }
-            (appid, secret::read(&secret_file)?, base_url)
-        }
-        WechatVerb::List => {
-            let env = target.env.clone();
-            let apps = connection
-                .list_wechat(ListWechatRequest { env })
-                .await?
-                .apps;
-            let apps = apps.into_iter().map(|app| {
-                doc! { "appid": app.appid, "base_url": app.base_url, "updated": time(app.updated_at_ms) }
-            });
-            return shared.output.documents(apps.collect());
-        }
-        WechatVerb::Remove { appid } => {
-            if shared.only_say(target, &format!("remove the Mini Program {appid}")) {
-                return Ok(());
-            }
-            (appid, String::new(), String::new())
-        }
-    };
-    let request = SetWechatRequest {
-        env: target.env.clone(),
-        appid: appid.clone(),
-        secret,
-        base_url,
-    };
-    connection.set_wechat(request).await?;
-    shared.output.value(&json!({ "appid": appid }))
 }

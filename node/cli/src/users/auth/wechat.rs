@@ -1,0 +1,164 @@
+//! `yunbase auth wechat`: the Mini Programs of an environment, and its access to WeChat's services.
+
+mod api;
+mod notices;
+mod pay;
+mod service;
+
+use std::io::IsTerminal as _;
+use std::path::PathBuf;
+
+use bson::doc;
+use clap::{Args, Subcommand};
+use serde_json::json;
+use yunbase_client::proto::{ListWechatRequest, SetWechatRequest, VerifyAppSecretRequest};
+
+use self::service::Service;
+use crate::environment::Environment;
+use crate::failure::CliError;
+use crate::users::connection::Connection;
+use crate::users::{Shared, secret, time};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Verb {
+    /// Set the secret of a Mini Program
+    Set(SetArgs),
+    /// Print the appids of all Mini Programs
+    List,
+    /// Remove a Mini Program, disabling sign-in through it
+    Remove {
+        /// The appid of the Mini Program
+        appid: String,
+    },
+    /// Manage the WeChat Pay credentials that `cloudPay` uses
+    #[command(subcommand)]
+    Pay(pay::Verb),
+    /// Manage the methods of `cloud.openapi`
+    #[command(subcommand)]
+    Api(api::Verb),
+    /// Print the payment notices that their function has not accepted yet
+    Notices(notices::NoticesArgs),
+}
+
+#[derive(Debug, Args)]
+pub(super) struct SetArgs {
+    /// The appid of the Mini Program
+    appid: String,
+    /// File whose first line is the app's secret, `-` for standard input
+    #[arg(long)]
+    secret_file: PathBuf,
+    /// Base URL for all calls to WeChat, for a proxy or a mock server [default: https://api.weixin.qq.com]
+    #[arg(long, default_value = "")]
+    base_url: String,
+    /// Check the secret with WeChat and warn if it is rejected [default, except with --base-url outside a terminal]
+    #[arg(long, conflicts_with = "no_verify")]
+    verify: bool,
+    /// Do not check the secret
+    #[arg(long)]
+    no_verify: bool,
+}
+
+impl SetArgs {
+    /// The mock server of a script may implement only the login, and fail on any other request.
+    fn verifies(&self, is_terminal: bool) -> bool {
+        self.verify || !self.no_verify && (self.base_url.is_empty() || is_terminal)
+    }
+}
+
+pub(super) async fn run(
+    connection: &mut Connection,
+    target: &Environment,
+    shared: &Shared,
+    verb: Verb,
+) -> Result<(), CliError> {
+    let env = target.env.clone();
+    match verb {
+        Verb::Set(args) => set(connection, target, shared, args).await,
+        Verb::List => {
+            let request = ListWechatRequest { env };
+            let apps = connection.list_wechat(request).await?.apps;
+            let apps = apps.into_iter().map(|app| {
+                doc! { "appid": app.appid, "base_url": app.base_url, "updated": time(app.updated_at_ms) }
+            });
+            shared.output.documents(apps.collect())
+        }
+        Verb::Remove { appid } => {
+            if shared.only_say(target, &format!("remove the Mini Program {appid}")) {
+                return Ok(());
+            }
+            let request = SetWechatRequest {
+                env,
+                appid: appid.clone(),
+                ..SetWechatRequest::default()
+            };
+            connection.set_wechat(request).await?;
+            shared.output.value(&json!({ "appid": appid }))
+        }
+        Verb::Pay(verb) => pay::run(target, shared, verb).await,
+        Verb::Api(verb) => api::run(target, shared, verb).await,
+        Verb::Notices(args) => notices::run(target, shared, args).await,
+    }
+}
+
+async fn set(
+    connection: &mut Connection,
+    target: &Environment,
+    shared: &Shared,
+    args: SetArgs,
+) -> Result<(), CliError> {
+    let appid = &args.appid;
+    if shared.only_say(target, &format!("set the Mini Program {appid}")) {
+        return Ok(());
+    }
+    let request = SetWechatRequest {
+        env: target.env.clone(),
+        appid: appid.clone(),
+        secret: secret::read(&args.secret_file)?,
+        base_url: args.base_url.clone(),
+    };
+    connection.set_wechat(request).await?;
+    if args.verifies(std::io::stderr().is_terminal()) {
+        verify(target, appid).await;
+    }
+    shared.output.value(&json!({ "appid": appid }))
+}
+
+/// Only warns: the secret is stored, and WeChat may be unreachable for the moment.
+async fn verify(target: &Environment, appid: &str) {
+    let request = VerifyAppSecretRequest {
+        env: target.env.clone(),
+        appid: appid.to_owned(),
+        ..VerifyAppSecretRequest::default()
+    };
+    let outcome = async { Service::of(target).await?.verify_app_secret(request).await };
+    let (verdict, message) = match outcome.await {
+        Ok(response) => (response.verdict, response.message),
+        Err(error) => (String::new(), error.message),
+    };
+    match &*verdict {
+        "valid" => eprintln!("{message}"),
+        "invalid" | "blocked" => eprintln!("warning: the secret is saved, but {message}"),
+        _ => eprintln!("warning: the secret is saved, but could not be verified: {message}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_mock_server_of_a_script_is_not_asked_by_default() {
+        let args = |base_url: &str, verify, no_verify| SetArgs {
+            appid: String::new(),
+            secret_file: PathBuf::new(),
+            base_url: base_url.to_owned(),
+            verify,
+            no_verify,
+        };
+        assert!(args("", false, false).verifies(false));
+        assert!(args("http://mock.test", false, false).verifies(true));
+        assert!(!args("http://mock.test", false, false).verifies(false));
+        assert!(args("http://mock.test", true, false).verifies(false));
+        assert!(!args("", false, true).verifies(true));
+    }
+}
