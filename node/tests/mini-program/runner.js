@@ -67,8 +67,7 @@ class Phone {
       return { eventChannel: { emit() {}, on() {} } };
     })]);
     this.wx = Object.assign(wx, { ...inertWx, ...wx }, createInterface(wx, language, this.album), Object.fromEntries(navigation));
-    const warn = (/** @type {string} */ message) => void this.logs.push({ level: 'warn', values: [message] });
-    this.#components = new Components(root, (request) => this.#load(request), warn);
+    this.#components = new Components(root, (request) => this.#load(request), (message) => this.#warn(message));
     this.#load = createLoader(root, this.#globals());
     open.add(this);
   }
@@ -91,11 +90,25 @@ class Phone {
       getApp: () => this.app,
       getCurrentPages: () => this.#stack.map((page) => page.instance),
       console: Object.fromEntries(levels),
+      requirePlugin: (/** @type {string} */ name) => this.#plugin(name),
       setInterval: timer(setInterval),
       setTimeout: timer(setTimeout),
       wx: this.wx,
       __wxConfig: { ...this.config, envVersion: 'develop' },
     };
+  }
+
+  /**
+   * WeChat downloads plugins, so their code is not in the project. The functions of this substitute only warn.
+   * @param {string} name
+   */
+  #plugin(name) {
+    return new Proxy({}, { get: (_, member) => () => this.#warn(`${String(member)} of plugin ${name} was not run`) });
+  }
+
+  /** @param {string} message */
+  #warn(message) {
+    this.logs.push({ level: 'warn', values: [message] });
   }
 
   /**
@@ -145,9 +158,14 @@ class Phone {
     const options = queryOf(url);
     const page = simulate.render(id, options);
     const eventChannel = { emit() {}, on() {}, once() {}, off() {} };
-    Object.assign(page.instance, { route, __route__: route, options, getOpenerEventChannel: () => eventChannel, getTabBar() {} });
+    Object.assign(page.instance, { route, __route__: route, options, getOpenerEventChannel: () => eventChannel, getTabBar: () => page.tabBar?.instance });
     this.#stack.push(page);
+    const { custom, list = [] } = this.config.tabBar ?? {};
+    if (custom && list.some((/** @type {{ pagePath: string }} */ tab) => tab.pagePath === route)) {
+      page.tabBar = simulate.render(this.#components.register(path.join(this.root, 'custom-tab-bar/index')));
+    }
     page.attach(document.body);
+    page.tabBar?.attach(document.body);
     this.#guard(() => page.instance.onLoad?.(options));
     this.#notify(page, 'onShow', 'show');
     this.#guard(() => page.instance.onReady?.());
@@ -167,6 +185,7 @@ class Phone {
   #unload(count) {
     for (const page of this.#stack.splice(this.#stack.length - count).reverse()) {
       this.#guard(() => page.instance.onUnload?.());
+      page.tabBar?.detach();
       page.detach();
     }
   }

@@ -2,6 +2,7 @@
 'use strict';
 
 const path = require('node:path');
+const { isDeepStrictEqual } = require('node:util');
 const { isFile, readJson, resolve } = require('./scripts');
 const { simulate } = require('./simulator');
 const { compileView } = require('./views');
@@ -35,6 +36,23 @@ function pageAsComponent({ data, behaviors, options, observers, ...members }) {
       Object.defineProperties(this, Object.getOwnPropertyDescriptors(copy(fields)));
     },
   };
+}
+
+/**
+ * The simulator gives a component new copies of its objects whenever the parent is rendered. WeChat calls the observer
+ * of a property only if the value differs, and an observer that updates the parent depends on that to end.
+ * @param {Definition} properties
+ */
+function observingChanges(properties) {
+  return Object.fromEntries(Object.entries(properties).map(([name, property]) => {
+    if (!property?.observer) return [name, property];
+    /** @type {(this: Definition, ...values: unknown[]) => void} */
+    const observer = function (...values) {
+      if (isDeepStrictEqual(values[0], values[1])) return;
+      (typeof property.observer === 'string' ? this[property.observer] : property.observer)?.apply(this, values);
+    };
+    return [name, { ...property, observer }];
+  }));
 }
 
 class Components {
@@ -115,6 +133,8 @@ class Components {
       id,
       path: base,
       template: view.render,
+      methods: { groupSetData: (/** @type {Function} */ update) => void update(), ...definition.methods },
+      properties: observingChanges(definition.properties ?? {}),
       relations: Object.fromEntries(relations),
       usingComponents: this.#registerUsed(base, view.tags),
     });

@@ -27,6 +27,33 @@ function asynchronous(name, respond) {
   };
 }
 
+/** There is no layout, so `select` finds a box of size 0 and `selectAll` finds nothing. */
+function createSelectorQuery() {
+  /** @type {{ result: unknown, callback?: Function }[]} */
+  const requests = [];
+  /** @type {(result: unknown) => object} */
+  const selection = (result) => {
+    const measure = (/** @type {Function | undefined} */ callback) => {
+      requests.push({ result, callback });
+      return query;
+    };
+    return { boundingClientRect: measure, scrollOffset: measure, fields: (/** @type {object} */ _, /** @type {Function=} */ callback) => measure(callback) };
+  };
+  const box = { left: 0, right: 0, top: 0, bottom: 0, width: 0, height: 0, scrollLeft: 0, scrollTop: 0 };
+  /** @type {Record<string, Function>} */
+  const query = {
+    in: () => query,
+    select: () => selection(box),
+    selectAll: () => selection([]),
+    selectViewport: () => selection(box),
+    exec: (/** @type {Function | undefined} */ done) => void setImmediate(() => {
+      for (const { result, callback } of requests) callback?.(result);
+      done?.(requests.map(({ result }) => result));
+    }),
+  };
+  return query;
+}
+
 /**
  * @param {any} wx From `createWx`. Calls are recorded in its `phone.calls`.
  * @param {string} language
@@ -64,6 +91,7 @@ function createInterface(wx, language, album) {
   })]);
   return {
     ...Object.fromEntries(recorded),
+    createSelectorQuery,
     getAppBaseInfo: () => ({ ...inertWx.getAppBaseInfo(), language }),
     getSystemInfoSync: systemInfo,
   };
