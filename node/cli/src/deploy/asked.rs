@@ -84,6 +84,7 @@ impl Asked {
             if let Some(mut lock) = parsed(&root, name)? {
                 check_lock(name, &lock)?;
                 forget_registries(&mut lock);
+                accept_locked(&mut lock);
                 forget_identity(&mut lock);
                 if let Some(own) = lock.pointer_mut("/packages/") {
                     forget_identity(own);
@@ -131,6 +132,9 @@ impl Asked {
                         return Err(CliError::usage(message));
                     }
                 }
+            }
+            if asked.is_locked {
+                accept_locked(&mut manifest);
             }
             let manifest = reduced(manifest, asked.is_locked);
             asked.files.insert(file, text(&manifest));
@@ -259,6 +263,15 @@ fn forget_registries(lock: &mut Value) {
             members.retain(|_, member| !member.as_str().is_some_and(|text| stale.contains(text)));
             due.extend(members.values_mut());
         }
+    }
+}
+
+/// Turns `latest` into `*`. npm accepts a locked version for a tag only if the lock file has its address.
+fn accept_locked(value: &mut Value) {
+    match value {
+        Value::Object(members) => members.values_mut().for_each(accept_locked),
+        other if other.as_str() == Some("latest") => *other = "*".into(),
+        _ => {}
     }
 }
 

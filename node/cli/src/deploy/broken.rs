@@ -5,23 +5,14 @@ use std::path::{Path, PathBuf};
 use crate::failure::CliError;
 use crate::functions::printable;
 
-const NATIVE_ADDON: &str = "it needs a native addon, and a deploy runs no install scripts; use a release of the package that ships its binaries (for sharp, 0.33 or later), or run `npm install` in the function's directory on Linux with Node.js 24";
-/// Parts of load errors, and the remedy that the error itself does not give.
-const REMEDIES: [(&str, &str); 7] = [
-    (".node'", NATIVE_ADDON),
-    ("bindings file", NATIVE_ADDON),
-    ("invalid ELF header", NATIVE_ADDON),
-    ("NODE_MODULE_VERSION", NATIVE_ADDON),
-    (
-        "is not defined by \"exports\"",
-        "Node.js 24 loads only the paths that a package exports; require the package by its name, or pin a release without `exports` in package.json",
-    ),
+/// Parts of load errors, and remedies that a node cannot know because they concern the project.
+const REMEDIES: [(&str, &str); 2] = [
     (
         "which is not in its node_modules",
         "if package.json or a dependency already lists the package, delete the function's node_modules so that the deploy installs all of it",
     ),
     (
-        "Cannot find module '.",
+        "Error: Cannot find module '.",
         "check the path and its case, and that neither `ignore` nor .yunbaseignore leaves the file out",
     ),
 ];

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use bson::{Document, doc};
 use serde_json::{Value, json};
+use yunbase_base::call::is_system;
 use yunbase_base::cluster::aliases::ALIASES_MAX;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
@@ -61,7 +62,7 @@ impl Schema {
             plan.indexes(file, client, name, declared, live.as_ref())
                 .await?;
         }
-        for name in live.keys() {
+        for name in live.keys().filter(|name| !is_system(name)) {
             plan.row("collection", name, LEFT_ALONE);
         }
         if let Some(access) = &file.files.rules {
