@@ -1,0 +1,135 @@
+'use strict';
+// Dependencies of real projects, installed by the real npm from a registry of this test.
+
+const test = require('node:test');
+const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const path = require('node:path');
+const { newEnvironment, startRegistry, write } = require('./deploy-kit');
+
+const home = write({ npmrc: 'fetch-retries=0' });
+const cache = path.join(home, 'yunbase', 'node_modules');
+let registry, yunbase, clock;
+
+test.before(async () => {
+  registry = await startRegistry();
+  clock = registry.publish({ name: 'clock', version: '1.0.0' });
+  registry.publish({ name: 'clock', version: '1.1.0' });
+  registry.publish({ name: 'clock', version: '2.0.0' }, { 'test/data.md': 'data' });
+  registry.publish({ name: '@shop/diary', version: '1.0.0', dependencies: { clock: '2' } });
+  registry.publish({ name: 'plugin', version: '1.0.0', peerDependencies: { clock: '2' } });
+  yunbase = await newEnvironment({
+    XDG_CACHE_HOME: home, npm_config_cache: path.join(home, 'npm'), npm_config_userconfig: path.join(home, 'npmrc'),
+    npm_config_registry: registry.url, npm_config_noproxy: '127.0.0.1',
+  });
+});
+
+/** The files of a function that returns what its dependencies export. */
+const using = (name, dependencies, more = {}) => ({
+  [`${name}/package.json`]: { name, version: '1.0.0', dependencies, ...more },
+  [`${name}/index.js`]: `const all = [${Object.keys(dependencies).map((one) => `require('${one}')`)}]; exports.main = async () => all`,
+});
+
+test('`ignore` is about the files of the function, not about its packages or its config.json', async () => {
+  const folder = write({
+    'cloudbaserc.json': { functions: [{ name: 'hello', installDependency: true, ignore: ['node_modules', 'node_modules/**/*', '.git', '*.json'] }] },
+    'functions/hello/.yunbaseignore': '*.md\ntest',
+    'functions/hello/notes.md': '',
+    'functions/hello/config.json': { permissions: { openapi: ['wxacode.get'] } },
+    'functions/hello/package.json': { dependencies: { clock: '2', greet: 'file:./greet' } },
+    'functions/hello/greet/package.json': { name: 'greet', version: '1.0.0' },
+    'functions/hello/greet/index.js': "module.exports = 'hello'",
+    'functions/hello/node_modules/clock/index.js': "module.exports = 'ignored'",
+    'functions/hello/index.js': `exports.main = async () => [require('clock'), require('greet'),
+      ['notes.md', 'config.json', 'node_modules/clock/test/data.md'].map((file) => require('fs').existsSync(__dirname + '/' + file))]`,
+  });
+  const { stderr } = await yunbase.ok('deploy', folder);
+  assert.doesNotMatch(stderr, /permissions/);
+  assert.deepEqual(await yunbase.invoke('hello'), ['clock@2.0.0', 'hello', [false, true, true]]);
+});
+
+test('an incomplete node_modules gets what it lacks and keeps what it has', async () => {
+  const folder = write({
+    ...using('partial', { clock: '1', '@shop/diary': '1', unpublished: '1' }),
+    'partial/node_modules/clock/index.js': "module.exports = 'patched clock'",
+    'partial/node_modules/unpublished/index.js': "module.exports = 'ours'",
+  });
+  await yunbase.ok('deploy', folder);
+  assert.deepEqual(await yunbase.invoke('partial'), ['patched clock', '@shop/diary@1.0.0 clock@2.0.0', 'ours']);
+  assert.deepEqual(fs.readdirSync(path.join(folder, 'partial/node_modules')).sort(), ['clock', 'unpublished']);
+});
+
+test('a lock file pins versions but not the registry, and a stale one does not stop the deploy', async () => {
+  const mirror = await startRegistry();
+  const locked = (resolved) => ({ version: '1.0.0', resolved: mirror.url + resolved, integrity: clock.integrity });
+  const lock = { lockfileVersion: 3, packages: { '': { dependencies: { clock: 'latest' } }, 'node_modules/clock': locked(clock.file) } };
+  const folder = write({
+    ...using('pinned', { clock: 'latest' }), 'pinned/package-lock.json': lock,
+    ...using('old', { clock: 'latest' }),
+    'old/package-lock.json': { lockfileVersion: 1, dependencies: { clock: locked('clock/download/clock-1.0.0.tgz?cache=0') } },
+    ...using('stale', { clock: '^1', '@shop/diary': '1' }, { devDependencies: { gone: '1' } }), 'stale/package-lock.json': lock,
+  });
+  const { stderr } = await yunbase.ok('deploy', folder);
+  assert.deepEqual(stderr.match(/\w+(?=: `npm ci` cannot use the lock file)/g), ['stale']);
+  assert.deepEqual(await yunbase.invoke('pinned'), ['clock@1.0.0']);
+  assert.deepEqual(await yunbase.invoke('old'), ['clock@1.0.0']);
+  assert.deepEqual(await yunbase.invoke('stale'), ['clock@1.0.0', '@shop/diary@1.0.0 clock@2.0.0']);
+  assert.deepEqual(mirror.requests, []);
+});
+
+test('conflicting peer dependencies are accepted, as on the vendor\'s cloud', async () => {
+  await yunbase.ok('deploy', write(using('peers', { clock: '1', plugin: '1' })));
+  assert.deepEqual(await yunbase.invoke('peers'), ['clock@1.1.0', 'plugin@1.0.0']);
+});
+
+test('functions share one installation, and the versions of a range are renewed after a day', async () => {
+  registry.publish({ name: 'moving', version: '1.0.0' });
+  const folder = write({ ...using('first', { moving: '^1' }), ...using('second', { moving: '^1' }) });
+  assert.deepEqual((await yunbase.ok('deploy', folder)).stderr.match(/\w+: installing/g), ['first: installing']);
+  registry.publish({ name: 'moving', version: '1.1.0' });
+  await yunbase.ok('deploy', folder);
+  assert.deepEqual(await yunbase.invoke('second'), ['moving@1.0.0']);
+  const yesterday = new Date(Date.now() - 25 * 3600_000);
+  for (const entry of fs.readdirSync(cache)) fs.utimesSync(path.join(cache, entry), yesterday, yesterday);
+  await yunbase.ok('deploy', folder);
+  assert.deepEqual(await yunbase.invoke('second'), ['moving@1.1.0']);
+});
+
+test('every broken function is named with its remedy, and --skip-broken deploys the rest', async () => {
+  const folder = write({
+    'good/index.js': 'exports.main = async () => 1',
+    'empty/index.js': '',
+    'lost/index.js': "require('./lib')",
+    'typed/index.ts': '', 'typed/package.json': {},
+    'addon/index.js': "require('./build/Release/sharp.node')",
+    'hidden/index.js': "require('closed/inner')",
+    'hidden/node_modules/closed/package.json': { exports: './index.js' },
+    'slow/index.js': 'exports.main = async () => 1', 'slow/config.json': { timeout: 9999 },
+    'torn/index.js': 'exports.main = async () => 1', 'torn/config.json': '{"timeout": ',
+    'my copy/index.js': 'exports.main = async () => 1',
+    ...using('unknown', { 'no-such-package': '1' }),
+  });
+  const remedies = {
+    addon: /no compiled module/, empty: /index\.js has no function "main"/, hidden: /use a path that closed exports/, lost: /\.yunbaseignore/,
+    'my copy': /rename the directory/,
+    slow: /9999; it must be between/, torn: /torn\/config\.json is not valid JSON/, typed: /compile it/, unknown: /no-such-package[^]*name the registry/,
+  };
+  const names = (stderr) => {
+    for (const [name, remedy] of Object.entries(remedies)) {
+      const [, after] = stderr.split(`function \`${name}\` in ${path.join(folder, name)}:`);
+      assert.match(after?.split(/function `[^`]+` in /)[0] ?? `${name} is missing in ${stderr}`, remedy);
+    }
+  };
+  const refused = await yunbase.run('deploy', folder);
+  assert.notEqual(refused.status, 0);
+  names(refused.stderr);
+  assert.match(refused.stderr, /--skip-broken/);
+  assert.equal((await yunbase.run('fn', 'invoke', 'good')).status, 4);
+
+  const { value: rows, stderr } = await yunbase.ok('deploy', folder, '--skip-broken');
+  names(stderr);
+  const withChange = (change) => rows.filter((row) => row.change === change).map((row) => row.function);
+  assert.deepEqual([withChange('new'), withChange('skipped')], [['good'], Object.keys(remedies)]);
+  assert.equal(await yunbase.invoke('good'), 1);
+  assert.notEqual((await yunbase.run('deploy', folder, '--only', 'empty', '--skip-broken')).status, 0, 'nothing is left to deploy');
+});
