@@ -1,0 +1,33 @@
+'use strict';
+// The cloud function of these tests. It makes the call that its event describes with wx-server-sdk, and it receives
+// payment notices: it records each in `notices`, and accepts it unless `refusals` has its order number.
+
+/** @type {(name: string) => any} The package is added when the function is deployed. */
+const load = require;
+const cloud = load('wx-server-sdk');
+
+cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
+
+/** @param {{outTradeNo: string}} event */
+async function receive(event) {
+  const db = cloud.database();
+  const { total } = await db.collection('refusals').where({ outTradeNo: event.outTradeNo }).count();
+  await db.collection('notices').add({ data: { event, accepted: total === 0 } });
+  return total === 0 ? { errcode: 0 } : { errcode: 1, errmsg: 'not now' };
+}
+
+/** @param {{method: string, argument?: any, options?: object}} event Files travel in base64, in both directions. */
+async function relay({ method, argument, options }) {
+  if (argument?.media) argument.media.value = Buffer.from(argument.media.value, 'base64');
+  const [root, ...names] = method.split('.');
+  const target = names.reduce((parent, name) => parent[name], options ? cloud[root](options) : cloud[root]);
+  try {
+    const result = await target(argument);
+    return result.buffer ? { ...result, buffer: result.buffer.toString('base64') } : result;
+  } catch (/** @type {any} */ error) {
+    return { threw: error.errCode, message: error.errMsg };
+  }
+}
+
+/** @param {any} event */
+exports.main = async (event) => (event.returnCode ? receive(event) : relay(event));
