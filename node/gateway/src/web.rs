@@ -3,6 +3,8 @@
 //! Serves `@cloudbase/js-sdk` 1 and 2, and a few calls of version 3. Signatures are ignored here: a client with a key
 //! uses `/admin`, or sends the key as its access token.
 
+mod keyed;
+
 use std::time::Instant;
 
 use axum::http::request::Parts;
@@ -66,20 +68,24 @@ pub(super) async fn answer(
     if action == ws_sign::ACTION {
         return ws_sign::answer(state, parts, &identity, now_unix_ms);
     }
-    let gate = operator::gate(state, parts, identity.access);
+    let keyed = keyed::Keyed {
+        name: keyed::name_of(parts, &identity, &members),
+        inner: operator::gate(state, parts, identity.access),
+    };
+    let gate = &keyed.inner;
     let context = CallContext {
-        execute: &gate,
-        transactions: &gate,
+        execute: &keyed,
+        transactions: gate,
         caller: identity.caller,
         env: identity.env,
         deadline,
         request_id,
     };
     if functions::is_action(&action) {
-        return functions::dispatch(state, parts, &gate, &action, &params, &context).await;
+        return functions::dispatch(state, parts, gate, &action, &params, &context).await;
     }
     if storage::is_action(&action) {
-        return storage::dispatch(state, parts, &gate, &action, &params, &context).await;
+        return storage::dispatch(state, parts, gate, &action, &params, &context).await;
     }
     actions::dispatch(&action, params, &context).await
 }

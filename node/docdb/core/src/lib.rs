@@ -67,6 +67,7 @@ mod guard;
 mod index_build;
 mod index_entries;
 mod index_options;
+mod keyed;
 mod keys;
 pub mod kv;
 pub mod limits;

@@ -221,6 +221,15 @@ pub const SESSION_EVICTIONS_PER_OPEN_MAX: usize = 16;
 /// A session's time of last use is only written when it is this much older, to spare a write a request.
 pub const SESSION_TOUCH_MS: i64 = 60 * 1000;
 
+/// How long the outcome of a write with an idempotency key is kept. Clients retry for a minute.
+pub const KEYED_LIFE_MS: i64 = 5 * 60 * 1000;
+
+/// That many outcomes of keyed writes are kept regardless of their age, so that a clock step forgets no recent one.
+pub const KEYED_MIN: usize = 10_000;
+
+/// Most outcomes of keyed writes in one group: about 30 MB of memory, and a minute's worth at 16,000 writes a second.
+pub const KEYED_MAX: usize = 1_000_000;
+
 /// Largest outcome kept for retries; of a larger one only the fact is kept.
 pub const OUTCOME_BYTES_MAX: usize = 64 * 1024;
 

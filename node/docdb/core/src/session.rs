@@ -13,6 +13,7 @@ use crate::codec::{self, Magic};
 use crate::command::{self, SessionSequence, StepCounts};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, Result};
+use crate::keyed::KeyedWrites;
 use crate::kv::{Direction, Family, StorageError, StorageResult, View};
 use crate::limits::{
     OUTCOME_BYTES_MAX, SESSION_EVICTIONS_PER_OPEN_MAX, SESSION_IDLE_MS_MAX,
@@ -62,6 +63,7 @@ pub(crate) enum Seen {
 pub(crate) struct Sessions {
     by_id: BTreeMap<u64, Known>,
     by_last_use: BTreeSet<(i64, u64)>,
+    keyed: KeyedWrites,
 }
 
 /// What memory holds of one session.
@@ -81,11 +83,10 @@ impl Sessions {
         while cursor.advance()? {
             let session = keys::meta_number(cursor.key())
                 .ok_or_else(|| StorageError::corrupt("a session key has an invalid length"))?;
-            sessions.note(
-                session,
-                codec::decode_record(Magic::Session, cursor.value())?,
-                None,
-            );
+            let last_used_ms = codec::decode_record(Magic::Session, cursor.value())?;
+            if !sessions.keyed.load(session, last_used_ms) {
+                sessions.note(session, last_used_ms, None);
+            }
         }
         Ok(sessions)
     }
@@ -138,12 +139,12 @@ impl Sessions {
         draft: &Draft<'_>,
         request: SessionSequence,
     ) -> StorageResult<Result<Seen>> {
-        let Some(known) = self.by_id.get(&request.session) else {
-            return Ok(Err(unknown(request.session)));
+        let newest = match self.by_id.get(&request.session) {
+            Some(known) => known.newest,
+            None if request.is_keyed() => None,
+            None => return Ok(Err(unknown(request.session))),
         };
-        if known.newest.is_some_and(|newest| request.sequence > newest)
-            || mutant::has("forget-session")
-        {
+        if newest.is_some_and(|newest| request.sequence > newest) || mutant::has("forget-session") {
             return Ok(Ok(Seen::New));
         }
         let record = draft.get(Family::Meta, &slot_key(request))?;
@@ -157,6 +158,9 @@ impl Sessions {
         request: SessionSequence,
         now_ms: i64,
     ) -> StorageResult<()> {
+        if request.is_keyed() {
+            return self.keyed.used(draft, request, now_ms);
+        }
         let mut newest = None;
         if let Some(known) = self.by_id.get_mut(&request.session) {
             known.newest = known.newest.map(|newest| newest.max(request.sequence));
@@ -211,7 +215,7 @@ fn unknown(session: u64) -> Error {
     )
 }
 
-fn slot_key(request: SessionSequence) -> Vec<u8> {
+pub(crate) fn slot_key(request: SessionSequence) -> Vec<u8> {
     keys::outcome(
         request.session,
         (request.sequence % u64::from(SESSION_WINDOW)) as u16,

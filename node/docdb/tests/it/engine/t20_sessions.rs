@@ -2,8 +2,8 @@
 
 use bson::doc;
 use yunbase_docdb::limits::{
-    SESSION_IDLE_MS_MAX, SESSION_IDLE_WHEN_FULL_MS_MAX, SESSION_WINDOW, SESSIONS_MAX,
-    STEP_DOCUMENTS_MAX,
+    KEYED_LIFE_MS, KEYED_MIN, SESSION_IDLE_MS_MAX, SESSION_IDLE_WHEN_FULL_MS_MAX, SESSION_WINDOW,
+    SESSIONS_MAX, STEP_DOCUMENTS_MAX,
 };
 use yunbase_docdb::op::{Op, OpReply, UpdateOp};
 use yunbase_docdb::{ErrorCode, SessionSequence, Step, WritePlan};
@@ -44,6 +44,28 @@ fn a_retry_returns_the_first_outcome_and_writes_nothing() {
     count_up(&db, request(session, 2)).unwrap();
     assert_eq!(count_up(&db, request(session, 1)).unwrap(), first);
     assert_eq!(db.find("c", doc! { "n": 2 }).len(), 1);
+}
+
+#[test]
+fn a_keyed_write_takes_effect_once_without_a_session() {
+    let (db, _) = counter();
+    let keyed = |hash: usize| count_up(&db, Some(SessionSequence::of_key(hash as u64))).unwrap();
+    let counted = |n: usize| db.find("c", doc! { "n": n as i64 }).len() == 1;
+    assert_eq!(keyed(0), keyed(0));
+    assert!(counted(1));
+    assert_eq!(db.database.stats().unwrap().sessions, 1);
+
+    // Age alone forgets nothing while there are few.
+    db.advance_ms(KEYED_LIFE_MS + 1);
+    (1..KEYED_MIN).for_each(|hash| drop(keyed(hash)));
+    keyed(0);
+    assert!(counted(KEYED_MIN));
+
+    keyed(KEYED_MIN);
+    keyed(1);
+    assert!(counted(KEYED_MIN + 1), "recent outcomes are kept");
+    keyed(0);
+    assert!(counted(KEYED_MIN + 2), "the expired outcome is forgotten");
 }
 
 #[test]

@@ -1,0 +1,55 @@
+//! Makes a database write with an `Idempotency-Key` header take effect once, on whichever nodes it is retried.
+
+use axum::http::request::Parts;
+use yunbase_base::call::{Call, CallFuture, Execute, SessionSequence};
+use yunbase_net::body::Members;
+
+use crate::bearer::Identity;
+
+/// Gives the write of one request its exactly-once name.
+pub(super) struct Keyed<E> {
+    pub(super) inner: E,
+    pub(super) name: Option<SessionSequence>,
+}
+
+impl<E: Execute> Execute for Keyed<E> {
+    fn execute(&self, mut call: Call) -> CallFuture {
+        if !call.op.is_read() {
+            call.session = self.name;
+        }
+        self.inner.execute(call)
+    }
+}
+
+/// The name of a request with a key. It covers the caller and the request, so that a key which another user has chosen
+/// too, or which is used again for another write, never returns the wrong outcome.
+pub(super) fn name_of(
+    parts: &Parts,
+    identity: &Identity,
+    members: &Members<'_>,
+) -> Option<SessionSequence> {
+    let key = parts.headers.get("idempotency-key")?;
+    if key.is_empty() {
+        return None;
+    }
+    let mut hasher = blake3::Hasher::new();
+    let mut add = |field: &[u8]| {
+        hasher
+            .update(&(field.len() as u64).to_be_bytes())
+            .update(field);
+    };
+    add(key.as_bytes());
+    add(identity.env.as_bytes());
+    add(identity.name().as_bytes());
+    // The token may be renewed between two attempts.
+    for (name, value) in members.iter().filter(|(name, _)| *name != "access_token") {
+        add(name.as_bytes());
+        add(value.as_bytes());
+    }
+    let hash = u64::from_be_bytes(*hasher.finalize().as_bytes().first_chunk()?);
+    let name = yunbase_docdb_core::SessionSequence::of_key(hash);
+    Some(SessionSequence {
+        session: name.session,
+        sequence: name.sequence,
+    })
+}
