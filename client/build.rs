@@ -17,6 +17,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "proto/yunbase/v1/functions.proto",
         "proto/yunbase/v1/rules.proto",
         "proto/yunbase/v1/insight.proto",
+        "proto/yunbase/v1/aliases.proto",
+        "proto/yunbase/v1/sites.proto",
+        "proto/yunbase/v1/wechat.proto",
     ])?;
     // Encoded by the compiler: the types of `prost` do not know the options of our fields and lose them.
     let descriptors = PathBuf::from(std::env::var("OUT_DIR")?).join("yunbase.v1.bin");

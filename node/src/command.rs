@@ -7,8 +7,8 @@ use clap::{Args as _, Command};
 use yunbase_bench as bench;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::{
-    cluster, db, deploy, dev, dispatch, env, functions, key, operators, rules, status, storage,
-    users,
+    cluster, db, deploy, dev, dispatch, env, functions, init, key, operators, rules, site, status,
+    storage, users,
 };
 
 fn command() -> Command {
@@ -18,12 +18,16 @@ fn command() -> Command {
         .subcommand_required(true)
         .arg_required_else_help(true)
         .subcommand(serve::command())
+        .subcommand(serve::development_command())
         .subcommand(dev::DevCommand::augment_args(Command::new("dev").about("Run a development cluster on this machine")))
+        .subcommand(init::InitCommand::augment_args(Command::new("init").about("Create a sample Mini Program")))
+        .subcommand(yunbase_migrate::MigrateCommand::augment_args(Command::new("migrate").about("Adapt an existing wx.cloud project to yunbase")))
         .subcommand(status::StatusCommand::augment_args(Command::new("status").about("Show nodes, groups, leaders and lag")))
         .subcommand(db::DbCommand::augment_args(Command::new("db").about("Manage documents, collections and indexes; import and export data")))
         .subcommand(functions::FunctionCommand::augment_args(Command::new("fn").about("Manage cloud functions: calls, logs, versions, settings")))
-        .subcommand(deploy::DeployCommand::augment_args(Command::new("deploy").about("Deploy the cloud functions of a project atomically")))
+        .subcommand(deploy::DeployCommand::augment_args(Command::new("deploy").about("Deploy the functions, collections, indexes and rules of a project")))
         .subcommand(storage::StorageCommand::augment_args(Command::new("storage").about("Manage the files of an environment")))
+        .subcommand(site::SiteCommand::augment_args(Command::new("site").about("Publish the static site of an environment")))
         .subcommand(users::UserCommand::augment_args(Command::new("user").about("Manage the end users of an environment")))
         .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("Configure sign-in for end users")))
         .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("Manage security rules for end-user access")))
@@ -54,11 +58,13 @@ pub fn run() -> Exit {
     };
     match matches.subcommand() {
         Some(("serve", matches)) => serve::run(matches),
+        Some(("dev-node", matches)) => serve::run_for_development(matches),
         Some(("config", matches)) => match matches.subcommand() {
             Some(("explain", matches)) => config::explain(matches),
             _ => Exit::Usage,
         },
         Some(("bench", matches)) => bench::run_command(matches),
+        Some(("migrate", matches)) => yunbase_migrate::run_command(matches),
         Some((name, matches)) => dispatch::run(name, matches),
         None => Exit::Usage,
     }

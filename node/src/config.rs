@@ -305,6 +305,10 @@ pub struct Config {
     pub peer_advertise: String,
     /// The address advertised to clients.
     pub http_advertise: String,
+    /// Scheme, host and port of the URLs that the cluster hands out; `None` = those of each request.
+    pub public_url: Option<String>,
+    /// Whether Mini Program users may sign in without any proof. No key sets it: only `yunbase dev` does.
+    pub development_sign_in: bool,
     /// Found a new cluster when this disk has no identity yet.
     pub bootstrap: bool,
     /// Peer addresses to join through when this disk has no identity yet.
@@ -406,6 +410,10 @@ impl Config {
             http_advertise: layers
                 .optional("http_advertise")
                 .unwrap_or_else(|| http_address.clone()),
+            public_url: layers
+                .optional("public_url")
+                .map(|url| url.trim_end_matches('/').to_owned()),
+            development_sign_in: false,
             http_address,
             peer_address,
             s3_address: layers.optional("s3_address"),
@@ -509,6 +517,14 @@ impl Config {
                 "`{wrong_one}` is not a valid origin; use the form `https://app.example.com` without a path, or `*`"
             );
             return wrong("cors_origins", &reason);
+        }
+        if let Some(url) = &self.public_url
+            && (url == "*" || url.contains('@') || !is_origin(url))
+        {
+            let reason = format!(
+                "`{url}` is not valid; use the form `https://api.example.com`, without a path"
+            );
+            return wrong("public_url", &reason);
         }
         if self.bootstrap_secret_id.is_some() != self.bootstrap_secret_key.is_some() {
             return wrong(

@@ -40,14 +40,24 @@ struct Console {
     members: MemberOrigins,
 }
 
-/// Redirects `/` to the console. It is separate from [`router`] because a static site takes precedence at this path.
-pub fn home(has_env: Box<HasEnv>) -> Router {
+/// Redirects `/` to the console. It is separate from [`pages`] because a static site takes precedence at this path.
+pub(crate) fn home(has_env: Box<HasEnv>) -> Router {
     let routes = Router::new().route("/", get(redirect));
     except_on_hosts_of_envs(routes, has_env)
 }
 
-/// The routes under `/console`. The page may call `members`.
+/// All routes of the console, for a server without static sites.
 pub fn router(members: MemberOrigins, has_env: Box<HasEnv>) -> Router {
+    let has_env: Arc<HasEnv> = has_env.into();
+    let shared = || -> Box<HasEnv> {
+        let has_env = has_env.clone();
+        Box::new(move |env| has_env(env))
+    };
+    home(shared()).merge(pages(members, shared()))
+}
+
+/// The routes under `/console`. The page may call `members`.
+pub(crate) fn pages(members: MemberOrigins, has_env: Box<HasEnv>) -> Router {
     with_assets(Assets::built(), members, has_env)
 }
 
@@ -61,7 +71,7 @@ fn with_assets(assets: Assets, members: MemberOrigins, has_env: Box<HasEnv>) -> 
 }
 
 /// Makes `routes` return 404 on the host names of environments.
-pub(crate) fn except_on_hosts_of_envs(routes: Router, has_env: Box<HasEnv>) -> Router {
+fn except_on_hosts_of_envs(routes: Router, has_env: Box<HasEnv>) -> Router {
     let has_env: Arc<HasEnv> = has_env.into();
     routes.route_layer(from_fn_with_state(has_env, refuse_hosts_of_envs))
 }

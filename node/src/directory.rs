@@ -43,6 +43,14 @@ impl KeyDirectory for Directory {
         self.map.has_env(env)
     }
 
+    fn resolve_alias(&self, name: &str, own: Option<&str>) -> Option<String> {
+        self.map.resolve_alias(name, own)
+    }
+
+    fn aliases_of(&self, env: &str) -> Vec<String> {
+        self.map.aliases_of(env)
+    }
+
     fn env_created_at_ms(&self, env: &str) -> Option<i64> {
         self.map.env_created_at_ms(env)
     }

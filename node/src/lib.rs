@@ -11,5 +11,6 @@ pub mod directory;
 pub mod metrics;
 pub mod node;
 mod released_paths;
+mod sdk;
 
 pub use released_paths::*;

@@ -13,7 +13,9 @@ mod registration;
 mod replication;
 mod routes;
 mod services;
+mod sites;
 mod tasks;
+mod wechat;
 
 use std::time::{Duration, Instant};
 

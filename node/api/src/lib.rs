@@ -4,6 +4,7 @@
 //! This crate connects the lower crates to the wire. It must never serve a call that has not passed the gRPC
 //! authenticator of `yunbase-auth`, or the certificate check on the peer port.
 
+pub mod aliases;
 pub mod cluster;
 pub mod data_service;
 pub mod insight;

@@ -6,6 +6,7 @@ use yunbase_auth::operators::service::OperatorsService;
 use yunbase_auth::service::AuthService;
 use yunbase_faas::FunctionService;
 
+use crate::aliases::AliasesService;
 use crate::cluster::service::ClusterService;
 use crate::data_service::DataService;
 use crate::insight::service::InsightService;
@@ -19,6 +20,7 @@ pub struct GrpcServices {
     pub data: DataService,
     pub rules: RulesService,
     pub cluster: ClusterService,
+    pub aliases: AliasesService,
     pub auth: AuthService,
     pub operators: OperatorsService,
     pub audit: AuditService,
@@ -28,11 +30,12 @@ pub struct GrpcServices {
 }
 
 impl GrpcServices {
-    /// Routes that serve them as gRPC and as JSON.
-    pub fn into_routes(self) -> anyhow::Result<axum::Router> {
+    /// Routes that serve them, and the gRPC routes `others`, as gRPC and as JSON.
+    pub fn into_routes(self, others: axum::Router) -> anyhow::Result<axum::Router> {
         let services = Routes::new(self.data.into_server())
             .add_service(self.rules.into_server())
             .add_service(self.cluster.into_server())
+            .add_service(self.aliases.into_server())
             .add_service(self.auth.into_server())
             .add_service(self.operators.into_server())
             .add_service(self.audit.into_server())
@@ -41,7 +44,8 @@ impl GrpcServices {
             .add_service(self.insight.into_server())
             .into_axum_router()
             // An unknown path gets a plain 404, which gRPC clients understand as well.
-            .reset_fallback();
+            .reset_fallback()
+            .merge(others.reset_fallback());
         Ok(JsonApi::new()?.in_front_of(services))
     }
 }

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `users`, `sessions`, `records`, `store` | end users, their sessions and single-use refresh tokens |
 //! | `jws`, `signing_keys`, `access_token` | ES256 access tokens and key rotation |
-//! | `sign_in`, `tickets`, `wechat` | anonymous, password, custom and WeChat sign-in |
+//! | `sign_in`, `tickets`, `wechat`, `wechat_apps` | anonymous, password, custom and WeChat sign-in |
 //! | `passwords`, `throttle` | argon2id with bounded concurrency; delays after wrong passwords |
 //! | `rest`, `web_actions` | `/auth/v1`, `/auth/v2`, and the login actions of js-sdk 1 |
 //! | `admin`, `service` | user administration and its gRPC service |
@@ -38,6 +38,7 @@ mod tickets;
 mod users;
 mod web_actions;
 pub(crate) mod wechat;
+mod wechat_apps;
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -62,6 +63,7 @@ use yunbase_base::call::{Execute, KeyDirectory as _};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::secret_box::SecretBox;
 
 use records::{AuthSettings, SETTINGS, SETTINGS_ID};
 use signing_keys::SigningKeys;
@@ -78,6 +80,8 @@ pub struct Auth {
     passwords: Passwords,
     signing: SigningKeys,
     wechat: WechatClient,
+    secret_box: SecretBox,
+    development_sign_in: bool,
     secrets: Cache<String, Arc<[u8]>>,
 }
 
@@ -92,6 +96,8 @@ impl Auth {
     ) -> Result<Self, rustls::Error> {
         Ok(Self {
             store: AuthStore::new(execute),
+            secret_box: SecretBox::of_cluster(map.clone()),
+            development_sign_in: false,
             map,
             clock,
             passwords: Passwords::new(&limits, random.clone()),
@@ -101,6 +107,12 @@ impl Auth {
             random,
             limits,
         })
+    }
+
+    /// Whether users of a Mini Program that is not configured may sign in without any proof. For development clusters only.
+    pub fn with_development_sign_in(mut self, enabled: bool) -> Self {
+        self.development_sign_in = enabled;
+        self
     }
 
     /// A scope for work on `env` that has `timeout` left; refuses environments that do not exist or are not for users.

@@ -21,14 +21,10 @@ pub(crate) fn auth_node(bed: &Arc<Fixture>) -> Auth {
         ..AuthLimits::default()
     };
     let execute: Arc<dyn Execute> = bed.clone();
-    Auth::new(
-        execute,
-        bed.map(),
-        bed.clone(),
-        Arc::new(SystemRandom),
-        limits,
-    )
-    .unwrap()
+    let random = Arc::new(SystemRandom);
+    let mut auth = Auth::new(execute, bed.map(), bed.clone(), random, limits).unwrap();
+    auth.secret_box = yunbase_base::secret_box::SecretBox::fixed([1; 32]);
+    auth
 }
 
 impl Auth {

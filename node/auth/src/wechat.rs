@@ -19,13 +19,11 @@ use tokio::sync::Semaphore;
 
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
-use crate::records::{GRANTS, GrantRecord, PROVIDERS, WechatRecord};
-use crate::store::{PAGE_MAX, Scope, Search};
+use crate::records::{GRANTS, GrantRecord, WechatRecord};
+use crate::store::Scope;
 use crate::users::Identity;
 use crate::{Auth, random};
 
-/// Where WeChat is, unless the environment says otherwise.
-pub(super) const BASE_URL: &str = "https://api.weixin.qq.com";
 /// Idle connections are not worth more than this.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -140,6 +138,15 @@ fn user_of(answer: Answer) -> AuthResult<WechatUser> {
         (40_013 | 40_125 | 41_002 | 41_004, _) => {
             Err(misconfigured("WeChat rejected its appid or secret"))
         }
+        (40_164, _) => Err(refused_by_wechat(
+            "this server's IP address is not on the Mini Program's allowlist (40164); an administrator must add it at WeChat",
+        )),
+        (45_009, _) => Err(refused_by_wechat(
+            "the Mini Program has used up its daily quota (45009); an administrator must reset or raise it at WeChat",
+        )),
+        (48_001, _) => Err(refused_by_wechat(
+            "this appid may not use Mini Program login (48001); an administrator must check the appid and its permissions",
+        )),
         (errcode, _) => {
             tracing::warn!(errcode, "WeChat rejected a login code");
             Err(unavailable(
@@ -162,25 +169,49 @@ fn misconfigured(what: &str) -> AuthError {
     )
 }
 
+/// A refusal that lasts until an administrator acts, so clients must not be told to retry.
+fn refused_by_wechat(why: &str) -> AuthError {
+    let message = format!("WeChat refused the login: {why}");
+    AuthError::new(Reason::FailedPrecondition, message)
+}
+
+/// The user of the development sign-in. The prefix keeps it apart from every real openid.
+fn development_user(device_id: &str) -> AuthResult<WechatUser> {
+    if device_id.is_empty() || device_id.len() > 100 {
+        return Err(AuthError::argument(
+            "the development sign-in requires an `x-device-id` header of 1 to 100 characters",
+        ));
+    }
+    Ok(WechatUser {
+        openid: format!("dev-{device_id}"),
+        unionid: None,
+    })
+}
+
 fn grant_id(token: &str) -> String {
     hex::encode(Sha256::digest(token.as_bytes()))
 }
 
 impl Auth {
-    /// Asks WeChat whose `code` this is and answers a provider token for it, which signs in once.
+    /// Asks WeChat whose `code` this is and answers a provider token for it, which signs in once. `development_id` names
+    /// the user instead if the node has the development sign-in and the Mini Program is not configured.
     pub(super) async fn grant(
         &self,
         scope: &Scope,
         appid: &str,
         code: &str,
         by_union: bool,
+        development_id: Option<&str>,
     ) -> AuthResult<String> {
         if code.is_empty() || code.len() > self.limits.credential_bytes_max {
             return Err(AuthError::argument(
                 "`provider_code` must be the code returned by wx.login",
             ));
         }
-        let user = self.wechat_user(scope, appid, code).await?;
+        let user = match development_id.filter(|_| self.development_sign_in) {
+            Some(id) if self.wechat_app(scope, appid).await?.is_none() => development_user(id)?,
+            _ => self.wechat_user(scope, appid, code).await?,
+        };
         if by_union && user.unionid.is_none() {
             return Err(AuthError::new(
                 Reason::FailedPrecondition,
@@ -207,8 +238,7 @@ impl Auth {
         appid: &str,
         code: &str,
     ) -> AuthResult<WechatUser> {
-        let app: Option<WechatRecord> = self.store.get(scope, PROVIDERS, appid).await?;
-        let app = app.ok_or_else(|| {
+        let app = self.wechat_app(scope, appid).await?.ok_or_else(|| {
             AuthError::new(
                 Reason::ProviderNotEnabled,
                 "this Mini Program is not configured in the environment; an administrator must run `yunbase auth wechat set`",
@@ -280,54 +310,19 @@ impl Auth {
         self.change_user(scope, uid, set).await?;
         self.forget_devices(scope, uid).await
     }
+}
 
-    /// Sets how users of one Mini Program are looked up; an empty secret removes it.
-    pub async fn set_wechat(
-        &self,
-        scope: &Scope,
-        appid: &str,
-        secret: &str,
-        base_url: &str,
-    ) -> AuthResult<()> {
-        let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
-        if appid.is_empty() || appid.len() > 64 || !appid.chars().all(fits) {
-            return Err(AuthError::argument(
-                "an appid must be at most 64 letters and digits, for example wx0123456789abcdef",
-            ));
-        }
-        if secret.is_empty() {
-            let filter = doc! { "_id": appid };
-            self.store.remove(scope, PROVIDERS, filter, false).await?;
-            return Ok(());
-        }
-        let base_url = if base_url.is_empty() {
-            BASE_URL
-        } else {
-            base_url
-        };
-        let well_formed = base_url
-            .parse::<http::Uri>()
-            .is_ok_and(|uri| uri.host().is_some() && uri.query().is_none());
-        if !well_formed || !(base_url.starts_with("https://") || base_url.starts_with("http://")) {
-            return Err(AuthError::argument(
-                "the base URL must have a form such as https://api.weixin.qq.com",
-            ));
-        }
-        let record = WechatRecord {
-            appid: appid.to_owned(),
-            secret: secret.to_owned(),
-            base_url: base_url.to_owned(),
-            updated_at_ms: scope.now_ms,
-        };
-        self.store.put(scope, PROVIDERS, appid, &record).await
-    }
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-    /// The environment's Mini Programs, in order of their appids.
-    pub async fn wechat_apps(&self, scope: &Scope) -> AuthResult<Vec<WechatRecord>> {
-        let search = Search {
-            limit: PAGE_MAX,
-            ..Search::default()
-        };
-        self.store.find(scope, PROVIDERS, search).await
+    #[test]
+    fn lasting_refusals_do_not_invite_a_retry() {
+        for errcode in [40_164, 45_009, 48_001] {
+            let answer = serde_json::from_value(serde_json::json!({ "errcode": errcode }));
+            let error = user_of(answer.unwrap()).unwrap_err();
+            assert_eq!(error.reason, Reason::FailedPrecondition);
+            assert!(error.message.contains(&errcode.to_string()));
+        }
     }
 }

@@ -295,6 +295,16 @@ pub trait KeyDirectory: Send + Sync + 'static {
     fn catch_up(&self, _deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
         Box::pin(std::future::ready(()))
     }
+    /// The environment that `name` is an alias of, for a caller whose credentials are limited to `own`.
+    fn resolve_alias(&self, _name: &str, _own: Option<&str>) -> Option<String> {
+        None
+    }
+
+    /// The aliases of an environment.
+    fn aliases_of(&self, _env: &str) -> Vec<String> {
+        Vec::new()
+    }
+
     /// When the environment of this name was made, in milliseconds since 1970, where that is known.
     fn env_created_at_ms(&self, _env: &str) -> Option<i64> {
         None

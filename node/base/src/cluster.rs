@@ -1,5 +1,6 @@
 //! The cluster map and the documents that it is built from.
 
+pub mod aliases;
 pub mod map;
 pub mod placement;
 pub mod records;

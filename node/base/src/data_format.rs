@@ -9,7 +9,7 @@ use crate::durable_file;
 use crate::identity::DataDir;
 
 /// The format that this release writes. Raising it requires a migration and a fixture in `node/tests/formats`.
-pub const VERSION: u32 = 1;
+pub const VERSION: u32 = 2;
 
 const FILE: &str = "format";
 /// The layout of the file itself. It never changes, so that every release can read the version.
@@ -25,8 +25,8 @@ pub struct NewerFormat {
     found: u32,
 }
 
-/// Refuses a folder of a newer format without changing it. A folder without a version is new or was written by release
-/// 0.1.0, which has format 1; it gets the version now. The caller must hold the folder's lock.
+/// Refuses a folder of a newer format without changing it. Any other gets the current version: format 2 only adds
+/// to format 1, which release 0.1.0 wrote without a version. The caller must hold the folder's lock.
 pub fn check(data: &DataDir) -> io::Result<Result<(), NewerFormat>> {
     let path = data.path().join(FILE);
     match durable_file::read::<u32>(&path, FILE, FILE_VERSION)? {
@@ -34,7 +34,7 @@ pub fn check(data: &DataDir) -> io::Result<Result<(), NewerFormat>> {
             folder: data.path().to_owned(),
             found,
         })),
-        Some(_) => Ok(Ok(())),
-        None => durable_file::write(&path, FILE, FILE_VERSION, &VERSION).map(Ok),
+        Some(VERSION) => Ok(Ok(())),
+        Some(_) | None => durable_file::write(&path, FILE, FILE_VERSION, &VERSION).map(Ok),
     }
 }

@@ -154,7 +154,9 @@ impl Fixture {
             }
         };
         if call.env == CLUSTER_ENV {
-            self.map.set(refresh::load(&self.database).unwrap());
+            let (map, aliases) = refresh::load(&self.database).unwrap();
+            self.map.set_aliases(aliases);
+            self.map.set(map);
         }
         Ok(reply)
     }

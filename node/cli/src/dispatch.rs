@@ -5,7 +5,8 @@ use futures::future::LocalBoxFuture;
 
 use crate::exit::Exit;
 use crate::{
-    cluster, db, deploy, dev, env, functions, key, operators, rules, status, storage, users,
+    cluster, db, deploy, dev, env, functions, init, key, operators, rules, site, status, storage,
+    users,
 };
 
 /// Runs the client command `name`.
@@ -19,6 +20,8 @@ pub fn run(name: &str, matches: &ArgMatches) -> Exit {
         "user" => parsed(matches, users::UserCommand::run),
         "auth" => parsed(matches, users::AuthCommand::run),
         "rules" => parsed(matches, rules::RulesCommand::run),
+        "init" => parsed(matches, init::InitCommand::run),
+        "site" => parsed(matches, site::SiteCommand::run),
         "status" => parsed(matches, status::StatusCommand::run),
         "cluster" => parsed(matches, cluster::ClusterCommand::run),
         "env" => parsed(matches, env::EnvCommand::run),

@@ -1,5 +1,7 @@
 //! `yunbase env`: environments of a cluster.
 
+mod alias;
+
 use clap::{Args, Subcommand};
 use serde_json::json;
 use yunbase_base::collections::check_env_name;
@@ -30,12 +32,19 @@ enum Verb {
     },
     /// List environments and the groups that store them
     List,
+    /// Manage other names of an environment, such as the one it had on the vendor's cloud
+    Alias(alias::AliasArgs),
 }
 
 impl EnvCommand {
     /// Carries out the command.
     pub async fn run(self) -> Exit {
-        let Self { shared, verb } = self;
+        let Self { shared, mut verb } = self;
+        if let Verb::Alias(alias) = &mut verb
+            && alias.env.is_none()
+        {
+            alias.env = shared.target.resolve().ok().and_then(|target| target.env);
+        }
         shared
             .run(async |management| carry_out(verb, management).await)
             .await
@@ -62,6 +71,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
                 "environment": name, "group": answer.group, "created": answer.created,
             })))
         }
+        Verb::Alias(alias) => alias.carry_out(management).await,
         Verb::List => {
             let rows = environments(management).await?.into_iter();
             Ok(Printed::Rows(

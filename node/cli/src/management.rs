@@ -28,7 +28,7 @@ const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(5);
 #[derive(Debug, Args)]
 pub struct ManagementArgs {
     #[command(flatten)]
-    target: TargetArgs,
+    pub(crate) target: TargetArgs,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -71,7 +71,7 @@ impl ManagementArgs {
 
 /// A connection to one node's management surface.
 pub struct Management {
-    client: ClusterClient<Channel>,
+    channel: Channel,
     credentials: Credentials,
 }
 
@@ -105,20 +105,24 @@ impl Management {
             .await
             .map_err(|error| Status::unavailable(format!("cannot connect to {url}: {error}")))?;
         Ok(Self {
-            client: ClusterClient::new(channel),
+            channel,
             credentials,
         })
     }
 
-    fn signed<T>(&self, method: &str, message: T) -> Result<Request<T>, Status> {
+    /// The connection, for clients of other services.
+    pub(crate) fn channel(&self) -> Channel {
+        self.channel.clone()
+    }
+
+    /// A request for `method`, such as `Cluster/Status`, with the caller's credentials.
+    pub(crate) fn signed<T>(&self, method: &str, message: T) -> Result<Request<T>, Status> {
         let now_s = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |elapsed| elapsed.as_secs());
-        let value = self.credentials.authorization(
-            &format!("/yunbase.v1.Cluster/{method}"),
-            now_s,
-            &nonce(),
-        );
+        let value =
+            self.credentials
+                .authorization(&format!("/yunbase.v1.{method}"), now_s, &nonce());
         let value = value
             .parse()
             .map_err(|_| Status::invalid_argument("the key contains invalid characters"))?;
@@ -133,8 +137,8 @@ macro_rules! calls {
         impl Management {
             $($(#[$doc])*
             pub async fn $name(&mut self, message: $request) -> Result<$response, Status> {
-                let request = self.signed($method, message)?;
-                self.client.$name(request).await.map(Response::into_inner)
+                let request = self.signed(concat!("Cluster/", $method), message)?;
+                ClusterClient::new(self.channel()).$name(request).await.map(Response::into_inner)
             })*
         }
     };

@@ -131,6 +131,22 @@ impl StorageAccess {
         )))
     }
 
+    /// Whether the sign-in session of `user` still exists.
+    pub(crate) async fn is_signed_in(&self, scope: &Scope, user: &EndUser) -> StorageResult<bool> {
+        let op = Op::Find {
+            collection: yunbase_base::collections::SESSIONS.to_owned(),
+            find: FindOp {
+                filter: bson::rawdoc! { "_id": user.session.as_str() },
+                limit: Some(1),
+                ..FindOp::default()
+            },
+        };
+        match self.run(scope, op).await? {
+            OpReply::Found { documents, .. } => Ok(!documents.is_empty()),
+            _ => Err(unexpected()),
+        }
+    }
+
     /// Whether everyone reads every file, signed in or not.
     pub async fn is_public(&self, scope: &Scope) -> StorageResult<bool> {
         let rules = self.rules(scope).await?;

@@ -1,6 +1,7 @@
 //! Signed URLs that allow reading or writing one file for a limited time. Any node can verify a URL issued by another.
 
 use serde::{Deserialize, Serialize};
+use yunbase_base::call::EndUser;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::signed_token::{Kind, TokenSigner};
 
@@ -28,6 +29,21 @@ pub struct UploadTicket {
     /// What must be so in the instant in which the file comes to be.
     pub condition: TicketCondition,
 }
+
+/// The content of a view token: the right to read the files that the rules let one user read, and to do nothing else.
+/// Pages put it into the URLs of images, where an access token must never be.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Viewer {
+    /// The user's environment.
+    pub env: String,
+    /// The user.
+    pub user: EndUser,
+    /// Until when, in seconds since 1970.
+    pub until_s: i64,
+}
+
+/// View tokens are signed for this in place of an environment, so that none is ever a valid URL signature.
+const VIEWERS: &str = ":viewers";
 
 /// What the right to write depends on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,6 +89,17 @@ impl Links {
     ) -> bool {
         let signed = signed(path, until_s);
         self.seal.check(Kind::Download, env, &signed, signature)
+    }
+
+    /// A view token; `None` until the node knows its cluster.
+    pub fn issue_viewer(&self, viewer: &Viewer) -> Option<String> {
+        let payload = serde_json::to_vec(viewer).ok()?;
+        self.seal.seal(Kind::Download, VIEWERS, &payload)
+    }
+
+    /// The content of a view token that any node has issued. The caller must check whether it has expired.
+    pub fn open_viewer(&self, token: &str) -> Option<Viewer> {
+        serde_json::from_slice(&self.seal.open(Kind::Download, VIEWERS, token)?).ok()
     }
 
     /// A text that allows one file to be written; `None` until the node knows its cluster.

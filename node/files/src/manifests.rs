@@ -61,8 +61,7 @@ impl Contents<'_> {
     /// The next ones, each with what it belongs to; `None` at the end. An error means that something is not known: a
     /// caller that deletes unreferenced chunks must stop then.
     pub async fn next(&mut self) -> StorageResult<Option<Vec<(String, Content)>>> {
-        let collections = || NAMING_CHUNKS.into_iter().chain([SITE_VERSIONS]);
-        while let Some(collection) = collections().nth(self.collection) {
+        while let Some(&collection) = NAMING_CHUNKS.get(self.collection) {
             let (page, next) = self.page(collection).await?;
             if next.is_empty() {
                 self.collection += 1;

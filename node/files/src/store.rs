@@ -9,10 +9,11 @@ use yunbase_base::collections::{FILES, VERSIONS};
 use yunbase_base::system_store::{Index, Layout, SystemStore};
 use yunbase_docdb_core::op::IndexOptions;
 
+use crate::manifests::SITE_VERSIONS;
 use crate::record::{DELETED_FILES, PARTS, UPLOADS};
 
 /// Collections whose records name chunks. Read in this order: what leaves one for another is found in the second.
-pub(super) const NAMING_CHUNKS: [&str; 4] = [PARTS, FILES, DELETED_FILES, VERSIONS];
+pub(super) const NAMING_CHUNKS: [&str; 5] = [PARTS, FILES, DELETED_FILES, VERSIONS, SITE_VERSIONS];
 
 /// The store of files: deleted ones can be restored for `retention`, uploads in parts are kept for `parts_life`.
 pub(super) fn open(

@@ -165,7 +165,10 @@ async fn carry_out(
     body: Body,
     request_id: &str,
 ) -> StorageResult<Response<Body>> {
-    let place = Place::of(parts, request_id)?;
+    let mut place = Place::of(parts, request_id)?;
+    if let Some(env) = state.keys.resolve_alias(&place.scope.env, None) {
+        place.scope.env = env;
+    }
     match parts.method {
         Method::GET | Method::HEAD => download::serve(state, &place, parts).await,
         Method::PUT | Method::POST => upload::serve(state, &place, parts, body).await,

@@ -1,7 +1,7 @@
 //! Selects the environment that a request acts on.
 //!
 //! The order of precedence is: the environment named in the request, that of its credentials, that of its host name, and
-//! finally the only existing one. A key for one environment gets the same response for every other, whether or not it
+//! finally the only existing one. The request may name an alias. A key for one environment gets the same response for every other, whether or not it
 //! exists.
 
 use axum::http::request::Parts;
@@ -39,8 +39,13 @@ impl Named {
         state: &GatewayState,
         own: Option<String>,
     ) -> Result<String, Failure> {
+        let resolved = |name: String| {
+            let env = state.keys.resolve_alias(&name, own.as_deref());
+            env.unwrap_or(name)
+        };
         let env = self
             .stated
+            .map(resolved)
             .or(own)
             .or(self.by_host)
             .or_else(|| state.keys.only_env());
@@ -53,9 +58,17 @@ impl Named {
 
 /// Refuses an environment that a key made for `own` does not open, and one that is not there.
 pub(super) fn check(state: &GatewayState, env: &str, own: Option<&str>) -> Result<(), Failure> {
-    if own.is_some_and(|own| own != env) {
-        let message =
-            "the key is not authorized for this environment; use a key for that environment";
+    let shown = || -> String {
+        env.chars()
+            .filter(char::is_ascii_graphic)
+            .take(64)
+            .collect()
+    };
+    if let Some(own) = own.filter(|own| *own != env) {
+        let env = shown();
+        let message = format!(
+            "the key is for environment `{own}`, but the request names `{env}`; use a key for that environment, or run `yunbase env alias add {env} --env {own}`"
+        );
         return Err(Failure::new(
             ErrorCode::PermissionDenied,
             message,
@@ -64,7 +77,10 @@ pub(super) fn check(state: &GatewayState, env: &str, own: Option<&str>) -> Resul
     }
     let is_name = env.len() <= state.limits.name_bytes_max && env != CLUSTER_ENV;
     if !is_name || !state.keys.has_env(env) {
-        let message = "the environment does not exist; check `env`";
+        let message = format!(
+            "environment `{}` does not exist; check `env`, or add the name with `yunbase env alias add`",
+            shown()
+        );
         return Err(Failure::new(ErrorCode::InvalidEnv, message, Retry::Never));
     }
     Ok(())

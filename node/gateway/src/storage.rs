@@ -24,7 +24,7 @@ pub(super) use actions::{dispatch, is_action};
 pub(super) use bucket::{admit, is_content};
 pub(super) use rest::answer;
 
-use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::Scope;
 use yunbase_files::files::{ATTEMPTS_MAX, busy};
@@ -48,6 +48,7 @@ struct FileCalls<'a> {
     caller: &'a Caller,
     /// What the client calls this node, such as `https://files.example.com`.
     origin: String,
+    keys: &'a dyn KeyDirectory,
     /// Unix seconds.
     now_s: i64,
 }
@@ -103,13 +104,18 @@ impl<'a> FileCalls<'a> {
             },
             caller,
             origin: format!("{scheme}://{host}"),
+            keys: &*state.keys,
             now_s: state.clock.now_unix_ms().div_euclid(1000),
         })
     }
 
     /// The path that an id names.
     fn path_of(&self, id: &str) -> StorageResult<FilePath> {
-        FileService::path_of(&self.scope, id)
+        let parsed = FileId::parse(id)?;
+        match self.keys.resolve_alias(&parsed.env, Some(&self.scope.env)) {
+            Some(_) => Ok(parsed.path),
+            None => FileService::path_of(&self.scope, id),
+        }
     }
 
     /// The path that a copy names: by id, or as it is.

@@ -32,9 +32,22 @@ pub fn env_of_host(parts: &Parts) -> Option<&str> {
     (!is_number).then_some(label)
 }
 
-/// Where clients reach this node: whether by TLS, and host and port as this one named them. `None` when it named none that an
-/// address can be made of. A function cannot name them, so for it they are known.
+/// The configured `public_url`, as a request extension: a scheme, a host and perhaps a port.
+#[derive(Debug, Clone)]
+pub struct PublicUrl(pub std::sync::Arc<str>);
+
+/// Where apps reach the cluster: [`PublicUrl`] if it is configured, else the origin that the caller used.
 pub fn origin(parts: &Parts) -> Option<(bool, &str)> {
+    let Some(PublicUrl(url)) = parts.extensions.get() else {
+        return caller_origin(parts);
+    };
+    let (scheme, host) = url.split_once("://")?;
+    Some((scheme == "https", host))
+}
+
+/// Where this caller reaches this node: whether by TLS, and host and port as this one named them. `None` when it named none that an
+/// address can be made of. A function cannot name them, so for it they are known.
+fn caller_origin(parts: &Parts) -> Option<(bool, &str)> {
     if let Some(PublicHost(host)) = parts.extensions.get::<PublicHost>() {
         return Some((false, host));
     }

@@ -19,6 +19,7 @@ pub struct PublicHost(pub Arc<str>);
 /// Serves functions.
 pub struct Inside {
     host: PublicHost,
+    public_url: Option<String>,
     /// `None` before the node has them, and when it stops.
     doors: RwLock<Option<Router>>,
 }
@@ -26,7 +27,13 @@ pub struct Inside {
 impl Inside {
     /// For a node that clients reach at `host`, a name or address with its port. It serves once it has its routes.
     pub fn new(host: &str) -> Arc<Self> {
+        Self::with_public_url(host, None)
+    }
+
+    /// Likewise, and it also serves the requests that functions send to `public_url`.
+    pub fn with_public_url(host: &str, public_url: Option<String>) -> Arc<Self> {
         Arc::new(Self {
+            public_url,
             host: PublicHost(host.into()),
             doors: RwLock::default(),
         })
@@ -52,6 +59,10 @@ impl fmt::Debug for Inside {
 }
 
 impl Gateway for Inside {
+    fn public_url(&self) -> Option<String> {
+        self.public_url.clone()
+    }
+
     fn serve(&self, connection: TcpStream) -> BoxFuture<'static, ()> {
         let (doors, host) = (self.doors.read().clone(), self.host.clone());
         Box::pin(async move {

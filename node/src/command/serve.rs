@@ -1,6 +1,7 @@
 //! `yunbase serve`: runs one node until it receives a signal to stop.
 
 use std::io::{ErrorKind, IsTerminal as _};
+use std::net::SocketAddr;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use nix::sys::signal::Signal;
@@ -30,15 +31,33 @@ pub fn command() -> Command {
     )
 }
 
+/// The `dev-node` command, with which `yunbase dev` starts its nodes.
+pub(super) fn development_command() -> Command {
+    command().name("dev-node").hide(true)
+}
+
+/// Like [`run`], with the development sign-in.
+pub(super) fn run_for_development(matches: &ArgMatches) -> Exit {
+    run_node(matches, true)
+}
+
 /// Runs the node, and ends the process with it. Returns only when it does not get that far.
 pub fn run(matches: &ArgMatches) -> Exit {
-    let config = match config::layers(matches).and_then(|layers| Config::from_layers(&layers)) {
+    run_node(matches, false)
+}
+
+fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
+    let mut config = match config::layers(matches).and_then(|layers| Config::from_layers(&layers)) {
         Ok(config) => config,
         Err(error) => {
             eprintln!("error: {error}");
             return Exit::Usage;
         }
     };
+    // Anybody can sign in as any development user, so nobody else may reach the port.
+    let address = config.http_address.parse::<SocketAddr>();
+    config.development_sign_in =
+        development_sign_in && address.is_ok_and(|address| address.ip().is_loopback());
     if matches.get_flag("exit-with-parent")
         && let Err(error) = nix::sys::prctl::set_pdeathsig(Signal::SIGTERM)
     {

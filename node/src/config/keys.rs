@@ -71,6 +71,11 @@ pub const KEYS: &[Key] = &[
         "address advertised to clients; empty = http_address",
     ),
     key(
+        "public_url",
+        "",
+        "URL at which apps reach the cluster, such as https://api.example.com; empty = the one that each request names",
+    ),
+    key(
         "peer_advertise",
         "",
         "address advertised to other nodes; empty = peer_address",

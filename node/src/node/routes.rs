@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use yunbase_api::aliases::AliasesService;
 use yunbase_api::cluster::service::ClusterService;
 use yunbase_api::data_service::DataService;
 use yunbase_api::insight::service::InsightService;
@@ -24,6 +25,7 @@ use yunbase_files::transfer::{self, TransferState};
 use yunbase_files::{FileService, StorageAccess};
 use yunbase_gateway as gateway;
 use yunbase_insight::peers::InsightPeers;
+use yunbase_net::head::PublicUrl;
 use yunbase_net::member_origins::MemberOrigins;
 use yunbase_net::{cors, health, http};
 use yunbase_realtime as realtime;
@@ -32,8 +34,21 @@ use yunbase_s3::S3Service;
 
 use super::replication::Replication;
 use super::services::Services;
+use super::{sites, wechat};
 use crate::console;
 use crate::metrics::{NodeHealth, Wanted};
+
+/// Background work that ends when the node stops.
+pub(super) type Job = futures::future::BoxFuture<'static, ()>;
+
+/// What a feature adds to the HTTP port.
+pub(super) struct Mounted {
+    /// The routes for apps that the feature was given, with its own.
+    pub(super) routes: axum::Router,
+    /// Its gRPC services.
+    pub(super) grpc: axum::Router,
+    pub(super) jobs: Vec<Job>,
+}
 
 /// Serves both public ports until the node stops.
 pub(super) fn serve(
@@ -48,7 +63,7 @@ pub(super) fn serve(
         stopping,
         ..
     } = node;
-    let web = routes(node, services)?;
+    let (web, jobs) = routes(node, services)?;
     let limits = http::HttpLimits {
         connections_max: config.connections_max,
         drain_timeout: config.drain_timeout,
@@ -62,27 +77,43 @@ pub(super) fn serve(
     let proxies = config.trusted_proxies.clone();
     let http = http::serve(http_listener, web, limits, proxies, stopping.clone());
     Ok(tokio::spawn(async move {
-        tokio::join!(http, futures::future::OptionFuture::from(s3));
+        let jobs = futures::future::join_all(jobs);
+        tokio::join!(http, futures::future::OptionFuture::from(s3), jobs);
     }))
 }
 
-fn routes(node: &Replication, services: &Services) -> anyhow::Result<axum::Router> {
+fn routes(node: &Replication, services: &Services) -> anyhow::Result<(axum::Router, Vec<Job>)> {
     let links = Links::of_cluster(node.map.clone());
     let members = MemberOrigins::new(node.map.clone());
-    let for_operators = grpc_services(node, services, links.clone())
-        .into_routes()?
+    let authenticator = Authenticator::new(services.keys.clone(), services.operators.clone());
+    let app_routes = app_routes(node, services, links.clone())?;
+    let wechat = wechat::mount(node, services, authenticator.clone(), app_routes)?;
+    services
+        .inside
+        .open(with_public_url(node, wechat.routes.clone()));
+    let for_apps = (wechat.routes)
+        .merge(services.realtime.routes())
+        .merge(crate::sdk::router())
+        .layer(cors::for_apps(&node.config.cors_origins, members.clone()));
+    let sites = sites::mount(node, services, authenticator, for_apps)?;
+    let for_operators = grpc_services(node, services, links)
+        .into_routes(wechat.grpc.merge(sites.grpc))?
         .merge(operators::http::router(services.operators.clone()))
         .merge(health::router(Arc::new(node_health(node, services))))
         .layer(cors::for_operators(members.clone()));
-    let app_routes = app_routes(node, services, links)?;
-    services.inside.open(app_routes.clone());
-    let for_apps = app_routes
-        .merge(services.realtime.routes())
-        .layer(cors::for_apps(&node.config.cors_origins, members.clone()));
     let map = node.map.clone();
-    let console = console::router(members, Box::new(move |env| map.has_env(env)));
+    let console = console::pages(members, Box::new(move |env| map.has_env(env)));
     // The last router answers unknown paths, and apps must be able to read that response.
-    Ok(for_operators.merge(console).merge(for_apps))
+    let routes = for_operators.merge(console).merge(sites.routes);
+    let jobs = wechat.jobs.into_iter().chain(sites.jobs).collect();
+    Ok((with_public_url(node, routes), jobs))
+}
+
+fn with_public_url(node: &Replication, routes: axum::Router) -> axum::Router {
+    match &node.config.public_url {
+        Some(url) => routes.layer(axum::Extension(PublicUrl(url.as_str().into()))),
+        None => routes,
+    }
 }
 
 fn grpc_services(node: &Replication, services: &Services, links: Links) -> GrpcServices {
@@ -120,6 +151,7 @@ fn grpc_services(node: &Replication, services: &Services, links: Links) -> GrpcS
             authenticator(),
             now_ms,
         ),
+        aliases: AliasesService::new(store.clone(), authenticator()),
         auth: AuthService::new(auth.clone(), authenticator(), timeout),
         operators: OperatorsService::new(authenticator()),
         audit: AuditService::new(authenticator()),

@@ -64,14 +64,17 @@ impl Services {
             request_deadline: timeout,
             ..AuthLimits::default()
         };
-        let auth = Arc::new(Auth::new(
-            execute.clone(),
-            map.clone(),
-            clock.clone(),
-            Arc::new(SystemRandom),
-            limits,
-        )?);
-        let inside = Inside::new(&config.http_advertise);
+        let auth = Arc::new(
+            Auth::new(
+                execute.clone(),
+                map.clone(),
+                clock.clone(),
+                Arc::new(SystemRandom),
+                limits,
+            )?
+            .with_development_sign_in(config.development_sign_in),
+        );
+        let inside = Inside::with_public_url(&config.http_advertise, config.public_url.clone());
         let functions = functions(node, &files, &auth, &inside)?;
         peers.tell_of(functions.clone());
         opened.functions = Some(super::opened::Functions {

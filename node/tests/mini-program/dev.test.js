@@ -44,7 +44,7 @@ async function post(route, body) {
 }
 
 const grant = () => post('provider/token', {
-  provider_id: 'touristappid', provider_code: 'any code', provider_params: { provider_code_type: 'open_id', appid: 'touristappid' },
+  provider_id: 'touristappid', provider_code: 'any code', development: true, provider_params: { provider_code_type: 'open_id', appid: 'touristappid' },
 });
 
 let started;

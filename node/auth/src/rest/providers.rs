@@ -12,6 +12,8 @@ pub(super) async fn token(auth: &Auth, request: &Request) -> AuthResult<Value> {
     #[derive(serde::Deserialize, Default)]
     struct Members {
         provider_params: Option<Params>,
+        #[serde(default)]
+        development: bool,
     }
     #[derive(serde::Deserialize, Default)]
     struct Params {
@@ -40,7 +42,9 @@ pub(super) async fn token(auth: &Auth, request: &Request) -> AuthResult<Value> {
         _ => request.required("provider_id")?.to_owned(),
     };
     let code = request.required("provider_code")?;
-    let token = auth.grant(&request.scope, &appid, code, by_union).await?;
+    let development_id = request.device_id.as_deref().filter(|_| members.development);
+    let granted = auth.grant(&request.scope, &appid, code, by_union, development_id);
+    let token = granted.await?;
     Ok(json!({
         "provider_token": token,
         "expires_in": auth.limits.provider_token_ms / 1000,

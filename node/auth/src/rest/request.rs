@@ -16,6 +16,7 @@ use crate::access_token::claimed_env;
 use crate::error::{AuthError, AuthResult};
 use crate::store::Scope;
 use crate::{Auth, Reason};
+use yunbase_base::call::KeyDirectory;
 
 /// A request that has been read whole.
 pub(super) struct Request {
@@ -46,7 +47,7 @@ impl Request {
                 .collect();
         let body = parse_body(&body)?;
         let bearer = authorization(&parts.headers, "Bearer ").map(str::to_owned);
-        let env = env_of(&query, &body, &parts.headers, bearer.as_deref())?;
+        let env = env_of(&auth.map, &query, &body, &parts.headers, bearer.as_deref())?;
         Ok(Self {
             method: method_of(&parts.method, &parts.headers)?,
             path: parts.uri.path().to_owned(),
@@ -171,8 +172,9 @@ fn authorization<'a>(headers: &'a HeaderMap, scheme: &str) -> Option<&'a str> {
     (own.eq_ignore_ascii_case(scheme) && !rest.is_empty()).then_some(rest)
 }
 
-/// The environment: what the access token is for, else what the client names. Both must agree.
+/// The environment: what the access token is for, else what the client names, else the only one. Token and name must agree.
 fn env_of(
+    directory: &dyn KeyDirectory,
     query: &[(String, String)],
     body: &Map<String, Value>,
     headers: &HeaderMap,
@@ -197,8 +199,10 @@ fn env_of(
         .or_else(|| asked("client_id"))
         .or_else(|| asked("env"))
         .or_else(basic);
+    let resolved = |name: String, own| directory.resolve_alias(&name, own).unwrap_or(name);
     let Some(bearer) = bearer else {
-        return named.ok_or_else(|| {
+        let env = named.map(|name| resolved(name, None));
+        return env.or_else(|| directory.only_env()).ok_or_else(|| {
             AuthError::argument("the request does not specify an environment; pass `client_id`")
         });
     };
@@ -207,7 +211,7 @@ fn env_of(
             "the access token is malformed: sign in again",
         ));
     };
-    if named.is_some_and(|named| named != claimed) {
+    if named.is_some_and(|named| resolved(named, Some(&claimed)) != claimed) {
         return Err(AuthError::new(
             Reason::Unauthenticated,
             "the access token belongs to another environment; sign in again",

@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 use yunbase_consensus_types::{GroupId, NodeId};
 
+use super::aliases::Aliases;
 use super::placement::{Candidate, Placement, place};
 use super::records::{
     CLUSTER_ENV, EnvRecord, KeyRecord, NodeRecord, PublishedKey, RemovedNode, SettingsRecord,
@@ -167,7 +168,7 @@ impl ClusterMap {
     }
 }
 
-fn records<T: DeserializeOwned>(documents: &[RawDocumentBuf]) -> Result<Vec<T>, String> {
+pub(super) fn records<T: DeserializeOwned>(documents: &[RawDocumentBuf]) -> Result<Vec<T>, String> {
     documents
         .iter()
         .map(|document| {
@@ -181,6 +182,7 @@ fn records<T: DeserializeOwned>(documents: &[RawDocumentBuf]) -> Result<Vec<T>, 
 #[derive(Clone)]
 pub struct SharedMap {
     current: Arc<ArcSwap<ClusterMap>>,
+    aliases: Arc<ArcSwap<Aliases>>,
     changes: watch::Sender<u64>,
     refreshes: Arc<Refreshes>,
 }
@@ -196,6 +198,7 @@ impl Default for SharedMap {
     fn default() -> Self {
         Self {
             current: Arc::new(ArcSwap::default()),
+            aliases: Arc::default(),
             changes: watch::Sender::new(0),
             refreshes: Arc::default(),
         }
@@ -212,6 +215,11 @@ impl SharedMap {
     pub fn set(&self, map: ClusterMap) {
         self.current.store(Arc::new(map));
         self.changes.send_modify(|version| *version += 1);
+    }
+
+    /// Replaces the aliases of environments.
+    pub fn set_aliases(&self, aliases: Aliases) {
+        self.aliases.store(Arc::new(aliases));
     }
 
     /// Waits until the map may be refreshed. Returns `None` if a refresh that began after this call has completed meanwhile.
@@ -245,6 +253,16 @@ impl KeyDirectory for SharedMap {
 
     fn has_env(&self, env: &str) -> bool {
         self.current.load().group_of(env).is_some()
+    }
+
+    fn resolve_alias(&self, name: &str, own: Option<&str>) -> Option<String> {
+        let aliases = self.aliases.load();
+        let env = aliases.resolve(name, own, self.has_env(name));
+        env.map(str::to_owned)
+    }
+
+    fn aliases_of(&self, env: &str) -> Vec<String> {
+        self.aliases.load().of(env).to_vec()
     }
 
     fn env_created_at_ms(&self, env: &str) -> Option<i64> {

@@ -8,7 +8,8 @@ use tokio::sync::watch;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::{Budget, Database, ErrorCode};
 
-use super::map::{ClusterMap, SharedMap};
+use super::aliases::{ALIASES, Aliases};
+use super::map::{ClusterMap, SharedMap, records};
 use super::records::{CLUSTER_ENV, ENVIRONMENTS, KEYS, NODES, REMOVED_NODES, SETTINGS};
 
 /// Runs until `stop` says so or group 0 has closed.
@@ -36,14 +37,17 @@ pub async fn refresh(database: &Arc<Database>, map: &SharedMap) {
     };
     let database = database.clone();
     match tokio::task::spawn_blocking(move || load(&database)).await {
-        Ok(Ok(loaded)) => map.set(loaded),
+        Ok(Ok((loaded, aliases))) => {
+            map.set_aliases(aliases);
+            map.set(loaded);
+        }
         Ok(Err(reason)) => tracing::warn!(reason, "failed to read the cluster map"),
         Err(error) => tracing::warn!(%error, "failed to read the cluster map"),
     }
 }
 
 /// Reads the map from a replica of group 0.
-pub(crate) fn load(database: &Database) -> Result<ClusterMap, String> {
+pub(crate) fn load(database: &Database) -> Result<(ClusterMap, Aliases), String> {
     let all = |collection: &str| {
         let mut documents = Vec::new();
         let mut after = Vec::new();
@@ -75,11 +79,12 @@ pub(crate) fn load(database: &Database) -> Result<ClusterMap, String> {
             }
         }
     };
-    ClusterMap::from_documents(
+    let map = ClusterMap::from_documents(
         &all(NODES)?,
         &all(REMOVED_NODES)?,
         &all(ENVIRONMENTS)?,
         &all(KEYS)?,
         &all(SETTINGS)?,
-    )
+    )?;
+    Ok((map, Aliases::new(records(&all(ALIASES)?)?)))
 }

@@ -14,7 +14,10 @@ use crate::signed_token::{Kind, TokenSigner};
 /// Distinguishes these keys from all others.
 const PREFIX: &str = "fn-";
 /// Longest public half that is looked at.
-const ID_BYTES_MAX: usize = 2048;
+const ID_BYTES_MAX: usize = 4096;
+
+/// Most bytes of method names in one key. With the rest of the key, encoded, they stay below [`ID_BYTES_MAX`].
+pub const OPENAPI_BYTES_MAX: usize = 2000;
 
 /// What a key opens, and for whom.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +34,20 @@ pub struct Right {
     /// The user that the function runs for, if one.
     #[serde(rename = "u", default, skip_serializing_if = "Option::is_none")]
     pub user: Option<EndUser>,
+}
+
+/// Everything that a key states about the call that it was issued for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grant {
+    /// What the key opens.
+    #[serde(flatten)]
+    pub right: Right,
+    /// What started the chain of calls, as `getWXContext().SOURCE` names it.
+    #[serde(rename = "s", default, skip_serializing_if = "String::is_empty")]
+    pub source: String,
+    /// The methods of `cloud.openapi` that the function may call.
+    #[serde(rename = "o", default, skip_serializing_if = "Vec::is_empty")]
+    pub openapi: Vec<String>,
 }
 
 /// A key as a function gets it.
@@ -65,7 +82,16 @@ impl FunctionKeys {
 
     /// A key with this right; `None` until the node knows its cluster.
     pub fn issue(&self, right: &Right) -> Option<IssuedKey> {
-        let payload = serde_json::to_vec(right).ok()?;
+        self.issue_grant(&Grant {
+            right: right.clone(),
+            source: String::new(),
+            openapi: Vec::new(),
+        })
+    }
+
+    /// A key with this grant; `None` until the node knows its cluster.
+    pub fn issue_grant(&self, grant: &Grant) -> Option<IssuedKey> {
+        let payload = serde_json::to_vec(grant).ok()?;
         let sealed = self.seal.seal(Kind::FunctionKey, "", &payload)?;
         Some(IssuedKey {
             id: format!("{PREFIX}{sealed}"),
@@ -83,6 +109,11 @@ impl FunctionKeys {
     /// What a key's public half says, if it was given out here or on another node; whether its time has come is for the caller
     /// to look.
     pub fn right_of(&self, id: &str) -> Option<Right> {
+        serde_json::from_slice(&self.payload(id)?).ok()
+    }
+
+    /// Like [`Self::right_of`], but returns all that the key states.
+    pub fn grant_of(&self, id: &str) -> Option<Grant> {
         serde_json::from_slice(&self.payload(id)?).ok()
     }
 

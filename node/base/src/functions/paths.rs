@@ -1,4 +1,6 @@
 //! Maps a request path to a function by longest prefix match.
+//!
+//! A function sees the whole request path, unless its own path ends in `/*`: then it sees the part that `*` stands for.
 
 use bson::doc;
 use serde::{Deserialize, Serialize};
@@ -38,7 +40,13 @@ impl Paths {
 
     /// The function that answers `path`.
     pub async fn function_of(&self, scope: &Scope, path: &str) -> Result<Option<String>, Failure> {
-        let above = paths_above(path);
+        Ok(self.route(scope, path).await?.map(|record| record.function))
+    }
+
+    /// The longest path of a function that matches `path`.
+    pub async fn route(&self, scope: &Scope, path: &str) -> Result<Option<PathRecord>, Failure> {
+        let above = paths_above(path).into_iter();
+        let above: Vec<String> = above.flat_map(|path| [other_form(&path), path]).collect();
         let filter = bson::RawDocumentBuf::try_from(&doc! { "_id": { "$in": above } });
         let find = FindOp {
             filter: filter.map_err(|error| {
@@ -49,8 +57,30 @@ impl Paths {
         let found = self.store.find(scope, PATHS, find, ReadLevel::Linearizable);
         let (documents, _) = found.await?;
         let records: Result<Vec<PathRecord>, Failure> = documents.iter().map(record).collect();
-        let longest = records?.into_iter().max_by_key(|record| record.path.len());
-        Ok(longest.map(|record| record.function))
+        let records = records?.into_iter();
+        Ok(records.max_by_key(|record| record.path.trim_end_matches(['/', '*']).len()))
+    }
+}
+
+impl PathRecord {
+    /// `event.path` for a request of `path`, which this record matches.
+    pub fn event_path(&self, path: &str) -> String {
+        let Some(prefix) = self.path.strip_suffix("/*") else {
+            return path.to_owned();
+        };
+        let prefix = prefix.trim_start_matches('/');
+        let rest = path.trim_start_matches('/').strip_prefix(prefix);
+        let rest = rest.unwrap_or(path);
+        format!("/{}", rest.strip_prefix('/').unwrap_or(rest))
+    }
+}
+
+/// The path that matches the same requests as `path`: with `/*` if it has none, and without otherwise.
+pub fn other_form(path: &str) -> String {
+    match path.strip_suffix("/*") {
+        Some("") => "/".to_owned(),
+        Some(prefix) => prefix.to_owned(),
+        None => format!("{}/*", path.trim_end_matches('/')),
     }
 }
 
@@ -66,4 +96,27 @@ pub fn paths_above(path: &str) -> Vec<String> {
     above.reverse();
     above.truncate(SEGMENTS_MAX);
     above
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_with_a_star_makes_the_event_path_relative() {
+        for (own, requested, seen) in [
+            ("/api", "/api/users", "/api/users"),
+            ("/api/*", "/api/users/", "/users/"),
+            ("/api/*", "/api", "/"),
+            ("/api/*", "/api/", "/"),
+            ("/*", "/users", "/users"),
+        ] {
+            let record = PathRecord {
+                path: own.to_owned(),
+                function: "f".to_owned(),
+            };
+            assert_eq!(record.event_path(requested), seen, "{own} {requested}");
+            assert_eq!(other_form(&other_form(own)), own);
+        }
+    }
 }

@@ -1,4 +1,4 @@
-//! Downloads: `GET` and `HEAD` of a file, with a signed URL or, if the rules allow it, without one.
+//! Downloads: `GET` and `HEAD` of a file, with a signed URL, a view token or, if the rules allow it, without one.
 //!
 //! The response starts only after the first piece has been read and verified against its hash, so that corruption and
 //! unavailable nodes get their own status codes. A client that stops reading is dropped after a timeout.
@@ -13,6 +13,8 @@ use futures::StreamExt;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
+use yunbase_base::call::Caller;
+use yunbase_rules::Action;
 
 use super::conditions::{Validators, Verdict};
 use super::range::{self, Wanted};
@@ -27,6 +29,9 @@ use crate::record::FileRecord;
 const PIECES_AHEAD: usize = 2;
 /// Asks for a file to be saved rather than shown; its value is the name to save it under.
 const DOWNLOAD: &str = "download";
+/// Carries a view token.
+const VIEWER: &str = "viewer";
+
 /// What a browser may do with a file: show it, in an origin of its own, without scripts.
 const SANDBOX: &str = "sandbox";
 
@@ -38,13 +43,14 @@ pub(super) async fn serve(
 ) -> StorageResult<Response<Body>> {
     let permit = permit(&state.downloads, "downloads")?;
     let query = Query::of(parts.uri.query().unwrap_or_default());
-    let path = authorized(state, place, &query).await?;
-    let record = state
-        .door
-        .files
-        .stat(&place.scope, &path)
-        .await?
-        .ok_or_else(|| StorageError::NotFound(path.to_string()))?;
+    let record = match &query.viewer {
+        Some(token) => viewed(state, place, token).await?,
+        None => {
+            let path = authorized(state, place, &query).await?;
+            let record = state.door.files.stat(&place.scope, &path).await?;
+            record.ok_or_else(|| StorageError::NotFound(path.to_string()))?
+        }
+    };
     let request_id = &place.scope.request_id;
     respond(state, parts, request_id, &query, &record, permit).await
 }
@@ -110,6 +116,7 @@ struct Query {
     signature: Option<String>,
     until: Option<String>,
     download: Option<String>,
+    viewer: Option<String>,
 }
 
 impl Query {
@@ -120,6 +127,7 @@ impl Query {
                 address::SIGNATURE => &mut read.signature,
                 address::UNTIL => &mut read.until,
                 DOWNLOAD => &mut read.download,
+                VIEWER => &mut read.viewer,
                 _ => continue,
             };
             if place.is_none() {
@@ -128,6 +136,23 @@ impl Query {
         }
         read
     }
+}
+
+/// The file, if the rules let the user of a view token read it.
+async fn viewed(state: &TransferState, place: &Place, token: &str) -> StorageResult<FileRecord> {
+    let (scope, files) = (&place.scope, &state.door);
+    let viewer = files.links.open_viewer(token);
+    let viewer = viewer.filter(|viewer| viewer.env == scope.env && viewer.until_s >= state.now_s());
+    let user = match viewer {
+        Some(viewer) if files.access.is_signed_in(scope, &viewer.user).await? => viewer.user,
+        _ => {
+            let why = "the view token is invalid or expired, or its user has signed out; request a new one";
+            return Err(StorageError::Denied(why.to_owned()));
+        }
+    };
+    let path = FilePath::parse(place.readings.first().map_or("", String::as_str))?;
+    let caller = Caller::User(user.into());
+    files.allowed(scope, &caller, Action::Read, &path).await
 }
 
 /// The path that may be read.

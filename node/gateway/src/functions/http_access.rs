@@ -59,20 +59,15 @@ pub(crate) async fn serve(
         request_id: request_id.to_owned(),
     };
     let path = format!("/{path}");
-    let function = door
-        .paths
-        .function_of(&scope, &path)
-        .await?
-        .ok_or_else(|| {
-            let message =
-                "no function is mapped to this path; set a path when deploying the function";
-            Failure::new(ErrorCode::PathNotFound, message, Retry::Never)
-        })?;
+    let route = door.paths.route(&scope, &path).await?.ok_or_else(|| {
+        let message = "no function is mapped to this path; set a path when deploying the function";
+        Failure::new(ErrorCode::PathNotFound, message, Retry::Never)
+    })?;
     let call = FunctionCall {
         env: env.to_owned(),
-        function,
+        function: route.function.clone(),
         qualifier: None,
-        event: event(parts, &path, body, env, request_id)?
+        event: event(parts, &route.event_path(&path), body, env, request_id)?
             .to_string()
             .into(),
         source: Source::Http,

@@ -8,8 +8,10 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 use yunbase_auth::operators::gate::Gate;
-use yunbase_base::call::Failure;
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
+use yunbase_files::links::Viewer;
 use yunbase_files::{StorageError, StorageResult};
 
 use super::{Copying, FILES_MAX, FileCalls, authority, outage};
@@ -23,6 +25,10 @@ const LINK: &str = "storage.batchGetDownloadUrl";
 const DELETE: &str = "storage.batchDeleteFile";
 const COPY: &str = "storage.batchCopyFile";
 const AUTHORITY: &str = "storage.getFileAuthority";
+const VIEW_TOKEN: &str = "storage.getViewToken";
+
+/// How long a view token is valid, in seconds: as long as an access token.
+const VIEW_TOKEN_LIFE_S: i64 = 7200;
 
 /// The code of a file with which all went well.
 const SUCCESS: &str = "SUCCESS";
@@ -42,7 +48,7 @@ pub(crate) async fn dispatch(
     context: &CallContext<'_>,
 ) -> Result<Answer, Failure> {
     let action = match name {
-        LINK | AUTHORITY => Action::DataRead,
+        LINK | AUTHORITY | VIEW_TOKEN => Action::DataRead,
         UPLOAD | DELETE | COPY => Action::DataWrite,
         _ => return Err(actions::unknown(name)),
     };
@@ -60,9 +66,34 @@ pub(crate) async fn dispatch(
         LINK => links(&calls, params).await?,
         DELETE => deletions(&calls, params).await?,
         COPY => copies(&calls, params).await?,
+        VIEW_TOKEN => view_token(&calls).await?,
         _ => authority::answer(&calls, params).await?,
     };
     Ok(Answer::of(data.to_string()))
+}
+
+/// What an app needs to turn file ids into URLs by itself.
+async fn view_token(calls: &FileCalls<'_>) -> Result<Value, Failure> {
+    let Caller::User(user) = calls.caller else {
+        let message = "view tokens are for end users; with a key, use getTempFileURL";
+        return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
+    };
+    let env = &calls.scope.env;
+    let viewer = Viewer {
+        env: env.clone(),
+        user: (**user).clone(),
+        until_s: calls.now_s + VIEW_TOKEN_LIFE_S,
+    };
+    let token = match calls.door.access.is_public(&calls.scope).await? {
+        true => String::new(),
+        false => calls
+            .door
+            .links
+            .issue_viewer(&viewer)
+            .ok_or_else(super::no_files)?,
+    };
+    let aliases = calls.keys.aliases_of(env);
+    Ok(json!({ "env": env, "aliases": aliases, "token": token, "expiresIn": VIEW_TOKEN_LIFE_S }))
 }
 
 async fn upload(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Failure> {

@@ -1,0 +1,160 @@
+//! The gRPC service `Aliases`: other names of an environment.
+
+use bson::doc;
+use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::aliases::{ALIASES, ALIASES_MAX, AliasRecord, Aliases};
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::collections::check_env_name;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::roles::Action;
+use yunbase_base::system_store::Changes;
+use yunbase_client::proto;
+use yunbase_client::proto::aliases_server::{Aliases as AliasesRpc, AliasesServer};
+use yunbase_net::status::status_of;
+
+/// Largest request: none holds more than two names.
+const MESSAGE_BYTES_MAX: usize = 4 << 10;
+
+/// The service.
+pub struct AliasesService {
+    store: ClusterStore,
+    authenticator: Authenticator,
+}
+
+impl AliasesService {
+    /// A service over the cluster's documents.
+    pub fn new(store: ClusterStore, authenticator: Authenticator) -> Self {
+        Self {
+            store,
+            authenticator,
+        }
+    }
+
+    /// The service as tonic mounts it.
+    pub fn into_server(self) -> AliasesServer<Self> {
+        AliasesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
+    }
+
+    async fn authorize<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> Result<Origin, Status> {
+        let method = format!("/yunbase.v1.Aliases/{method}");
+        let authorized = self
+            .authenticator
+            .authorize_in(request, &method, action, env, status_of);
+        Ok(authorized.await?.1)
+    }
+
+    async fn aliases(&self, env: &str) -> Result<Vec<String>, Failure> {
+        let kept = self.store.kept::<AliasRecord>(ALIASES, doc! { "env": env });
+        let records = kept.await?.into_iter().map(|kept| kept.record).collect();
+        Ok(Aliases::new(records).of(env).to_vec())
+    }
+
+    /// Whether the alias is new.
+    async fn add(&self, env: &str, alias: &str) -> Result<bool, Failure> {
+        check_env_name(alias)?;
+        let aliases = self.aliases(env).await?;
+        if alias == env || aliases.iter().any(|known| known == alias) {
+            return Ok(false);
+        }
+        if aliases.len() >= ALIASES_MAX {
+            let message = format!(
+                "environment `{env}` already has {ALIASES_MAX} aliases, which is the limit; remove one first"
+            );
+            return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
+        }
+        let record = AliasRecord {
+            id: format!("{env}/{alias}"),
+            env: env.to_owned(),
+            alias: alias.to_owned(),
+            added_at_ms: now_ms(),
+        };
+        let mut changes = Changes::default();
+        changes.add(ALIASES, &record.id, &record)?;
+        self.store.commit(changes).await
+    }
+
+    /// Whether there was such an alias.
+    async fn remove(&self, env: &str, alias: &str) -> Result<bool, Failure> {
+        let exists = self.aliases(env).await?.iter().any(|known| known == alias);
+        Ok(exists
+            && self
+                .store
+                .remove(ALIASES, &format!("{env}/{alias}"))
+                .await?)
+    }
+
+    /// Audits a change, and makes this node's next request see it.
+    async fn conclude(
+        &self,
+        env: &str,
+        origin: &Origin,
+        act: Act,
+        changed: Result<bool, Failure>,
+    ) -> Result<bool, Status> {
+        if changed != Ok(false) {
+            let code = changed.as_ref().err().map(|failure| &*failure.code);
+            self.authenticator.audit(env, origin, act, code).await;
+            self.authenticator.catch_up().await;
+        }
+        changed.map_err(|failure| status_of(failure, &origin.request_id))
+    }
+}
+
+#[tonic::async_trait]
+impl AliasesRpc for AliasesService {
+    async fn list_aliases(
+        &self,
+        request: Request<proto::ListAliasesRequest>,
+    ) -> Result<Response<proto::ListAliasesResponse>, Status> {
+        let env = &request.get_ref().env;
+        let origin = self
+            .authorize(&request, "ListAliases", Action::SchemaView, env)
+            .await?;
+        let aliases = self.aliases(env).await;
+        let aliases = aliases.map_err(|failure| status_of(failure, &origin.request_id))?;
+        Ok(Response::new(proto::ListAliasesResponse { aliases }))
+    }
+
+    async fn add_alias(
+        &self,
+        request: Request<proto::AddAliasRequest>,
+    ) -> Result<Response<proto::AddAliasResponse>, Status> {
+        let proto::AddAliasRequest { env, alias } = request.get_ref();
+        let origin = self
+            .authorize(&request, "AddAlias", Action::SchemaChange, env)
+            .await?;
+        let (act, added) = (Act::new("alias.add", alias), self.add(env, alias).await);
+        let added = self.conclude(env, &origin, act, added).await?;
+        Ok(Response::new(proto::AddAliasResponse { added }))
+    }
+
+    async fn remove_alias(
+        &self,
+        request: Request<proto::RemoveAliasRequest>,
+    ) -> Result<Response<proto::RemoveAliasResponse>, Status> {
+        let proto::RemoveAliasRequest { env, alias } = request.get_ref();
+        let origin = self
+            .authorize(&request, "RemoveAlias", Action::SchemaChange, env)
+            .await?;
+        let (act, removed) = (
+            Act::new("alias.remove", alias),
+            self.remove(env, alias).await,
+        );
+        if !self.conclude(env, &origin, act, removed).await? {
+            return Err(Status::not_found(format!(
+                "environment `{env}` has no alias `{alias}`"
+            )));
+        }
+        Ok(Response::new(proto::RemoveAliasResponse {}))
+    }
+}

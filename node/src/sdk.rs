@@ -1,0 +1,30 @@
+//! Serves the Mini Program client, which is built from `client/js`, below `/sdk`.
+
+use axum::Router;
+use axum::http::header;
+use axum::routing::get;
+
+const FILES: [(&str, &str); 2] = [
+    (
+        "/sdk/wx-cloud.js",
+        include_str!("../../client/js/dist/wx-cloud.js"),
+    ),
+    (
+        "/sdk/wx-cloud.wxs",
+        include_str!("../../client/js/dist/wx-cloud.wxs"),
+    ),
+];
+
+/// The routes.
+pub(crate) fn router() -> Router {
+    let headers = [
+        (header::CONTENT_TYPE, "text/javascript; charset=utf-8"),
+        (header::CACHE_CONTROL, "no-cache"),
+    ];
+    FILES
+        .into_iter()
+        .fold(Router::new(), |router, (path, text)| {
+            let response = (headers.clone(), text);
+            router.route(path, get(async move || response))
+        })
+}
