@@ -8,6 +8,7 @@ use yunbase_base::functions::limits::{
     CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, TIMEOUT_S,
     TIMEOUT_S_MAX, TRIGGERS_MAX, VARIABLES_BYTES_MAX,
 };
+use yunbase_base::functions::paths::other_form;
 use yunbase_client::proto;
 
 use crate::record::{ChangeTrigger, Missed, Timer, VersionConfig};
@@ -20,15 +21,26 @@ const HOSTS_MAX: usize = 100;
 /// Runs after the first one of a function that a change has called.
 const RETRIES: u32 = 5;
 
-/// Variables that say who asks and where the cluster is: nobody sets them.
-const RESERVED: [&str; 7] = [
-    "TENCENTCLOUD_",
-    "TCB_",
-    "WX_",
-    "SCF_",
-    "_SCF_",
-    "YUNBASE_",
+/// Prefixes of variables that nobody may set: the vendor's, and ours.
+const RESERVED_PREFIXES: [&str; 4] = ["TENCENTCLOUD_", "SCF_", "_SCF_", "YUNBASE_"];
+
+/// Variables that identify the caller. `WX_APPID` is not among them: projects set it to the value that it has anyway.
+const RESERVED_NAMES: [&str; 15] = [
     "LOGINTYPE",
+    "TCB_CONTEXT_CNFG",
+    "TCB_CONTEXT_KEYS",
+    "TCB_CUSTOM_USER_ID",
+    "TCB_ENV",
+    "TCB_ISANONYMOUS_USER",
+    "TCB_SEQID",
+    "TCB_SOURCE",
+    "TCB_SOURCE_IP",
+    "TCB_UUID",
+    "WX_CLIENTIP",
+    "WX_CLIENTIPV6",
+    "WX_CONTEXT_KEYS",
+    "WX_OPENID",
+    "WX_UNIONID",
 ];
 
 pub(crate) fn refused(message: impl Into<String>) -> Failure {
@@ -68,7 +80,8 @@ pub(crate) fn check_variables<'a>(
                 "invalid variable name `{name}` in function `{function}`: use letters, digits and `_`, not beginning with a digit"
             )));
         }
-        if RESERVED.iter().any(|prefix| name.starts_with(prefix)) {
+        let has_prefix = |prefix: &&str| name.starts_with(prefix);
+        if RESERVED_PREFIXES.iter().any(has_prefix) || RESERVED_NAMES.contains(&name.as_str()) {
             return Err(refused(format!(
                 "the variable `{name}` of `{function}` is set by the cluster; choose another name"
             )));
@@ -232,8 +245,14 @@ fn change_of(asked: proto::ChangeTrigger) -> ChangeTrigger {
     }
 }
 
-/// A path as it is kept: with `/` in front and none at the end.
+/// A path as it is kept: with `/` in front and none at the end. It may end in `/*`.
 fn path_of(path: &str) -> Result<String, String> {
+    if let Some(prefix) = path
+        .strip_suffix("/*")
+        .filter(|prefix| !prefix.contains('*'))
+    {
+        return path_of(prefix).map(|prefix| other_form(&prefix));
+    }
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
     let inside = path.trim_matches('/');
     if inside.len() > TEXT_BYTES_MAX
@@ -244,7 +263,7 @@ fn path_of(path: &str) -> Result<String, String> {
                 .any(|part| matches!(part, "" | "." | "..")))
     {
         return Err(format!(
-            "invalid path `{path}`: use letters, digits, `-`, `_`, `.` and `~`, with `/` between segments"
+            "invalid path `{path}`: use letters, digits, `-`, `_`, `.` and `~`, with `/` between segments, and optionally `/*` at the end"
         ));
     }
     Ok(format!("/{inside}"))
@@ -344,5 +363,19 @@ mod tests {
         assert_eq!(paths_above(""), ["/"]);
         assert_eq!(path_of("a/b/"), Ok("/a/b".to_owned()));
         assert_eq!(path_of("/"), Ok("/".to_owned()));
+        assert_eq!(path_of("a/*"), Ok("/a/*".to_owned()));
+        assert_eq!(path_of("//*"), Ok("/*".to_owned()));
+        assert!(path_of("/*/*").is_err() && path_of("/a*").is_err());
+    }
+
+    #[test]
+    fn only_variables_that_the_cluster_sets_are_reserved() {
+        let check = |name: &str| check_variables("f", [(&name.to_owned(), 1)].into_iter());
+        for name in ["WX_APP_SECRET", "WX_APPID", "TCB_REGION_NAME"] {
+            assert_eq!(check(name), Ok(()), "{name}");
+        }
+        for name in ["WX_OPENID", "TCB_ENV", "SCF_ANY", "TENCENTCLOUD_SECRETID"] {
+            assert!(check(name).is_err(), "{name}");
+        }
     }
 }

@@ -11,15 +11,17 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use moka::sync::Cache;
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use yunbase_auth::{Auth, KnownAs};
 use yunbase_base::call::{Caller, EndUser, Failure, LoginType, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
-use yunbase_base::functions::keys::{FunctionKeys, Right};
+use yunbase_base::functions::keys::{FunctionKeys, Grant, Right};
 use yunbase_functions::Invocation;
 
+use crate::permissions::Permissions;
 use crate::registry::{REGION, Runnable};
 
 /// Users whose other ids are remembered, and for how long.
@@ -34,6 +36,7 @@ const KEY_GRACE: Duration = Duration::from_secs(60);
 #[derive(Clone)]
 pub(crate) struct Identities {
     keys: FunctionKeys,
+    permissions: Permissions,
     /// `None` in tests without a login.
     auth: Option<Arc<Auth>>,
     clock: Arc<dyn Clock>,
@@ -41,13 +44,19 @@ pub(crate) struct Identities {
 }
 
 impl Identities {
-    pub(crate) fn new(keys: FunctionKeys, auth: Option<Arc<Auth>>, clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(
+        keys: FunctionKeys,
+        permissions: Permissions,
+        auth: Option<Arc<Auth>>,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
         let known = Cache::builder()
             .max_capacity(KNOWN_MAX)
             .time_to_live(KNOWN_LIFE)
             .build();
         Self {
             keys,
+            permissions,
             auth,
             clock,
             known,
@@ -77,11 +86,16 @@ impl Identities {
             depth: call.depth.saturating_add(1),
             user: user.cloned(),
         };
-        let key = self.keys.issue(&right).ok_or_else(|| {
+        let grant = Grant {
+            right,
+            source: self.first_source(call, user),
+            openapi: self.permissions.of(&runnable.version.digest).await.to_vec(),
+        };
+        let key = self.keys.issue_grant(&grant).ok_or_else(|| {
             let message = "this node has not loaded the cluster configuration yet; retry later";
             Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
         })?;
-        let mut identity = variables(call, user, &known);
+        let mut identity = variables(call, user, &known, &grant.source);
         identity.insert("TENCENTCLOUD_SECRETID", key.id);
         identity.insert("TENCENTCLOUD_SECRETKEY", key.secret);
         Ok(Invocation {
@@ -91,6 +105,15 @@ impl Identities {
             identity,
             deadline,
         })
+    }
+
+    /// What started the chain of calls. A function that another has called finds it in that function's key.
+    fn first_source(&self, call: &FunctionCall, user: Option<&EndUser>) -> String {
+        let grant = match &call.caller {
+            Caller::Administrator { key_id } if call.depth > 0 => self.keys.grant_of(key_id),
+            _ => None,
+        };
+        grant.map_or_else(|| source(call, user).to_owned(), |grant| grant.source)
     }
 
     /// What else a user is known as.
@@ -126,13 +149,17 @@ fn variables(
     call: &FunctionCall,
     user: Option<&EndUser>,
     known: &KnownAs,
+    first_source: &str,
 ) -> BTreeMap<&'static str, String> {
     let address = call.address.map(|address| address.to_string());
     let address = address.unwrap_or_default();
     let mut tcb: Vec<(&str, String)> = vec![
         ("TCB_ENV", call.env.clone()),
         ("TCB_SEQID", call.request_id.clone()),
-        ("TCB_SOURCE", source(call, user).to_owned()),
+        (
+            "TCB_SOURCE",
+            first_source.to_owned() + &",scf".repeat(call.depth.into()),
+        ),
         ("TCB_SOURCE_IP", address.clone()),
     ];
     let client_ip = if address.contains(':') {
@@ -170,68 +197,71 @@ fn variables(
     tcb.into_iter().chain(wechat).chain(others).collect()
 }
 
-/// `SOURCE` of `getWXContext()`.
+/// The first part of `getWXContext().SOURCE`; each nested call appends `,scf`.
 fn source(call: &FunctionCall, user: Option<&EndUser>) -> &'static str {
     let by_wechat = user.is_some_and(|user| user.login_type == LoginType::Wechat);
     match call.source {
-        Source::Call if call.depth > 0 => "scf",
         Source::Call if by_wechat => "wx_client",
         Source::Call if user.is_some() => "web_client",
         Source::Call | Source::Invoke => "server",
         Source::Http => "wx_http",
-        Source::Timer => "timer",
+        Source::Timer => "wx_trigger",
         Source::Change => "database",
     }
 }
 
-/// The event; in calls of WeChat users it says who asks. That stands last, where no client's own member can take its place.
-/// PeerClient cannot say there that they are somebody from WeChat.
+/// The event. For WeChat users, `userInfo` gets their true ids beside what the page sent; other users cannot claim any.
 fn event(call: &FunctionCall, user: Option<&EndUser>, known: &KnownAs) -> Bytes {
     let text = match call.event.trim_ascii() {
         b"" => b"{}",
         text => text,
     };
     let info = user.and_then(|user| match user.login_type {
-        LoginType::Wechat => {
-            let appid = known.appid.as_deref().unwrap_or_default();
-            Some(json!({ "appId": appid, "openId": user.openid }))
-        }
+        LoginType::Wechat => with_identity(text, user, known),
         // An event that one function sends to another is passed unchanged.
         _ if call.depth > 0 => None,
-        _ => without_claim(text),
+        _ => without_claim(text).map(|info| info.to_string().into_bytes()),
     });
-    let (Some(info), Some(members)) = (info, text.strip_suffix(b"}")) else {
-        return Bytes::copy_from_slice(text);
-    };
-    let Some(inside) = members.strip_prefix(b"{") else {
-        return Bytes::copy_from_slice(text);
-    };
-    let comma = if inside.trim_ascii().is_empty() {
-        ""
-    } else {
-        ","
-    };
-    let last = format!("{comma}\"userInfo\":{info}}}");
-    [members, last.as_bytes()].concat().into()
+    let changed = info.and_then(|info| appended(text, &[b"\"userInfo\":", &info[..]].concat()));
+    changed.unwrap_or_else(|| text.to_vec()).into()
+}
+
+/// The JSON text `object` with `members` at its end, where they override any of the same name. `None` if it is no object.
+fn appended(object: &[u8], members: &[u8]) -> Option<Vec<u8>> {
+    let inside = object.strip_prefix(b"{")?.strip_suffix(b"}")?;
+    let is_empty = inside.trim_ascii().is_empty();
+    let comma: &[u8] = if is_empty { b"" } else { b"," };
+    Some([b"{", inside, comma, members, b"}"].concat())
+}
+
+/// The `userInfo` that an event has. An error also means that it has two, of which functions would see the last.
+fn user_info(event: &[u8]) -> serde_json::Result<Option<&str>> {
+    #[derive(Deserialize)]
+    struct Event<'a> {
+        #[serde(rename = "userInfo", borrow)]
+        user_info: Option<&'a RawValue>,
+    }
+    let event: Event<'_> = serde_json::from_slice(event)?;
+    Ok(event.user_info.map(RawValue::get))
+}
+
+/// The event's `userInfo` with the user's ids; `None` if the page sent something that cannot have members.
+fn with_identity(event: &[u8], user: &EndUser, known: &KnownAs) -> Option<Vec<u8>> {
+    let sent = user_info(event).ok().flatten().unwrap_or("{}");
+    let appid = json!(known.appid.as_deref().unwrap_or_default());
+    let ids = format!(r#""appId":{appid},"openId":{}"#, json!(user.openid));
+    appended(sent.as_bytes(), ids.as_bytes())
 }
 
 /// What is left of an event's `userInfo` without the identity that it claims; `None`: it claims none.
 fn without_claim(event: &[u8]) -> Option<Value> {
-    #[derive(Deserialize)]
-    struct Event {
-        #[serde(rename = "userInfo")]
-        user_info: Option<Value>,
-    }
-    match serde_json::from_slice(event) {
-        Ok(Event {
-            user_info: Some(Value::Object(mut info)),
-        }) => {
+    match user_info(event).and_then(|sent| serde_json::from_str(sent.unwrap_or("null"))) {
+        Ok(Value::Object(mut info)) => {
             let claims = [info.remove("appId"), info.remove("openId")];
             let claims_one = claims.iter().any(Option::is_some);
             claims_one.then_some(Value::Object(info))
         }
         Ok(_) => None,
-        // There may be two of them, of which functions see the last.
         Err(_) => Some(json!({})),
     }
 }
@@ -307,7 +337,7 @@ mod tests {
             unionid: Some("un1".into()),
             custom_id: None,
         };
-        let told = variables(&call, Some(&user), &known);
+        let told = variables(&call, Some(&user), &known, "wx_client");
         for (name, value) in [
             ("WX_OPENID", "o1"),
             ("WX_APPID", "wx1"),
@@ -322,7 +352,7 @@ mod tests {
         ] {
             assert_eq!(told.get(name).map(String::as_str), Some(value), "{name}");
         }
-        let nobody = variables(&call, None, &KnownAs::default());
+        let nobody = variables(&call, None, &KnownAs::default(), "server");
         assert!(!nobody.contains_key("WX_OPENID") && !nobody.contains_key("TCB_UUID"));
         let names = nobody.get("WX_CONTEXT_KEYS").map(String::as_str);
         assert_eq!(names, Some("WX_CLIENTIP"));
@@ -344,6 +374,17 @@ mod tests {
         );
         assert_eq!(of(" { } ", Some(&wechat)), json!({ "userInfo": info }));
         assert_eq!(of("", Some(&wechat)), json!({ "userInfo": info }));
+        assert_eq!(
+            of(
+                r#"{"userInfo": {"nickName":"Ann","openId":"x"} }"#,
+                Some(&wechat)
+            ),
+            json!({ "userInfo": { "nickName": "Ann", "appId": "", "openId": "o1" } })
+        );
+        assert_eq!(
+            of(r#"{"userInfo":"Ann"}"#, Some(&wechat)),
+            json!({ "userInfo": "Ann" })
+        );
         assert_eq!(of("", None), json!({}));
         assert_eq!(of("[1]", Some(&wechat)), json!([1]));
         assert_eq!(of(r#"{"a":1}"#, Some(&web)), json!({ "a": 1 }));

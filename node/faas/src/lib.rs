@@ -22,6 +22,7 @@ mod logs;
 mod metrics;
 mod packages;
 mod peer_client;
+mod permissions;
 pub mod record;
 mod registry;
 mod runs;

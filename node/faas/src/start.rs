@@ -34,6 +34,7 @@ use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
 use crate::peer_client::PeerClient;
+use crate::permissions::Permissions;
 use crate::registry::Registry;
 use crate::runs::Runs;
 use crate::secrets::Secrets;
@@ -109,6 +110,7 @@ impl NodeFunctions {
             Arc::new(move |env: &str| lead.has_replica_of(env))
         };
         let registry = Registry::new(store.clone(), secrets.clone(), has_replica);
+        let permissions = Permissions::new(options.packages());
         let packages = Packages::open(files, options.packages()).with_context(|| {
             format!(
                 "failed to open the packages in {}",
@@ -125,7 +127,12 @@ impl NodeFunctions {
             registry: registry.clone(),
             packages: packages.clone(),
             engine: engine.clone(),
-            identities: Identities::new(keys.clone(), Some(auth), Arc::new(Latest(steps.clone()))),
+            identities: Identities::new(
+                keys.clone(),
+                permissions,
+                Some(auth),
+                Arc::new(Latest(steps.clone())),
+            ),
             runs: Runs::new(store.clone(), clock.clone(), node),
             log: log.clone(),
             metrics: CallMetrics::default(),

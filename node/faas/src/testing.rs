@@ -30,6 +30,7 @@ use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
 use crate::peer_client::PeerClient;
+use crate::permissions::Permissions;
 use crate::registry::Registry;
 use crate::runs::Runs;
 use crate::secrets::Secrets;
@@ -74,6 +75,7 @@ impl Kit {
             limits: RunnerLimits::default(),
             allowed_networks: Vec::new(),
         };
+        let permissions = Permissions::new(options.packages());
         let packages = Packages::open(stage.door.files.clone(), options.packages()).unwrap();
         let engine = Engine::new(options, SharedMap::default(), Arc::new(Nobody));
         engine.stop(Instant::now()).await;
@@ -90,7 +92,7 @@ impl Kit {
             registry: registry.clone(),
             packages: packages.clone(),
             engine: engine.clone(),
-            identities: Identities::new(keys, None, documents.clone()),
+            identities: Identities::new(keys, permissions, None, documents.clone()),
             runs: Runs::new(store.clone(), documents.clone(), 1),
             log: CallLog::new(store.clone(), documents.clone(), 1),
             metrics: CallMetrics::default(),

@@ -11,7 +11,7 @@ const { folderWith } = require('./runtime-folders');
 const { cli, collection, dev, eventually, newFunction, refusal, rows } = harness;
 const OLD_SDKS = ['0.8', '1', '2.0', '2.2'];
 const SDK = "const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });";
-const names = Object.fromEntries(['unawaited', 'busy', 'files', 'who', ...OLD_SDKS].map((key) => [key, newFunction()]));
+const names = Object.fromEntries(['unawaited', 'busy', 'files', 'rooted', 'who', ...OLD_SDKS].map((key) => [key, newFunction()]));
 const call = (key, data, user) => harness.call(names[key], data, { node: dev.http[0], token: user?.token });
 const users = [];
 
@@ -70,6 +70,7 @@ test.before(async () => {
     [names.unawaited]: { preamble: SDK, main: unawaited },
     [names.busy]: { main: busy, config: { timeout: 2 } },
     [names.files]: { main: files, files: { 'data.txt': 'packaged' }, config: { memorySize: 128 } },
+    [names.rooted]: { main: async () => require('helper'), files: { 'helper.js': 'module.exports = 42;' } },
     [names.who]: { main: async () => process.env.WX_OPENID },
     ...Object.fromEntries(OLD_SDKS.map((version) => [names[version], {
       // With this list, a request that is not led to the cluster fails instead of leaving the machine.
@@ -77,6 +78,10 @@ test.before(async () => {
     }])),
   }));
   users.push(await newWechatUser(), await newWechatUser());
+});
+
+test("require finds a module by its path from the function's folder", async () => {
+  assert.equal(await call(names.rooted), 42);
 });
 
 test('work that is not awaited completes for its own user, and is logged with its own call', async () => {

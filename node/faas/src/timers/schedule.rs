@@ -1,7 +1,7 @@
 //! Timer schedules: seven fields, evaluated in a time zone.
 //!
 //! The fields are second, minute, hour, day of the month, month, day of the week (0 and 7 are Sunday) and year. If both
-//! day fields are set, a match of either is sufficient. Only the time zones bundled with this build are used, so all
+//! day fields are set, a match of either is sufficient. `LW` as the day is the month's last weekday. Only the time zones bundled with this build are used, so all
 //! nodes compute the same times.
 //!
 //! When local time shifts forward or back, a timer with specific hours runs as often as on any other day: a skipped time
@@ -11,7 +11,7 @@
 
 use std::sync::LazyLock;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, Datelike as _, NaiveDate, Utc};
 use croner::Cron;
 use croner::parser::{CronParser, Seconds, Year};
 use jiff::Timestamp;
@@ -32,6 +32,8 @@ static PARSER: LazyLock<CronParser> = LazyLock::new(|| {
 /// A timer's times, in order.
 pub(super) struct Schedule {
     cron: Cron,
+    /// Whether the day is `LW`, which `cron` cannot express: it then matches every day.
+    last_weekday: bool,
     zone: TimeZone,
 }
 
@@ -48,9 +50,20 @@ impl Schedule {
             "" => DEFAULT_ZONE,
             zone => zone,
         };
+        let mut fields: Vec<&str> = cron.split_ascii_whitespace().collect();
+        let last_weekday = fields[3].eq_ignore_ascii_case("LW");
+        if last_weekday {
+            if !matches!(fields[5], "*" | "?") {
+                return Err(format!(
+                    "invalid cron expression `{cron}`: with `LW`, the day of the week must be `?` or `*`"
+                ));
+            }
+            fields[3] = "*";
+        }
         Ok(Self {
+            last_weekday,
             cron: PARSER
-                .parse(cron)
+                .parse(&fields.join(" "))
                 .map_err(|error| format!("invalid cron expression `{cron}`: {error}"))?,
             zone: ZONES.get(name).map_err(|_| {
                 let name: String = name.chars().take(64).collect();
@@ -70,13 +83,27 @@ impl Schedule {
         Some(next.as_millisecond())
     }
 
+    /// The next local time that matches all fields.
+    fn next_on_clock(&self, from: DateTime<Utc>, inclusive: bool) -> Option<DateTime<Utc>> {
+        let mut found = self.cron.find_next_occurrence(&from, inclusive).ok()?;
+        while self.last_weekday && !is_last_weekday(found.date_naive()) {
+            let next_day = found
+                .date_naive()
+                .succ_opt()?
+                .and_hms_opt(0, 0, 0)?
+                .and_utc();
+            found = self.cron.find_next_occurrence(&next_day, true).ok()?;
+        }
+        Some(found)
+    }
+
     /// The next due time of a timer for every hour: local time determines only which seconds of an hour are due.
     fn next_by_time(&self, after: Timestamp) -> Option<Timestamp> {
         let (mut after, mut inclusive) = (after, false);
         loop {
             let offset = self.zone.to_offset(after);
             let found = on_clock(offset, after)
-                .and_then(|from| self.cron.find_next_occurrence(&from, inclusive).ok())
+                .and_then(|from| self.next_on_clock(from, inclusive))
                 .and_then(|found| instant(offset, found));
             let change = self.zone.following(after).next();
             match (found, change) {
@@ -92,7 +119,7 @@ impl Schedule {
     fn next_by_clock(&self, after: Timestamp) -> Option<Timestamp> {
         let mut clock = on_clock(self.zone.to_offset(after), after)?;
         loop {
-            clock = self.cron.find_next_occurrence(&clock, false).ok()?;
+            clock = self.next_on_clock(clock, false)?;
             let wall = Offset::UTC.to_datetime(instant(Offset::UTC, clock)?);
             let found = match self.zone.to_ambiguous_timestamp(wall).offset() {
                 AmbiguousOffset::Unambiguous { offset } => instant(offset, clock)?,
@@ -109,6 +136,15 @@ impl Schedule {
             }
         }
     }
+}
+
+/// Whether `day` is the last of its month from Monday to Friday.
+fn is_last_weekday(day: NaiveDate) -> bool {
+    let rest_of_month = day
+        .iter_days()
+        .take_while(|later| later.month() == day.month());
+    let weekdays = rest_of_month.filter(|later| later.weekday().number_from_monday() <= 5);
+    weekdays.last() == Some(day)
 }
 
 /// What clocks with `offset` show at `instant`, as if it were UTC.
@@ -275,5 +311,19 @@ mod tests {
                 .collect();
             let _ = Schedule::parse(&fields.join(" "), "UTC");
         }
+    }
+
+    #[test]
+    fn lw_is_the_last_weekday_of_the_month() {
+        // In 2026, January and February end on a Saturday, and March on a Tuesday.
+        assert_eq!(
+            due("0 0 12 LW * ? *", "", "2026-01-01T00:00:00Z", 3),
+            [
+                "2026-01-30T04:00:00Z",
+                "2026-02-27T04:00:00Z",
+                "2026-03-31T04:00:00Z"
+            ]
+        );
+        assert!(Schedule::parse("0 0 12 LW * MON *", "").is_err());
     }
 }

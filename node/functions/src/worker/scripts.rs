@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-const FILES: [(&str, &str); 13] = [
+const FILES: [(&str, &str); 14] = [
     ("advice.js", include_str!("js/advice.js")),
     ("calls.js", include_str!("js/calls.js")),
     ("children.js", include_str!("js/children.js")),
@@ -14,6 +14,7 @@ const FILES: [(&str, &str); 13] = [
     ("network.js", include_str!("js/network.js")),
     ("packages.js", include_str!("js/packages.js")),
     ("printing.js", include_str!("js/printing.js")),
+    ("root.js", include_str!("js/root.js")),
     ("shared.js", include_str!("js/shared.js")),
     ("thread.js", include_str!("js/thread.js")),
     ("worker.js", include_str!("js/worker.js")),

@@ -7,6 +7,7 @@ const { createRequire } = require('node:module');
 const path = require('node:path');
 const { pathToFileURL } = require('node:url');
 const { advise } = require('./advice');
+const { searchLast } = require('./root');
 
 /** The errors with which `require` refuses ES modules. */
 const IS_ES_MODULE = new Set(['ERR_REQUIRE_ESM', 'ERR_REQUIRE_ASYNC_MODULE', 'ERR_REQUIRE_CYCLE_MODULE']);
@@ -54,6 +55,7 @@ function explain(error, folder) {
 /** Loads the function `{folder, module, member}`; gives `{module, member}`, or throws an error with a message for people. */
 async function load({ folder, module: name, member }) {
   const file = locate(folder, name);
+  searchLast(folder);
   let loaded;
   try {
     try {
