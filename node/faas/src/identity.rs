@@ -203,6 +203,8 @@ fn source(call: &FunctionCall, user: Option<&EndUser>) -> &'static str {
     match call.source {
         Source::Call if by_wechat => "wx_client",
         Source::Call if user.is_some() => "web_client",
+        // The node itself calls a function only to deliver a payment notice.
+        Source::Call if call.caller == Caller::System => "wx_paycallback",
         Source::Call | Source::Invoke => "server",
         Source::Http => "wx_http",
         Source::Timer => "wx_trigger",

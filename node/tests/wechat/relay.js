@@ -11,6 +11,7 @@ cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
 /** @param {{outTradeNo: string}} event */
 async function receive(event) {
   const db = cloud.database();
+  if (cloud.getWXContext().SOURCE !== 'wx_paycallback') return { errcode: 1, errmsg: 'not a notice' };
   const { total } = await db.collection('refusals').where({ outTradeNo: event.outTradeNo }).count();
   await db.collection('notices').add({ data: { event, accepted: total === 0 } });
   return total === 0 ? { errcode: 0 } : { errcode: 1, errmsg: 'not now' };

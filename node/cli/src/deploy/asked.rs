@@ -51,10 +51,12 @@ const GIT_HOSTS: [&str; 4] = [
 ];
 
 /// All that npm gets of one function.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(super) struct Asked {
     /// By path in the function.
     files: BTreeMap<String, Vec<u8>>,
+    /// The lock files that name registries, with those addresses still in them.
+    addressed: BTreeMap<String, Vec<u8>>,
     /// Folders of packages that lie in the function itself.
     pub(super) own_packages: Vec<String>,
     /// What its `.npmrc` sets and npm does not get.
@@ -74,6 +76,13 @@ enum Source<'s> {
 }
 
 impl Asked {
+    /// The same request with the registries that its lock file names; `None` if it names none.
+    pub(super) fn with_own_registries(&self) -> Option<Self> {
+        let mut asked = (!self.addressed.is_empty()).then(|| self.clone())?;
+        asked.files.append(&mut asked.addressed);
+        Some(asked)
+    }
+
     /// Reads and checks it for the function in `folder`, which already has the dependencies `included`.
     pub(super) fn of(folder: &Path, included: &[String]) -> Result<Self, CliError> {
         let root = folder.canonicalize().map_err(|error| {
@@ -83,11 +92,15 @@ impl Asked {
         for name in LOCK_FILES {
             if let Some(mut lock) = parsed(&root, name)? {
                 check_lock(name, &lock)?;
-                forget_registries(&mut lock);
                 accept_locked(&mut lock);
                 forget_identity(&mut lock);
                 if let Some(own) = lock.pointer_mut("/packages/") {
                     forget_identity(own);
+                }
+                let addressed = lock.clone();
+                forget_registries(&mut lock);
+                if lock != addressed {
+                    asked.addressed.insert(name.to_owned(), text(&addressed));
                 }
                 asked.is_locked = true;
                 asked.files.insert(name.to_owned(), text(&lock));

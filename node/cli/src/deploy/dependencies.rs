@@ -73,7 +73,15 @@ pub(super) async fn complete(
         let (copy, aside) = (tempfile::tempdir(), tempfile::tempdir());
         let (copy, aside) = (copy.map_err(failed)?, aside.map_err(failed)?);
         let installed = aside.path().join(MODULES);
-        provide(name, &asked, &installed, cache, npm).await?;
+        if let Err(error) = provide(name, &asked, &installed, cache, npm).await {
+            // A private registry may be named nowhere else.
+            let Some(asked) = asked.with_own_registries() else {
+                return Err(error);
+            };
+            eprintln!("note: {name}: trying the registries that its lock file names");
+            let provided = provide(name, &asked, &installed, cache, npm).await;
+            provided.map_err(|_| error)?;
+        }
         copy_folder(folder, copy.path(), Some((&ignored, ""))).map_err(failed)?;
         add(&installed, &copy.path().join(MODULES), &lacking).map_err(failed)?;
         Ok::<_, CliError>(Source::Copy(copy))
@@ -228,6 +236,20 @@ mod tests {
             .status();
         assert!(status.unwrap().success());
         path
+    }
+
+    #[tokio::test]
+    async fn the_registry_of_a_lock_file_is_the_second_choice() {
+        let folder = tempfile::tempdir().unwrap();
+        let manifest = json!({"dependencies": {"a": "1"}});
+        let function = function(&folder.path().join("f"), &manifest);
+        let package = json!({"version": "1.0.0", "resolved": "https://private.example/a/-/a-1.0.0.tgz", "integrity": "sha512-AA=="});
+        let lock = json!({"packages": {"node_modules/a": package}}).to_string();
+        fs::write(function.folder.join("package-lock.json"), lock).unwrap();
+        let script = "grep -q private.example package-lock.json && mkdir -p node_modules/a";
+        let (cache, npm) = (folder.path().join("cache"), npm(folder.path(), script));
+        let source = complete(&function, &cache, &npm).await.unwrap();
+        assert!(source.path().join("node_modules/a").is_dir());
     }
 
     #[tokio::test]

@@ -191,6 +191,17 @@ fn only(mut databases: Vec<String>, path: &Path) -> Result<String, CliError> {
     }
 }
 
+/// The file of documents that a metadata file describes, if the dump lacks it, as it does for a view.
+fn missing_documents(metadata: &Path) -> Option<PathBuf> {
+    let name = metadata.file_name()?.to_str()?;
+    let stem = name
+        .trim_end_matches(".gz")
+        .strip_suffix(".metadata.json")?;
+    let [plain, gzipped] =
+        ["bson", "bson.gz"].map(|ending| metadata.with_file_name(format!("{stem}.{ending}")));
+    (!plain.exists() && !gzipped.exists()).then_some(plain)
+}
+
 fn files(
     folder: &Path,
     selection: &Selection<'_>,
@@ -198,12 +209,14 @@ fn files(
 ) -> io::Result<Vec<Part>> {
     let mut paths = Vec::new();
     for entry in std::fs::read_dir(folder)? {
-        paths.push(entry?.path());
+        let path = entry?.path();
+        paths.extend(missing_documents(&path));
+        paths.extend(path.is_file().then_some(path));
     }
     paths.sort();
     let mut parts = Vec::new();
     for path in paths {
-        let Some(stem) = stem(&path).filter(|stem| *stem != "oplog" && path.is_file()) else {
+        let Some(stem) = stem(&path).filter(|stem| *stem != "oplog") else {
             continue;
         };
         let metadata = Metadata::beside(&path)?;
@@ -212,6 +225,12 @@ fn files(
             .clone()
             .unwrap_or_else(|| percent_decode_str(stem).decode_utf8_lossy().into_owned());
         if !is_wanted(&name, metadata.kind.as_deref(), selection, left_out) {
+            continue;
+        }
+        if !path.exists() {
+            left_out.push(format!(
+                "{name}: the dump has its metadata but no file of documents"
+            ));
             continue;
         }
         parts.push(Part {

@@ -34,7 +34,6 @@ fn the_one_database_is_found_and_its_collections_in_order() {
     write(&dump.join("shop/b.bson"), &[doc! {"_id": 1}]);
     write(&dump.join("shop/a%2Fx.bson.gz"), &[]);
     write(&dump.join("shop/system.views.bson"), &[]);
-    write(&dump.join("shop/v.bson"), &[]);
     fs::write(dump.join("shop/v.metadata.json"), r#"{"type":"view"}"#).unwrap();
     write(&dump.join("shop/short%24123.bson"), &[]);
     let metadata = r#"{"collectionName":"a very long name"}"#;
