@@ -6,10 +6,8 @@ pub mod serve;
 use clap::{Args as _, Command};
 use yunbase_bench as bench;
 use yunbase_cli::exit::Exit;
-use yunbase_cli::{
-    cluster, db, deploy, dev, dispatch, env, functions, init, key, operators, rules, site, status,
-    storage, users,
-};
+use yunbase_cli::{cluster, db, dispatch, env, key, operators, rules, status, storage, users};
+use yunbase_project::{deploy, dev, functions, init, site};
 
 fn command() -> Command {
     Command::new("yunbase")
@@ -65,7 +63,9 @@ pub fn run() -> Exit {
         },
         Some(("bench", matches)) => bench::run_command(matches),
         Some(("migrate", matches)) => yunbase_migrate::run_command(matches),
-        Some((name, matches)) => dispatch::run(name, matches),
+        Some((name, matches)) => {
+            yunbase_project::run(name, matches).unwrap_or_else(|| dispatch::run(name, matches))
+        }
         None => Exit::Usage,
     }
 }

@@ -27,6 +27,7 @@ pub mod cli {
     pub use crate::command::{config, run, serve};
     pub use yunbase_bench as bench;
     pub use yunbase_cli::*;
+    pub use yunbase_project::{deploy, dev, functions};
 }
 
 pub mod cluster {

@@ -4,24 +4,16 @@ use clap::ArgMatches;
 use futures::future::LocalBoxFuture;
 
 use crate::exit::Exit;
-use crate::{
-    cluster, db, deploy, dev, env, functions, init, key, operators, rules, site, status, storage,
-    users,
-};
+use crate::{cluster, db, env, key, operators, rules, status, storage, users};
 
 /// Runs the client command `name`.
 pub fn run(name: &str, matches: &ArgMatches) -> Exit {
     match name {
-        "dev" => parsed(matches, dev::DevCommand::run),
         "db" => parsed(matches, db::DbCommand::run),
-        "fn" => parsed(matches, functions::FunctionCommand::run),
-        "deploy" => parsed(matches, deploy::DeployCommand::run),
         "storage" => parsed(matches, storage::StorageCommand::run),
         "user" => parsed(matches, users::UserCommand::run),
         "auth" => parsed(matches, users::AuthCommand::run),
         "rules" => parsed(matches, rules::RulesCommand::run),
-        "init" => parsed(matches, init::InitCommand::run),
-        "site" => parsed(matches, site::SiteCommand::run),
         "status" => parsed(matches, status::StatusCommand::run),
         "cluster" => parsed(matches, cluster::ClusterCommand::run),
         "env" => parsed(matches, env::EnvCommand::run),

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::failure::CliError;
 
 /// A document from text; `name` is what messages call it.
-pub(super) fn parse_document(name: &str, text: &str) -> Result<Document, CliError> {
+pub fn parse_document(name: &str, text: &str) -> Result<Document, CliError> {
     to_document(text.as_bytes()).map_err(|reason| CliError::usage(format!("{name} {reason}")))
 }
 
@@ -41,7 +41,7 @@ fn from_json(value: Value) -> Result<Document, String> {
 }
 
 /// Relaxed Extended JSON, in one line.
-pub(super) fn to_json(document: Document) -> Value {
+pub fn to_json(document: Document) -> Value {
     Bson::Document(document).into_relaxed_extjson()
 }
 

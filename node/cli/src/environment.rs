@@ -47,7 +47,7 @@ impl EnvironmentArgs {
     }
 
     /// The folder of the development cluster, if the target is one that exists.
-    pub(super) fn dev_folder(&self) -> Option<PathBuf> {
+    pub fn dev_folder(&self) -> Option<PathBuf> {
         self.target
             .folder()
             .filter(|folder| folder.join("dev.json").is_file())

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use crate::failure::CliError;
 
 /// The value at `path`; `None` when there is no such file. `what` names it in errors: "a checkpoint".
-pub(super) fn load<T: DeserializeOwned>(path: &Path, what: &str) -> Result<Option<T>, CliError> {
+pub fn load<T: DeserializeOwned>(path: &Path, what: &str) -> Result<Option<T>, CliError> {
     let text = match fs::read(path) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -24,7 +24,7 @@ pub(super) fn load<T: DeserializeOwned>(path: &Path, what: &str) -> Result<Optio
 }
 
 /// Replaces what is at `path`: a crash leaves the old value or the new one.
-pub(super) fn save<T: Serialize>(path: &Path, value: &T) -> Result<(), CliError> {
+pub fn save<T: Serialize>(path: &Path, value: &T) -> Result<(), CliError> {
     let failed =
         |error: io::Error| CliError::failed(format!("cannot write {}: {error}", path.display()));
     let partial = path.with_added_extension("partial");

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// A length of time with a unit, such as `90s`, `30m`, `2h`, `7d`.
-pub(super) fn parse_length(text: &str) -> Result<Duration, String> {
+pub fn parse_length(text: &str) -> Result<Duration, String> {
     let wrong = || "expected a duration such as 90s, 30m, 2h, 7d".to_owned();
     let units = [("s", 1), ("m", 60), ("h", 3600), ("d", 24 * 3600)];
     let (count, seconds) = units
@@ -18,7 +18,7 @@ pub(super) fn parse_length(text: &str) -> Result<Duration, String> {
 }
 
 /// A moment given in milliseconds since 1970, in UTC.
-pub(super) fn shown(ms: i64) -> String {
+pub fn shown(ms: i64) -> String {
     let time = bson::DateTime::from_millis(ms);
     time.try_to_rfc3339_string()
         .unwrap_or_else(|_| ms.to_string())

@@ -177,7 +177,7 @@ impl RulesCommand {
 }
 
 /// The access document of a collection, spelt out where none was set.
-pub(crate) async fn access_of(client: &Client, collection: &str) -> Result<Document, CliError> {
+pub async fn access_of(client: &Client, collection: &str) -> Result<Document, CliError> {
     let asked = client.collection::<Document>(collection).access().await;
     let access = match asked {
         // Files come to be with the first of them, and have rules before.
@@ -267,7 +267,8 @@ impl SetArgs {
     }
 }
 
-pub(crate) fn parse_rules(access: &Document) -> Result<Rules, CliError> {
+/// Parses an access document, with a usage error if it is invalid.
+pub fn parse_rules(access: &Document) -> Result<Rules, CliError> {
     Rules::parse(&raw("the rules", access)?).map_err(|error| CliError::usage(error.to_string()))
 }
 

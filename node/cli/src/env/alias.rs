@@ -92,7 +92,7 @@ impl AliasArgs {
 
 impl Management {
     /// The aliases of `env`.
-    pub(crate) async fn aliases(&self, env: &str) -> Result<Vec<String>, CliError> {
+    pub async fn aliases(&self, env: &str) -> Result<Vec<String>, CliError> {
         let env = env.to_owned();
         let request = self.signed("Aliases/ListAliases", ListAliasesRequest { env })?;
         let mut client = AliasesClient::new(self.channel());
@@ -100,7 +100,7 @@ impl Management {
     }
 
     /// Adds an alias, and returns whether it is new.
-    pub(crate) async fn add_alias(&self, env: &str, alias: &str) -> Result<bool, CliError> {
+    pub async fn add_alias(&self, env: &str, alias: &str) -> Result<bool, CliError> {
         let (env, alias) = (env.to_owned(), alias.to_owned());
         let request = self.signed("Aliases/AddAlias", AddAliasRequest { env, alias })?;
         let mut client = AliasesClient::new(self.channel());

@@ -14,7 +14,7 @@ use yunbase_client::proto::{
 
 use super::connection::Connection;
 use super::credentials::{CredentialsFile, Login};
-use crate::dev::{DevJson, Layout};
+use crate::dev_layout::{DevJson, Layout};
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::output::{OutputArgs, Printed};

@@ -1,0 +1,145 @@
+//! `yunbase deploy`: deploys the cloud functions of a Mini Program or CloudBase project, with the collections, indexes,
+//! rules and aliases that its `yunbase.json` declares.
+//!
+//! Projects need no changes. The command reads `project.config.json` of the WeChat developer tools, `cloudbaserc.json`,
+//! and each function's `config.json`. Settings that the cluster does not support are reported and do not block the
+//! deployment.
+//!
+//! # Modules
+//! | module | purpose |
+//! |---|---|
+//! | `project` | finds the functions in a folder |
+//! | `settings`, `triggers` | read a function's settings and triggers from the project files |
+//! | `cloudbaserc`, `placeholders` | the vendor's configuration file, and `{{env.NAME}}` in it |
+//! | `project_file`, `schema` | read `yunbase.json`; plan and apply it |
+//! | `lenient_json` | reads the project's JSON files |
+//! | `zipped` | functions supplied as zip files |
+//! | `dependencies`, `package_cache` | add the packages that a function lacks, and keep them between deploys |
+//! | `asked`, `npmrc` | the parts of a function that are passed to npm |
+//! | `npm` | runs npm |
+//! | `package` | packs a function's folder into one file and uploads it |
+//! | `plan` | compares the project with the live versions |
+//! | `rollout`, `activation` | execute the plan |
+//! | `broken` | reports the functions that cannot be deployed |
+//! | `deployed` | the versions known to this project, so that other deployments are not silently overwritten |
+//! | `upload` | runs the project's `miniprogram-ci` |
+
+mod activation;
+mod asked;
+mod broken;
+mod cloudbaserc;
+mod dependencies;
+mod deployed;
+mod lenient_json;
+mod npm;
+mod npmrc;
+mod package;
+mod package_cache;
+mod placeholders;
+mod plan;
+mod project;
+mod project_file;
+mod rollout;
+mod schema;
+mod settings;
+mod triggers;
+mod upload;
+mod zipped;
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use self::upload::{Upload, UploadArgs};
+use yunbase_cli::environment::EnvironmentArgs;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::{CliError, conclude};
+use yunbase_cli::output::{OutputArgs, Printed};
+
+pub(super) use project::{Project, root_for_new};
+pub(super) use project_file::PROJECT_FILE;
+pub(super) use rollout::{How, next_runs, roll_out};
+pub(super) use zipped::check_name;
+
+/// What the help says beside the flags.
+const NOTES: &str = "\
+Reads `cloudfunctionRoot` of project.config.json, cloudbaserc.json, and config.json of each function. Without such files,
+DIR is treated as the directory that contains the functions. The aliases, collections, indexes and rules in yunbase.json
+are applied before the functions go live; nothing is ever dropped.
+
+Examples:
+  yunbase deploy --dry-run            validate and show what would change
+  yunbase deploy --only pay           deploy one function
+  yunbase deploy --skip-broken        deploy all functions that can be loaded
+  yunbase deploy ./my-app --env prod --upload --upload-version 1.4.0 --upload-key private.key";
+
+/// Deploy the functions, collections, indexes and rules of a project.
+#[derive(Debug, Args)]
+#[command(after_help = NOTES)]
+pub struct DeployCommand {
+    /// Project directory
+    #[arg(default_value = ".")]
+    dir: PathBuf,
+    /// Deploy only this function, and no collections, indexes or rules; may be repeated
+    #[arg(long, value_name = "NAME")]
+    only: Vec<String>,
+    #[command(flatten)]
+    how: HowArgs,
+    #[command(flatten)]
+    upload: UploadArgs,
+    #[command(flatten)]
+    target: EnvironmentArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// Flags of everything that deploys.
+#[derive(Debug, Clone, Copy, Args)]
+pub(super) struct HowArgs {
+    /// Validate everything and show what would change without changing anything
+    #[arg(long)]
+    dry_run: bool,
+    /// Overwrite versions that others have deployed since your last deploy
+    #[arg(long)]
+    force: bool,
+    /// Leave out the functions that cannot be installed, packed or loaded, and deploy the rest
+    #[arg(long)]
+    skip_broken: bool,
+}
+
+impl From<HowArgs> for How {
+    fn from(args: HowArgs) -> Self {
+        Self {
+            dry_run: args.dry_run,
+            force: args.force,
+            skip_broken: args.skip_broken,
+        }
+    }
+}
+
+impl DeployCommand {
+    /// Carries out the command.
+    pub async fn run(self) -> Exit {
+        let deployed = async {
+            let (printed, upload) = self.carry_out().await?;
+            self.output.printed(printed)?;
+            match upload {
+                Some(upload) => upload.run(self.how.dry_run).await,
+                None => Ok(()),
+            }
+        };
+        conclude(deployed.await)
+    }
+
+    /// Deploys; answers with the result and the upload that is to follow.
+    async fn carry_out(&self) -> Result<(Printed, Option<Upload>), CliError> {
+        let environment = self.target.resolve()?;
+        let project = Project::find(&self.dir, &environment.env)?.only(&self.only)?;
+        let upload = self.upload.check(&project.folder)?;
+        let rows = roll_out(project, &environment, self.how.into()).await?;
+        Ok((Printed::Rows(rows), upload))
+    }
+}
+
+#[cfg(test)]
+mod tests;

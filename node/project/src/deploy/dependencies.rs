@@ -1,0 +1,349 @@
+//! Completes a function with the dependencies that it declares and does not include. Its directory is never changed: the
+//! packages are added to a copy, after `ignore` has been applied to the function's own files.
+
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use tempfile::TempDir;
+use yunbase_functions::package::{Ignored, needed_dependencies};
+
+use super::asked::Asked;
+use super::lenient_json;
+use super::package_cache::{MODULES, provide};
+use super::project::LocalFunction;
+use yunbase_cli::failure::CliError;
+
+/// Where installed packages go inside a function's own `node_modules`. They find their dependencies there first, so
+/// neither set gets the other's versions.
+const ADDED: &str = ".yunbase/node_modules";
+
+/// Where a function's files are to be packed from.
+pub(super) enum Source {
+    /// Its own folder, and the patterns of what stays out.
+    Own(PathBuf, Vec<String>),
+    /// A copy with exactly the files to pack, deleted with this value.
+    Copy(TempDir),
+}
+
+impl Source {
+    pub(super) fn path(&self) -> &Path {
+        match self {
+            Self::Own(path, _) => path,
+            Self::Copy(folder) => folder.path(),
+        }
+    }
+
+    pub(super) fn ignored(&self) -> Vec<String> {
+        match self {
+            Self::Own(_, patterns) => patterns.clone(),
+            // Overrides the copy's `.yunbaseignore`.
+            Self::Copy(_) => vec!["!*".to_owned()],
+        }
+    }
+}
+
+/// A function with what it needs; `npm` is the program that gets it.
+pub(super) async fn complete(
+    function: &LocalFunction,
+    cache: &Path,
+    npm: &str,
+) -> Result<Source, CliError> {
+    let LocalFunction {
+        name,
+        folder,
+        settings,
+    } = function;
+    let own = || Source::Own(folder.clone(), settings.ignored.clone());
+    if !settings.installs {
+        return Ok(own());
+    }
+    let ignored = Ignored::of_folder(folder, &settings.ignored);
+    let ignored = ignored.map_err(|error| CliError::usage(error.to_string()))?;
+    let manifest = lenient_json::read(&folder.join("package.json"))?;
+    let mut lacking = needed_dependencies(&manifest.unwrap_or_default());
+    let included = lacking.extract_if(.., |package| includes(folder, &ignored, package));
+    let included: Vec<String> = included.collect();
+    if lacking.is_empty() {
+        return Ok(own());
+    }
+    let completed = async {
+        let asked = Asked::of(folder, &included)?;
+        let failed = |error: io::Error| CliError::failed(format!("cannot copy it: {error}"));
+        let (copy, aside) = (tempfile::tempdir(), tempfile::tempdir());
+        let (copy, aside) = (copy.map_err(failed)?, aside.map_err(failed)?);
+        let installed = aside.path().join(MODULES);
+        if let Err(error) = provide(name, &asked, &installed, cache, npm).await {
+            // A private registry may be named nowhere else.
+            let Some(asked) = asked.with_own_registries() else {
+                return Err(error);
+            };
+            eprintln!("note: {name}: trying the registries that its lock file names");
+            let provided = provide(name, &asked, &installed, cache, npm).await;
+            provided.map_err(|_| error)?;
+        }
+        copy_folder(folder, copy.path(), Some((&ignored, ""))).map_err(failed)?;
+        add(&installed, &copy.path().join(MODULES), &lacking).map_err(failed)?;
+        Ok::<_, CliError>(Source::Copy(copy))
+    };
+    let has_modules = folder.join(MODULES).is_dir();
+    match completed.await {
+        // Bundled code does not need every package that it declares. Loading the function will tell.
+        Err(error) if has_modules && !ignored.matches(&manifest_path(&lacking[0]), false) => {
+            let lacking = lacking.join(", ");
+            eprintln!("warning: {name}: its node_modules is deployed without {lacking}: {error}");
+            Ok(own())
+        }
+        completed => completed,
+    }
+}
+
+fn manifest_path(package: &str) -> String {
+    format!("{MODULES}/{package}/package.json")
+}
+
+/// Whether a package is among the files of the function in `folder` that get packed.
+fn includes(folder: &Path, ignored: &Ignored, package: &str) -> bool {
+    let place = folder.join(MODULES).join(package).canonicalize();
+    let has_files =
+        |place: &Path| fs::read_dir(place).is_ok_and(|mut files| files.next().is_some());
+    let is_inside = |place: &Path| {
+        folder
+            .canonicalize()
+            .is_ok_and(|root| place.starts_with(root))
+    };
+    place.is_ok_and(|place| is_inside(&place) && has_files(&place))
+        && !ignored.matches(&manifest_path(package), false)
+}
+
+/// Moves `installed` to `modules`. If the function has packages there, they stay, and links lead to the others.
+fn add(installed: &Path, modules: &Path, lacking: &[String]) -> io::Result<()> {
+    real_folder(modules)?;
+    if fs::remove_dir(modules).is_ok() {
+        return fs::rename(installed, modules);
+    }
+    let added = modules.join(ADDED);
+    remove(added.parent().unwrap_or(&added))?;
+    fs::create_dir_all(&added)?;
+    fs::rename(installed, &added)?;
+    let mut scopes = vec![String::new()];
+    while let Some(scope) = scopes.pop() {
+        real_folder(&modules.join(&scope))?;
+        for entry in fs::read_dir(added.join(&scope))? {
+            let entry = entry?;
+            let package = format!("{scope}{}", entry.file_name().to_string_lossy());
+            let place = modules.join(&package);
+            if package.starts_with('@') && scope.is_empty() {
+                scopes.push(format!("{package}/"));
+            } else if lacking.contains(&package) || !(package.starts_with('.') || place.exists()) {
+                let up = if scope.is_empty() { "" } else { "../" };
+                // A `file:` dependency is already a link, relative to the top of `node_modules`.
+                let target = fs::read_link(entry.path());
+                remove(&place)?;
+                symlink(
+                    target.unwrap_or_else(|_| format!("{up}{ADDED}/{package}").into()),
+                    place,
+                )?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Makes `path` a directory and not a link, through which writes could leave the copy.
+fn real_folder(path: &Path) -> io::Result<()> {
+    // Without a trailing slash, which would follow the link.
+    let path: PathBuf = path.components().collect();
+    if !path.symlink_metadata().is_ok_and(|facts| facts.is_dir()) {
+        remove(&path)?;
+    }
+    fs::create_dir_all(path)
+}
+
+fn remove(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(facts) if facts.is_dir() => fs::remove_dir_all(path),
+        Ok(_) => fs::remove_file(path),
+        Err(_) => Ok(()),
+    }
+}
+
+/// Copies a folder. A function's own files come with `filter`: its patterns, and the path of `from` in the function.
+/// Packages have none, and are hard links where the file system allows it: nobody writes to them.
+pub(super) fn copy_folder(
+    from: &Path,
+    to: &Path,
+    filter: Option<(&Ignored, &str)>,
+) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (source, target) = (entry.path(), to.join(entry.file_name()));
+        let kind = entry.file_type()?;
+        let above = filter.map_or("", |(_, above)| above);
+        let path = format!("{above}{}", entry.file_name().to_string_lossy());
+        if filter.is_some_and(|(ignored, _)| ignored.matches(&path, kind.is_dir())) {
+            continue;
+        }
+        if kind.is_dir() {
+            let path = format!("{path}/");
+            copy_folder(
+                &source,
+                &target,
+                filter.map(|(ignored, _)| (ignored, &*path)),
+            )?;
+        } else if kind.is_symlink() {
+            symlink(fs::read_link(&source)?, &target)?;
+        } else if !kind.is_file() {
+            return Err(io::Error::other(format!(
+                "{path} is not a file, folder or symbolic link"
+            )));
+        } else if filter.is_some() || fs::hard_link(&source, &target).is_err() {
+            fs::copy(&source, &target)?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use serde_json::{Value, json};
+
+    use super::super::npm::install;
+    use super::super::settings::Settings;
+    use super::*;
+
+    fn function(folder: &Path, manifest: &Value) -> LocalFunction {
+        fs::create_dir_all(folder).unwrap();
+        fs::write(folder.join("package.json"), manifest.to_string()).unwrap();
+        fs::write(folder.join("index.js"), "1").unwrap();
+        LocalFunction {
+            name: "f".into(),
+            folder: folder.to_owned(),
+            settings: Settings::default(),
+        }
+    }
+
+    /// A program in the place of npm. A shell writes it: were it open for writing here, a child of another test could hold it
+    /// open, and then it cannot be run.
+    fn npm(folder: &Path, script: &str) -> String {
+        let path = folder.join("npm").to_str().unwrap().to_owned();
+        let write = r#"printf '#!/bin/sh\n%s\n' "$1" > "$0" && chmod +x "$0""#;
+        let status = std::process::Command::new("sh")
+            .args(["-c", write, &path, script])
+            .status();
+        assert!(status.unwrap().success());
+        path
+    }
+
+    #[tokio::test]
+    async fn the_registry_of_a_lock_file_is_the_second_choice() {
+        let folder = tempfile::tempdir().unwrap();
+        let manifest = json!({"dependencies": {"a": "1"}});
+        let function = function(&folder.path().join("f"), &manifest);
+        let package = json!({"version": "1.0.0", "resolved": "https://private.example/a/-/a-1.0.0.tgz", "integrity": "sha512-AA=="});
+        let lock = json!({"packages": {"node_modules/a": package}}).to_string();
+        fs::write(function.folder.join("package-lock.json"), lock).unwrap();
+        let script = "grep -q private.example package-lock.json && mkdir -p node_modules/a";
+        let (cache, npm) = (folder.path().join("cache"), npm(folder.path(), script));
+        let source = complete(&function, &cache, &npm).await.unwrap();
+        assert!(source.path().join("node_modules/a").is_dir());
+    }
+
+    #[tokio::test]
+    async fn packages_are_installed_in_a_copy_once_for_equal_files() {
+        let folder = tempfile::tempdir().unwrap();
+        let cache = folder.path().join("cache");
+        let function = function(
+            &folder.path().join("f"),
+            &json!({"dependencies": {"dayjs": "1"}}),
+        );
+        let working = npm(
+            folder.path(),
+            "mkdir -p node_modules/dayjs && echo \"$1\" > node_modules/dayjs/index.js",
+        );
+        let source = complete(&function, &cache, &working).await.unwrap();
+        let installed = |source: &Source| {
+            fs::read_to_string(source.path().join("node_modules/dayjs/index.js")).unwrap()
+        };
+        assert_eq!(installed(&source), "install\n");
+        assert!(
+            source.path().join("index.js").is_file() && !function.folder.join(MODULES).exists()
+        );
+        let again = complete(&function, &cache, "/absent/npm").await.unwrap();
+        assert_eq!(installed(&again), "install\n");
+        fs::write(function.folder.join("package-lock.json"), "{}").unwrap();
+        let locked = complete(&function, &cache, &working).await.unwrap();
+        assert_eq!(installed(&locked), "ci\n");
+    }
+
+    #[tokio::test]
+    async fn errors_of_npm_are_shown_as_they_are() {
+        let folder = tempfile::tempdir().unwrap();
+        let function = function(
+            &folder.path().join("f"),
+            &json!({"dependencies": {"dayjs": "1"}}),
+        );
+        let failing = npm(folder.path(), "echo 'npm error 404 dayjs' >&2; exit 1");
+        let cache = folder.path().join("cache");
+        let error = complete(&function, &cache, &failing)
+            .await
+            .map(|_| ())
+            .unwrap_err();
+        assert!(error.message.contains("npm error 404 dayjs"), "{error}");
+        let error = complete(&function, &cache, "/absent/npm")
+            .await
+            .map(|_| ())
+            .unwrap_err();
+        assert!(error.message.contains("install Node.js"), "{error}");
+    }
+
+    #[tokio::test]
+    async fn npm_sees_neither_the_code_nor_the_environment_and_runs_nothing_else() {
+        let folder = tempfile::tempdir().unwrap();
+        let function = function(
+            &folder.path().join("f"),
+            &json!({"dependencies": {"dayjs": "1"}, "scripts": {"preinstall": "evil"}}),
+        );
+        fs::write(
+            function.folder.join(".npmrc"),
+            "script-shell=/evil\nregistry=https://r.example/",
+        )
+        .unwrap();
+        let telling = npm(
+            folder.path(),
+            "mkdir node_modules; (ls -A; cat package.json .npmrc; env; echo \"$@\") > node_modules/told",
+        );
+        let cache = folder.path().join("cache");
+        let source = complete(&function, &cache, &telling).await.unwrap();
+        let told = fs::read_to_string(source.path().join("node_modules/told")).unwrap();
+        for there in [
+            "--ignore-scripts",
+            "--git=/bin/false",
+            "https://r.example/",
+            "PATH=",
+        ] {
+            assert!(told.contains(there), "{there}: {told}");
+        }
+        // Cargo sets variables for tests.
+        let begins = |begin: &str| told.lines().any(|line| line.starts_with(begin));
+        assert!(
+            !begins("index.js") && !begins("CARGO") && !told.contains("evil"),
+            "{told}"
+        );
+    }
+
+    #[tokio::test]
+    async fn npm_has_not_forever() {
+        let folder = tempfile::tempdir().unwrap();
+        let slow = npm(folder.path(), "exec sleep 60");
+        let short = Duration::from_millis(50);
+        let mut asked = Asked::default();
+        asked.is_locked = true;
+        let ended = install("pay", &asked, folder.path(), &slow, short).await;
+        let message = ended.unwrap_err().message;
+        assert!(message.contains("`npm ci` timed out after"), "{message}");
+    }
+}

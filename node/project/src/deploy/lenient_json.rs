@@ -1,0 +1,45 @@
+//! Reads the JSON files of a project. Those of the vendor's tools may contain comments, trailing commas and a byte order mark.
+
+use std::io::ErrorKind;
+use std::path::Path;
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use yunbase_base::lenient_json::parse;
+
+use yunbase_cli::failure::CliError;
+
+/// Reads a file; `None` when there is none.
+pub(super) fn read(path: &Path) -> Result<Option<Value>, CliError> {
+    let parsed = |text: String| parse(&text).map_err(|error| not_json(path, &error));
+    text(path)?.map(parsed).transpose()
+}
+
+/// Likewise for a file of plain JSON in a fixed form. An error names the member that is wrong.
+pub(super) fn read_as<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, CliError> {
+    let Some(text) = text(path)? else {
+        return Ok(None);
+    };
+    let text = text.trim_start_matches('\u{feff}');
+    serde_json::from_str::<Value>(text).map_err(|error| not_json(path, &error))?;
+    let read = serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(text));
+    read.map(Some).map_err(|error| {
+        let (file, member) = (path.display(), error.path());
+        CliError::usage(format!("{file}, `{member}`: {}", error.inner()))
+    })
+}
+
+fn text(path: &Path) -> Result<Option<String>, CliError> {
+    match std::fs::read_to_string(path) {
+        Ok(text) => Ok(Some(text)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => {
+            let message = format!("cannot read {}: {error}", path.display());
+            Err(CliError::failed(message))
+        }
+    }
+}
+
+fn not_json(path: &Path, error: &serde_json::Error) -> CliError {
+    CliError::usage(format!("{} is not valid JSON: {error}", path.display()))
+}

@@ -1,0 +1,111 @@
+//! Installed packages, kept between deploys under the fingerprint of the files that ask for them. What a lock file
+//! determines stays valid; what npm chose for version ranges is renewed, so that fixes of the packages arrive.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io};
+
+use super::asked::Asked;
+use super::dependencies::copy_folder;
+use super::npm::{NPM_TIMEOUT, Resolved, install};
+use yunbase_cli::failure::CliError;
+
+pub(super) const MODULES: &str = "node_modules";
+/// How long the versions chosen for ranges are reused: the deploys of a working day get the same ones.
+const RANGES_AGE_MAX: Duration = Duration::from_secs(86_400);
+/// Older entries are deleted by the next installation, which bounds the cache.
+const AGE_MAX: Duration = Duration::from_secs(30 * 86_400);
+
+/// The default location: the user's cache folder.
+pub(super) fn cache() -> PathBuf {
+    let named = |name| {
+        std::env::var_os(name)
+            .filter(|value| !value.is_empty())
+            .map(PathBuf::from)
+    };
+    named("XDG_CACHE_HOME")
+        .or_else(|| Some(named("HOME")?.join(".cache")))
+        .unwrap_or_else(std::env::temp_dir)
+        .join("yunbase/node_modules")
+}
+
+/// Puts the packages for `asked` into the new folder `into`, from the cache or with the program `npm`.
+pub(super) async fn provide(
+    function: &str,
+    asked: &Asked,
+    into: &Path,
+    cache: &Path,
+    npm: &str,
+) -> Result<(), CliError> {
+    let failed = |error: io::Error| CliError::failed(format!("cannot copy its packages: {error}"));
+    let copy = |from: &Path| copy_folder(from, into, None).map_err(failed);
+    let locked = cache.join(asked.fingerprint());
+    let ranges = locked.with_extension("ranges");
+    if asked.is_locked && locked.is_dir() {
+        return copy(&locked);
+    }
+    if age(&ranges).is_some_and(|age| age < RANGES_AGE_MAX) {
+        return copy(&ranges);
+    }
+    eprintln!("{function}: installing {}", asked.wanted.join(", "));
+    if !asked.dropped.is_empty() {
+        eprintln!(
+            "note: {function}/.npmrc: ignoring {}; put settings that you trust in your own ~/.npmrc",
+            asked.dropped.join(", ")
+        );
+    }
+    let work = tempfile::tempdir().map_err(failed)?;
+    let kept = match install(function, asked, work.path(), npm, NPM_TIMEOUT).await {
+        Ok(Resolved::ByLockFile) => locked,
+        Ok(Resolved::ByRanges) => ranges,
+        Err(error) if ranges.is_dir() => {
+            eprintln!("warning: {function}: using the packages of an earlier deploy: {error}");
+            return copy(&ranges);
+        }
+        Err(error) => return Err(error),
+    };
+    let has_own = |package: &&String| work.path().join(package).join(MODULES).is_dir();
+    if let Some(package) = asked.own_packages.iter().find(has_own) {
+        return Err(CliError::usage(format!(
+            "package `{package}` requires different dependency versions than the function; run `npm install` there manually"
+        )));
+    }
+    let installed = work.path().join(MODULES);
+    // npm creates none where all packages are optional and none fits.
+    fs::create_dir_all(&installed).map_err(failed)?;
+    if let Err(error) = keep(&installed, cache, &kept) {
+        let kept = kept.display();
+        eprintln!("warning: cannot cache the installed packages in {kept}: {error}");
+    }
+    copy(&installed)
+}
+
+fn age(path: &Path) -> Option<Duration> {
+    let modified = path.metadata().ok()?.modified().ok()?;
+    Some(modified.elapsed().unwrap_or_default())
+}
+
+/// Stores an entry whole or not at all, and deletes the expired ones.
+fn keep(modules: &Path, cache: &Path, kept: &Path) -> io::Result<()> {
+    fs::create_dir_all(cache)?;
+    let partial = tempfile::tempdir_in(cache)?;
+    copy_folder(modules, partial.path(), None)?;
+    // Entries leave by a rename, so that a crash cannot leave half of one under its name.
+    let expired = tempfile::tempdir_in(cache)?;
+    for entry in fs::read_dir(cache)? {
+        let entry = entry?;
+        let age_max = if entry.path() == kept {
+            RANGES_AGE_MAX
+        } else {
+            AGE_MAX
+        };
+        if age(&entry.path()).is_some_and(|age| age >= age_max) {
+            fs::rename(entry.path(), expired.path().join(entry.file_name()))?;
+        }
+    }
+    match fs::rename(partial.path(), kept) {
+        // Another deploy was faster.
+        Err(_) if kept.is_dir() => Ok(()),
+        renamed => renamed,
+    }
+}

@@ -1,0 +1,219 @@
+//! Finds the cloud functions of a project. Each subfolder of its functions folder is a function of the same name.
+
+mod files;
+
+use std::path::{Path, PathBuf};
+
+use self::files::Files;
+use super::broken::Broken;
+use super::project_file::{PROJECT_FILE, ProjectFile};
+use super::settings::Settings;
+use super::zipped::{check_name, is_zip, unpack_zip};
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+
+pub(super) const WECHAT_FILE: &str = "project.config.json";
+/// Where functions are when the project's files do not say it.
+const USUAL_FOLDERS: [&str; 2] = ["cloudfunctions", "functions"];
+
+/// A function as a project has it.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct LocalFunction {
+    pub(super) name: String,
+    pub(super) folder: PathBuf,
+    pub(super) settings: Settings,
+}
+
+/// A function's name and where its files are.
+type Place = (String, PathBuf);
+
+/// What a deploy is made from.
+#[derive(Debug)]
+pub(crate) struct Project {
+    /// Its folder.
+    pub(super) folder: PathBuf,
+    /// The folder that holds the functions.
+    pub(super) root: PathBuf,
+    pub(super) functions: Vec<LocalFunction>,
+    /// Functions whose name or settings are invalid.
+    pub(super) broken: Vec<Broken>,
+    /// The project file, if this deploy applies it.
+    pub(super) file: Option<ProjectFile>,
+    /// What its files ask for and does not come about.
+    pub(super) notes: Vec<String>,
+}
+
+impl Project {
+    /// The project in `folder`, which may also be the one that holds the functions, for the environment `env`.
+    pub(crate) fn find(folder: &Path, env: &str) -> Result<Self, CliError> {
+        Files::find(&existing(folder)?, env)?.whole_project()
+    }
+
+    /// Likewise, with the project file of any project that `folder` lies in.
+    pub(crate) fn find_within(folder: &Path, env: &str) -> Result<Self, CliError> {
+        let folder = existing(folder)?;
+        let mut files = Files::find(&folder, env)?;
+        if let (None, Some(above)) = (&files.file, project_above(&folder)) {
+            files.file = ProjectFile::read(above)?;
+        }
+        files.whole_project()
+    }
+
+    /// The folder that holds the functions and the project file, even if the files in them are invalid at the moment.
+    pub(crate) fn sources(folder: &Path, env: &str) -> (PathBuf, Option<PathBuf>) {
+        let folder = existing(folder).unwrap_or_else(|_| folder.to_owned());
+        let root = Files::vendor(&folder, env).ok().flatten();
+        let file = project_above(&folder).map(|above| above.join(PROJECT_FILE));
+        (
+            root.map_or_else(|| usual_root(&folder), |files| files.root),
+            file,
+        )
+    }
+
+    /// Functions by their folders or zip files, with the settings of the project that they belong to. `name` is for a single one;
+    /// zip files are unpacked into the folder `unpacked`, which must stay until the functions are packed.
+    pub(crate) fn of_paths(
+        paths: &[PathBuf],
+        name: Option<&str>,
+        unpacked: &Path,
+        env: &str,
+    ) -> Result<Self, CliError> {
+        if name.is_some() && paths.len() > 1 {
+            return Err(CliError::usage(
+                "--name can only be used with a single function",
+            ));
+        }
+        name.map_or(Ok(()), check_name)?;
+        let mut root: Option<PathBuf> = None;
+        let mut places: Vec<Place> = Vec::new();
+        for path in paths {
+            let is_zip = is_zip(path);
+            let found = match is_zip {
+                true => path.canonicalize().map_err(|error| {
+                    CliError::failed(format!("cannot read {}: {error}", path.display()))
+                })?,
+                false => existing(path)?,
+            };
+            let above = found.parent().map(Path::to_owned);
+            if above.is_none()
+                || root
+                    .as_ref()
+                    .is_some_and(|root| above.as_ref() != Some(root))
+            {
+                return Err(CliError::usage(
+                    "functions deployed together must have the same parent directory",
+                ));
+            }
+            root = above;
+            // A folder may be given as `.`, but a zip file has the name that it is given by.
+            let own = match is_zip {
+                true => path
+                    .file_stem()
+                    .and_then(|stem| stem.to_str())
+                    .map(str::to_owned),
+                false => name_of(&found),
+            };
+            let name = name.map(str::to_owned).or(own).unwrap_or_default();
+            if places.iter().any(|(other, _)| *other == name) {
+                return Err(CliError::usage(format!("duplicate function name `{name}`")));
+            }
+            let folder = match is_zip {
+                true => {
+                    check_name(&name).map_err(|error| {
+                        CliError::usage(format!(
+                            "{}: {error}; specify a name with --name",
+                            path.display()
+                        ))
+                    })?;
+                    let folder = unpacked.join(&name);
+                    unpack_zip(&found, &folder)?;
+                    folder
+                }
+                false => found,
+            };
+            places.push((name, folder));
+        }
+        let root = root.ok_or_else(|| CliError::usage("specify a function directory"))?;
+        let files = Files::around(&root, env)?.unwrap_or_else(|| Files::none(&root));
+        files.project(places).only_functions()
+    }
+
+    /// Leaves out the aliases, collections and rules of the project file.
+    pub(crate) fn only_functions(mut self) -> Result<Self, CliError> {
+        self.file = None;
+        self.require_content()
+    }
+
+    fn require_content(self) -> Result<Self, CliError> {
+        if self.functions.is_empty() && self.broken.is_empty() && self.file.is_none() {
+            let message = format!(
+                "no functions found in {}; create one with `yunbase fn new hello --dir {0}`",
+                self.root.display()
+            );
+            return Err(CliError::new(Exit::NotFound, message));
+        }
+        Ok(self)
+    }
+
+    /// Only the functions of these names; the whole project when there are none.
+    pub(crate) fn only(mut self, names: &[String]) -> Result<Self, CliError> {
+        if let Some(missing) = names.iter().find(|name| !self.has(name)) {
+            let message = format!("function `{missing}` not found in {}", self.root.display());
+            return Err(CliError::new(Exit::NotFound, message));
+        }
+        if names.is_empty() {
+            return Ok(self);
+        }
+        self.functions.retain(|one| names.contains(&one.name));
+        self.broken.retain(|one| names.contains(&one.name));
+        self.only_functions()
+    }
+
+    /// Whether it has a function of this name.
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.functions.iter().any(|one| one.name == name)
+            || self.broken.iter().any(|one| one.name == name)
+    }
+}
+
+/// The nearest folder with a project file, beginning with `folder`.
+fn project_above(folder: &Path) -> Option<&Path> {
+    folder
+        .ancestors()
+        .find(|above| above.join(PROJECT_FILE).is_file())
+}
+
+fn existing(folder: &Path) -> Result<PathBuf, CliError> {
+    let found = folder.canonicalize().ok().filter(|folder| folder.is_dir());
+    found.ok_or_else(|| {
+        CliError::new(
+            Exit::NotFound,
+            format!("directory {} does not exist", folder.display()),
+        )
+    })
+}
+
+fn name_of(path: &Path) -> Option<String> {
+    Some(path.file_name()?.to_str()?.to_owned())
+}
+
+/// Where a project keeps its functions when its files do not say it.
+fn usual_root(folder: &Path) -> PathBuf {
+    let mut usual = USUAL_FOLDERS.iter().map(|usual| folder.join(usual));
+    let found = usual.find_map(|usual| usual.canonicalize().ok());
+    found.unwrap_or_else(|| folder.to_owned())
+}
+
+/// Where a new function of the project in `folder` belongs.
+pub(crate) fn root_for_new(folder: &Path) -> Result<PathBuf, CliError> {
+    let root = match Files::vendor(folder, "")? {
+        Some(files) => files.root,
+        None => usual_root(folder),
+    };
+    let is_named = root != folder;
+    let [usual, ..] = USUAL_FOLDERS;
+    Ok(if is_named { root } else { folder.join(usual) })
+}
+
+#[cfg(test)]
+mod tests;

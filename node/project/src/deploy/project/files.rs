@@ -1,0 +1,255 @@
+//! Combines `project.config.json`, `cloudbaserc.json`, `yunbase.json` and each function's `config.json` into a project.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use super::{LocalFunction, Place, Project, WECHAT_FILE, existing, name_of, usual_root};
+use crate::deploy::broken::Broken;
+use crate::deploy::cloudbaserc::{self, Cloudbaserc};
+use crate::deploy::lenient_json::read;
+use crate::deploy::placeholders::Placeholders;
+use crate::deploy::project_file::{HttpPaths, PROJECT_FILE, ProjectFile};
+use crate::deploy::settings::{Members, Settings};
+use crate::deploy::zipped::check_name;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+
+/// How far above its functions folder a project's files are looked for.
+const LEVELS_MAX: usize = 3;
+/// Settings of one function, beside its code.
+const FUNCTION_FILE: &str = "config.json";
+/// A folder with one of these is a function.
+const SIGNS: [&str; 5] = [
+    "index.js",
+    "index.mjs",
+    "index.cjs",
+    "package.json",
+    FUNCTION_FILE,
+];
+
+/// What the files of a project say.
+#[derive(Default)]
+pub(super) struct Files {
+    folder: PathBuf,
+    pub(super) root: PathBuf,
+    env: String,
+    cloudbase: Cloudbaserc,
+    placeholders: Placeholders,
+    pub(super) file: Option<ProjectFile>,
+    notes: Vec<String>,
+}
+
+impl Files {
+    /// No files: the functions are in `root`.
+    pub(super) fn none(root: &Path) -> Self {
+        Self {
+            folder: root.to_owned(),
+            root: root.to_owned(),
+            ..Self::default()
+        }
+    }
+
+    /// Those of `folder`, or of the project whose functions it holds.
+    pub(super) fn find(folder: &Path, env: &str) -> Result<Self, CliError> {
+        let mut files = match Self::of(folder, env)? {
+            Some(files) => files,
+            None => Self::around(folder, env)?.unwrap_or_else(|| Self::none(&usual_root(folder))),
+        };
+        for name in cloudbaserc::UNREAD_FILES {
+            if folder.join(name).is_file() {
+                let note = format!(
+                    "{name} is not read; put its settings in {}",
+                    cloudbaserc::FILE
+                );
+                files.notes.push(note);
+            }
+        }
+        Ok(files)
+    }
+
+    /// Those of the project that keeps its functions in `root`.
+    pub(super) fn around(root: &Path, env: &str) -> Result<Option<Self>, CliError> {
+        for folder in root.ancestors().take(1 + LEVELS_MAX) {
+            let is_its_root = |files: &Self| {
+                let mut listed = files.cloudbase.folders.values();
+                files.root == root
+                    || listed.any(|own| existing(own).is_ok_and(|own| own.parent() == Some(root)))
+            };
+            if let Some(files) = Self::of(folder, env)?.filter(is_its_root) {
+                return Ok(Some(files));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Reads those of `folder`; `None` when it has none.
+    fn of(folder: &Path, env: &str) -> Result<Option<Self>, CliError> {
+        let file = ProjectFile::read(folder)?;
+        let only_file = || Self {
+            root: usual_root(folder),
+            ..Self::none(folder)
+        };
+        let files = Self::vendor(folder, env)?.or_else(|| file.is_some().then(only_file));
+        Ok(files.map(|files| Self { file, ..files }))
+    }
+
+    /// Reads only the vendor's files.
+    pub(super) fn vendor(folder: &Path, env: &str) -> Result<Option<Self>, CliError> {
+        let wechat = read(&folder.join(WECHAT_FILE))?;
+        let cloudbase = read(&folder.join(cloudbaserc::FILE))?;
+        if wechat.is_none() && cloudbase.is_none() {
+            return Ok(None);
+        }
+        let mut files = Self {
+            env: env.to_owned(),
+            ..Self::none(folder)
+        };
+        let mut root = None;
+        if let Some(wechat) = &wechat {
+            let named = Members::of(wechat, WECHAT_FILE)?.text("cloudfunctionRoot")?;
+            root = named.filter(|named| !named.is_empty()).map(|named| {
+                let named = named.replace('\\', "/");
+                // The developer tools take `/cloud` as relative to the project.
+                let relative = folder.join(named.trim_start_matches('/'));
+                if relative.is_dir() {
+                    relative
+                } else {
+                    folder.join(named)
+                }
+            });
+        }
+        if let Some(cloudbase) = &cloudbase {
+            files.placeholders = Placeholders::of(folder, env)?;
+            files.cloudbase =
+                Cloudbaserc::of(cloudbase, folder, &files.placeholders, &mut files.notes)?;
+        }
+        files.root = match files.cloudbase.root.clone().or(root) {
+            // It may not be there yet.
+            Some(root) => root.canonicalize().unwrap_or(root),
+            None => usual_root(folder),
+        };
+        Ok(Some(files))
+    }
+
+    /// The project with all its functions.
+    pub(super) fn whole_project(mut self) -> Result<Project, CliError> {
+        let mut places = BTreeMap::new();
+        // Beside a project file, the folders of a Mini Program are not functions just because they have an index.js.
+        let is_app = self.file.is_some() && self.root.join(WECHAT_FILE).is_file();
+        let failed = |error: std::io::Error| {
+            let exit = match error.kind() {
+                ErrorKind::NotFound => Exit::NotFound,
+                _ => Exit::Failed,
+            };
+            let message = format!(
+                "cannot list {}: {error}; check `cloudfunctionRoot` in {WECHAT_FILE} or `functionRoot` in {}",
+                self.root.display(),
+                cloudbaserc::FILE
+            );
+            CliError::new(exit, message)
+        };
+        if is_app || (self.file.is_some() && !self.root.exists()) {
+            let note = format!(
+                "the project has no directory of functions; `cloudfunctionRoot` in {WECHAT_FILE} names it"
+            );
+            self.notes.push(note);
+        } else {
+            for entry in std::fs::read_dir(&self.root).map_err(failed)? {
+                let path = entry.map_err(failed)?.path();
+                let has = |file: &&str| path.join(file).is_file();
+                if let Some(name) = name_of(&path)
+                    && !is_hidden(&name)
+                    && SIGNS.iter().any(has)
+                    && !(self.file.is_some() && self.root == self.folder && has(&"app.json"))
+                {
+                    places.insert(name, path.canonicalize().map_err(failed)?);
+                }
+            }
+        }
+        for name in self.cloudbase.entries.keys() {
+            if let Ok(folder) = existing(&self.folder_of(name)) {
+                // `dir` may give a folder of the root another name.
+                places.retain(|other, same| {
+                    *same != folder || self.cloudbase.entries.contains_key(other)
+                });
+                places.insert(name.clone(), folder);
+            }
+        }
+        self.project(places.into_iter().collect()).require_content()
+    }
+
+    fn folder_of(&self, name: &str) -> PathBuf {
+        let own = self.cloudbase.folders.get(name).cloned();
+        own.unwrap_or_else(|| self.root.join(name))
+    }
+
+    fn settings(&mut self, name: &str, folder: &Path) -> Result<Settings, CliError> {
+        check_name(name)
+            .map_err(|error| CliError::usage(format!("{error}; rename the directory")))?;
+        let mut settings = Settings::default();
+        if let Some(own) = read(&folder.join(FUNCTION_FILE))? {
+            let place = format!("{name}/{FUNCTION_FILE}");
+            // The nodes read `permissions` from the package.
+            settings.add(&own, &place, &["permissions"], &mut self.notes)?;
+        }
+        if let Some(mut given) = self.cloudbase.entries.get(name).cloned() {
+            self.placeholders.fill(&mut given, &mut self.notes)?;
+            let place = format!("{}, `{name}`", cloudbaserc::FILE);
+            settings.add(&given, &place, &["name", "dir", "config"], &mut self.notes)?;
+        }
+        if self.file.as_ref().map(|file| file.http_paths) == Some(HttpPaths::Relative) {
+            for path in &mut settings.config.http_paths {
+                *path = format!("{}/*", path.trim_end_matches("/*").trim_end_matches('/'));
+            }
+        }
+        Ok(settings)
+    }
+
+    pub(super) fn project(mut self, places: Vec<Place>) -> Project {
+        let (mut functions, mut broken) = (Vec::new(), Vec::new());
+        for (name, folder) in places {
+            match self.settings(&name, &folder) {
+                Ok(settings) => functions.push(LocalFunction {
+                    name,
+                    folder,
+                    settings,
+                }),
+                Err(error) => broken.push(Broken::new(&name, &folder, error)),
+            }
+        }
+        let file = cloudbaserc::FILE;
+        for name in self.cloudbase.entries.keys() {
+            let folder = self.folder_of(name);
+            if !folder.is_dir() {
+                self.notes.push(format!(
+                    "{file}: `{name}` has no directory {}",
+                    folder.display()
+                ));
+            }
+        }
+        let aliases = self.file.iter().flat_map(|file| &file.aliases);
+        if let Some(id) = &self.cloudbase.env_id
+            && aliases.chain([&self.env]).all(|name| name != id)
+        {
+            self.notes.push(format!(
+                "{file}: deploying to environment `{}`, not to `envId`; to keep the name `{id}` working, add it to `aliases` in {PROJECT_FILE}",
+                self.env
+            ));
+        }
+        let mut seen = BTreeSet::new();
+        self.notes.retain(|note| seen.insert(note.clone()));
+        Project {
+            folder: self.folder,
+            root: self.root,
+            functions,
+            broken,
+            file: self.file,
+            notes: self.notes,
+        }
+    }
+}
+
+fn is_hidden(name: &str) -> bool {
+    name.starts_with('.') || name == "node_modules"
+}

@@ -1,0 +1,238 @@
+//! Reads `yunbase.json`, which declares a project's aliases, collections, indexes and rules. Unlike the vendor's files it is
+//! read strictly: a misspelled member could leave a collection open.
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::path::{Path, PathBuf};
+
+use bson::{Document, doc};
+use serde::Deserialize;
+use serde::de::{self, MapAccess};
+use serde_json::{Value, json};
+use yunbase_base::call::is_system;
+use yunbase_base::collections::check_env_name;
+use yunbase_client::Index;
+use yunbase_docdb_core::limits::{
+    ACCESS_BYTES_MAX, INDEX_FIELDS_MAX, INDEX_PATH_BYTES_MAX, NAME_BYTES_MAX,
+};
+
+use super::lenient_json;
+use yunbase_cli::failure::CliError;
+use yunbase_cli::{ejson, rules};
+
+pub(crate) const PROJECT_FILE: &str = "yunbase.json";
+
+/// The validated content of the file.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
+#[serde(expecting = "an object")]
+pub(super) struct ProjectFile {
+    #[serde(skip)]
+    pub(super) path: PathBuf,
+    pub(super) aliases: Vec<String>,
+    pub(super) http_paths: HttpPaths,
+    pub(super) collections: Named<DeclaredCollection>,
+    pub(super) files: DeclaredFiles,
+}
+
+/// What `event.path` holds.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum HttpPaths {
+    #[default]
+    Full,
+    Relative,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, expecting = "an object")]
+pub(super) struct DeclaredCollection {
+    pub(super) rules: Option<Access>,
+    pub(super) indexes: Vec<DeclaredIndex>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, expecting = "an object")]
+pub(super) struct DeclaredFiles {
+    pub(super) rules: Option<Access>,
+}
+
+/// Rules, as the access document that the cluster stores.
+#[derive(Debug, Deserialize)]
+#[serde(try_from = "Value")]
+pub(super) struct Access(pub(super) Document);
+
+impl TryFrom<Value> for Access {
+    type Error = CliError;
+
+    fn try_from(rules: Value) -> Result<Self, CliError> {
+        let access = match rules.as_str() {
+            Some(mode @ ("READONLY" | "PRIVATE" | "ADMINWRITE" | "ADMINONLY")) => {
+                doc! { "mode": mode }
+            }
+            _ if rules.is_object() => {
+                let text = rules.to_string();
+                if text.len() > ACCESS_BYTES_MAX {
+                    let message = format!("the rules exceed {ACCESS_BYTES_MAX} bytes");
+                    return Err(CliError::usage(message));
+                }
+                doc! { "mode": "CUSTOM", "rule": ejson::parse_document("the rule", &text)? }
+            }
+            _ => {
+                return Err(CliError::usage(format!(
+                    "expected READONLY, PRIVATE, ADMINWRITE, ADMINONLY or an object of custom rules, found {rules}"
+                )));
+            }
+        };
+        rules::parse_rules(&access)?;
+        Ok(Self(access))
+    }
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object")]
+pub(super) struct DeclaredIndex {
+    name: Option<String>,
+    pub(super) keys: Named<Value>,
+    #[serde(default)]
+    pub(super) unique: bool,
+}
+
+impl DeclaredIndex {
+    /// The index to create; the error says what is wrong with the declaration.
+    pub(super) fn index(&self) -> Result<Index, String> {
+        let (mut index, mut has_geo) = (None::<Index>, false);
+        for (path, direction) in &self.keys.0 {
+            let is_invalid = |part: &str| part.is_empty() || part.starts_with('$');
+            if path.split('.').any(is_invalid) || path.len() > INDEX_PATH_BYTES_MAX {
+                return Err(format!("`keys` has the invalid field path {path:?}"));
+            }
+            let is_geo = direction == "2dsphere";
+            if is_geo && (has_geo || self.unique || path == "_id") {
+                return Err(
+                    "a 2dsphere index has one such key other than `_id`, and cannot be unique"
+                        .into(),
+                );
+            }
+            has_geo |= is_geo;
+            index = Some(match (index, direction.as_i64()) {
+                (None, Some(1)) => Index::ascending(path),
+                (None, Some(-1)) => Index::descending(path),
+                (None, _) if is_geo => Index::geo(path),
+                (Some(index), Some(1)) => index.then_ascending(path),
+                (Some(index), Some(-1)) => index.then_descending(path),
+                (Some(index), _) if is_geo => index.then_geo(path),
+                _ => {
+                    return Err(format!(
+                        "`keys.{path}` is {direction}; use 1, -1 or \"2dsphere\""
+                    ));
+                }
+            });
+        }
+        let mut index = index
+            .filter(|_| self.keys.0.len() <= INDEX_FIELDS_MAX)
+            .ok_or_else(|| format!("`keys` must have 1 to {INDEX_FIELDS_MAX} fields"))?;
+        if let Some(name) = &self.name {
+            index = index.named(name);
+        }
+        check_name(&index.name())?;
+        Ok(if self.unique { index.unique() } else { index })
+    }
+
+    /// Whether an index, as the cluster describes it, has exactly this definition.
+    pub(super) fn matches(&self, live: &Value) -> bool {
+        let fields = self.keys.0.iter();
+        let fields = fields.map(|(path, direction)| json!({"path": path, "direction": direction}));
+        let options = ["sparse", "partialFilterExpression", "expireAfterSeconds"];
+        live["fields"] == fields.collect::<Value>()
+            && live["unique"] == self.unique
+            && options.iter().all(|option| live[option].is_null())
+    }
+}
+
+impl ProjectFile {
+    /// Reads the file in `folder`; `None` when there is none.
+    pub(super) fn read(folder: &Path) -> Result<Option<Self>, CliError> {
+        let path = folder.join(PROJECT_FILE);
+        let Some(file) = lenient_json::read_as::<Self>(&path)? else {
+            return Ok(None);
+        };
+        let file = Self { path, ..file };
+        for (at, alias) in file.aliases.iter().enumerate() {
+            check_env_name(alias)
+                .map_err(|why| file.invalid(&format!("aliases[{at}]"), &why.message))?;
+        }
+        for (name, collection) in &file.collections.0 {
+            let member = format!("collections.{name}");
+            check_name(name).map_err(|why| file.invalid(&member, &why))?;
+            if is_system(name) {
+                let why =
+                    "the name is reserved for the system; declare the rules for files in `files`";
+                return Err(file.invalid(&member, why));
+            }
+            let mut names = Vec::new();
+            for (at, index) in collection.indexes.iter().enumerate() {
+                let invalid = |why: &str| file.invalid(&format!("{member}.indexes[{at}]"), why);
+                let name = index.index().map_err(|why| invalid(&why))?.name();
+                if names.contains(&name) {
+                    return Err(invalid(&format!("duplicate index name `{name}`")));
+                }
+                names.push(name);
+            }
+        }
+        Ok(Some(file))
+    }
+
+    /// The error for one member of the file.
+    pub(super) fn invalid(&self, member: &str, why: &str) -> CliError {
+        CliError::usage(format!("{}, `{member}`: {why}", self.path.display()))
+    }
+}
+
+/// The database's rule for the names of collections and indexes, applied before anything is changed.
+fn check_name(name: &str) -> Result<(), String> {
+    if (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.starts_with('$') && !name.contains('\0')
+    {
+        return Ok(());
+    }
+    Err(format!(
+        "invalid name {name:?}: use 1 to {NAME_BYTES_MAX} bytes, not beginning with `$`"
+    ))
+}
+
+/// The members of an object in their order. A map would silently keep the last of two with the same name.
+#[derive(Debug)]
+pub(super) struct Named<T>(pub(super) Vec<(String, T)>);
+
+impl<T> Default for Named<T> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Named<T> {
+    fn deserialize<D: de::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Visitor<T>(PhantomData<T>);
+
+        impl<'de, T: Deserialize<'de>> de::Visitor<'de> for Visitor<T> {
+            type Value = Named<T>;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("an object")
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Named<T>, A::Error> {
+                let mut members: Vec<(String, T)> = Vec::new();
+                while let Some((name, value)) = map.next_entry()? {
+                    if members.iter().any(|(other, _)| *other == name) {
+                        return Err(de::Error::custom(format!("duplicate member `{name}`")));
+                    }
+                    members.push((name, value));
+                }
+                Ok(Named(members))
+            }
+        }
+
+        deserializer.deserialize_map(Visitor(PhantomData))
+    }
+}

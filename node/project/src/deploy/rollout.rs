@@ -1,0 +1,305 @@
+//! Executes a deployment: packs and uploads the changed functions, applies the project file, then activates the functions
+//! atomically. Everything is checked before anything is changed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use yunbase_base::functions::limits::DEPLOYED_MAX;
+use yunbase_client::Client;
+use yunbase_client::functions::{DeployedFunction, FunctionInfo};
+
+use super::activation::{Activation, Due};
+use super::broken::{self, Broken};
+use super::dependencies::complete;
+use super::deployed::{Deployed, conflict};
+use super::package::{Package, Sent, check_main};
+use super::package_cache::cache;
+use super::plan::Change;
+use super::project::{LocalFunction, Project};
+use super::schema::Schema;
+use crate::functions::printable;
+use yunbase_cli::environment::Environment;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+use yunbase_cli::moment::shown;
+
+/// Time that a request gets for each function of a large project: a node unpacks and loads them one after another.
+const TIME_PER_FUNCTION: Duration = Duration::from_secs(15);
+
+/// How to deploy.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct How {
+    /// Check everything, change nothing.
+    pub(crate) dry_run: bool,
+    /// Also over versions of others.
+    pub(crate) force: bool,
+    /// Leave out the functions that cannot be deployed.
+    pub(crate) skip_broken: bool,
+}
+
+/// What is to be done with one function.
+struct Step {
+    name: String,
+    change: Change,
+}
+
+/// One deploy.
+struct Rollout<'a> {
+    environment: &'a Environment,
+    client: Client,
+    how: How,
+    /// `None` without a project file.
+    schema: Option<Schema>,
+    live: BTreeMap<String, FunctionInfo>,
+    steps: Vec<Step>,
+    activation: Activation,
+    /// Uploaded packages that no version has taken over, by function.
+    sent: BTreeMap<String, Sent>,
+}
+
+/// Deploys a project; answers with a row for each function, also for those that are left alone. With a project file there
+/// is also one for each collection, index, rule and alias.
+pub(crate) async fn roll_out(
+    project: Project,
+    environment: &Environment,
+    how: How,
+) -> Result<Vec<Value>, CliError> {
+    environment.cluster.require_credentials()?;
+    let client = environment.builder().connect_lazily()?;
+    for note in &project.notes {
+        eprintln!("note: {}", printable(note));
+    }
+    let mut deployed = Deployed::load(&project.folder, environment)?;
+    let deadline = TIME_PER_FUNCTION * project.functions.len().min(DEPLOYED_MAX) as u32;
+    let patient = client.with_deadline(deadline.max(environment.deadline()));
+    let mut rollout = Rollout {
+        live: by_name(client.functions().list().await?),
+        schema: match &project.file {
+            Some(file) => Some(Schema::plan(file, &client, environment).await?),
+            None => None,
+        },
+        activation: Activation {
+            functions: patient.functions(),
+            skips_broken: how.skip_broken,
+            due: Vec::new(),
+            broken: project.broken,
+            is_unknown: false,
+        },
+        environment,
+        client,
+        how,
+        steps: Vec::new(),
+        sent: BTreeMap::new(),
+    };
+    let outcome = Box::pin(rollout.run(project.functions, &deployed)).await;
+    // Where the outcome is unknown, the cluster may be reading them now.
+    if !rollout.activation.is_unknown {
+        for sent in std::mem::take(&mut rollout.sent).into_values() {
+            sent.discard(&rollout.client.storage()).await;
+        }
+    }
+    outcome?;
+    broken::warn(&rollout.activation.broken);
+    if !how.dry_run {
+        let steps = rollout.steps.iter();
+        let current = steps.filter_map(|step| rollout.live.get(&step.name).cloned());
+        deployed.note(&current.collect::<Vec<_>>())?;
+    }
+    Ok(rollout.rows())
+}
+
+impl Rollout<'_> {
+    async fn run(
+        &mut self,
+        functions: Vec<LocalFunction>,
+        deployed: &Deployed,
+    ) -> Result<(), CliError> {
+        for function in functions {
+            match packed(&function).await {
+                Ok(package) => self.add(function, &package, deployed).await?,
+                Err(error) => {
+                    let broken = Broken::new(&function.name, &function.folder, error);
+                    self.activation.broken.push(broken);
+                }
+            }
+        }
+        self.announce();
+        let changes_schema = self
+            .schema
+            .iter()
+            .flat_map(Schema::changes)
+            .next()
+            .is_some();
+        // One atomic request checks its functions itself; anything more needs a check beforehand.
+        if !self.how.dry_run && (changes_schema || self.activation.is_split()) {
+            self.activation.submit(true).await?;
+            self.refuse_broken()?;
+            if let Some(schema) = &self.schema {
+                schema.apply(&self.client, self.environment).await?;
+            }
+        }
+        let answer = self.activation.submit(self.how.dry_run).await?;
+        self.refuse_broken()?;
+        for warning in answer.warnings {
+            eprintln!("warning: {warning}");
+        }
+        for function in answer.functions {
+            if !self.how.dry_run {
+                self.sent.remove(&function.name);
+            }
+            self.live.insert(function.name.clone(), function);
+        }
+        Ok(())
+    }
+
+    /// Compares a function with its live version, and uploads its code if that differs.
+    async fn add(
+        &mut self,
+        function: LocalFunction,
+        package: &Package,
+        deployed: &Deployed,
+    ) -> Result<(), CliError> {
+        let LocalFunction {
+            name,
+            folder,
+            settings,
+        } = function;
+        let live = self.live.get(&name);
+        let digest = &package.summary.digest;
+        let change = Change::between(digest, &settings.config, &settings.variables, live);
+        self.steps.push(Step {
+            name: name.clone(),
+            change,
+        });
+        if change == Change::None {
+            return Ok(());
+        }
+        let version = live.and_then(|live| live.version.as_ref());
+        if let Some(version) = version
+            && !self.how.force
+            && deployed.is_overtaken(&name, version)
+        {
+            return Err(CliError::new(Exit::Conflict, conflict(&name, version)));
+        }
+        let mut request = DeployedFunction {
+            name: name.clone(),
+            package_path: String::new(),
+            package_version: String::new(),
+            config: Some(settings.config),
+            variables: settings.variables.into_iter().collect(),
+            // Variables may also be set by `yunbase fn config`; the project does not know them all.
+            replaces_variables: false,
+            base: version.map_or(0, |version| version.number),
+            force: self.how.force,
+        };
+        if change != Change::Settings {
+            let sent = package.send(&name, &self.client.storage()).await?;
+            request.package_path.clone_from(&sent.path);
+            request.package_version.clone_from(&sent.version);
+            self.sent.insert(name, sent);
+        }
+        self.activation.due.push(Due { request, folder });
+        Ok(())
+    }
+
+    fn announce(&self) {
+        let due = || self.steps.iter().filter(|step| step.change != Change::None);
+        let target = self.environment.describe();
+        if let Some(schema) = &self.schema {
+            let functions = due()
+                .map(|step| format!("deploy function {} ({})", step.name, step.change.shown()));
+            let mut lines: Vec<String> = schema.changes().map(printable).chain(functions).collect();
+            if lines.is_empty() {
+                lines.push("nothing to change".to_owned());
+            }
+            eprintln!("plan for {target}:\n  {}", lines.join("\n  "));
+        } else if due().next().is_some() {
+            let verb = if self.how.dry_run {
+                "checking"
+            } else {
+                "deploying"
+            };
+            let (count, all) = (
+                due().count(),
+                self.steps.len() + self.activation.broken.len(),
+            );
+            eprintln!("{verb} {count} of {all} functions: {target}");
+        }
+        if self.activation.is_split() {
+            eprintln!(
+                "note: too many functions for one atomic deploy; all are checked first, then activated in batches"
+            );
+        }
+    }
+
+    /// Fails for broken functions, unless they are to be skipped and there is something else to deploy.
+    fn refuse_broken(&mut self) -> Result<(), CliError> {
+        let broken = &mut self.activation.broken;
+        broken.sort_by(|one, other| one.name.cmp(&other.name));
+        self.steps
+            .retain(|step| broken.iter().all(|one| one.name != step.name));
+        let has_rest = !self.steps.is_empty() || self.schema.is_some();
+        match self.how.skip_broken && has_rest {
+            true => Ok(()),
+            false => broken::refuse(broken, has_rest),
+        }
+    }
+
+    fn rows(self) -> Vec<Value> {
+        let steps = self
+            .steps
+            .iter()
+            .map(|step| (&step.name, step.change.shown()));
+        let skipped = self
+            .activation
+            .broken
+            .iter()
+            .map(|one| (&one.name, "skipped"));
+        let mut changes: Vec<_> = steps.chain(skipped).collect();
+        for name in self.live.keys() {
+            if changes.iter().all(|(other, _)| *other != name) {
+                changes.push((name, "left alone"));
+            }
+        }
+        let has_file = self.schema.is_some();
+        let mut rows = self.schema.map_or_else(Vec::new, |schema| schema.rows);
+        for (name, change) in changes {
+            let version = self.live.get(name).and_then(|live| live.version.as_ref());
+            let mut row = json!({
+                "function": name, "change": change, "version": version.map(|version| version.number),
+                "next_runs": version.map(|version| next_runs(version, 3)).unwrap_or_default(),
+            });
+            if has_file {
+                (row["kind"], row["name"]) = (json!("function"), json!(name));
+            }
+            rows.push(row);
+        }
+        rows
+    }
+}
+
+async fn packed(function: &LocalFunction) -> Result<Package, CliError> {
+    check_main(function)?;
+    Package::of(complete(function, &cache(), "npm").await?).await
+}
+
+fn by_name(functions: Vec<FunctionInfo>) -> BTreeMap<String, FunctionInfo> {
+    functions
+        .into_iter()
+        .map(|function| (function.name.clone(), function))
+        .collect()
+}
+
+/// The next times at which timers call a version, at most `count`.
+pub(crate) fn next_runs(
+    version: &yunbase_client::functions::FunctionVersion,
+    count: usize,
+) -> Vec<String> {
+    let timers = version.config.iter().flat_map(|config| &config.timers);
+    let mut times: Vec<i64> = timers
+        .flat_map(|timer| timer.next_ms.iter().copied())
+        .collect();
+    times.sort_unstable();
+    times.into_iter().take(count).map(shown).collect()
+}

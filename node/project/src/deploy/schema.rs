@@ -1,0 +1,316 @@
+//! Compares `yunbase.json` with an environment, and applies the difference. It only creates and sets: whatever the file
+//! does not mention is reported and left alone.
+
+use std::collections::BTreeMap;
+
+use bson::{Document, doc};
+use serde_json::{Value, json};
+use yunbase_base::call::is_system;
+use yunbase_base::cluster::aliases::ALIASES_MAX;
+use yunbase_base::collections::FILES;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_client::{Client, Index};
+use yunbase_docdb_core::limits::INDEXES_PER_COLLECTION_MAX;
+
+use super::project_file::{Access, DeclaredCollection, DeclaredIndex, ProjectFile};
+use yunbase_cli::environment::Environment;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+use yunbase_cli::management::Management;
+use yunbase_cli::{ejson, index_wait, rules};
+
+const UNCHANGED: &str = "unchanged";
+const LEFT_ALONE: &str = "left alone";
+
+enum Action {
+    /// A new collection gets its rules at once, so that it does not stay under the default ones while indexes are built.
+    CreateCollection(String, Option<Document>),
+    /// Also for an index whose build is under way: creating it again changes nothing.
+    BuildIndex(String, Index),
+    AddAlias(String),
+    SetRules(String, Document),
+}
+
+/// What a deploy changes besides functions.
+#[derive(Default)]
+pub(super) struct Schema {
+    /// Each with its description.
+    actions: Vec<(Action, String)>,
+    /// One for everything that is declared or exists.
+    pub(super) rows: Vec<Value>,
+}
+
+impl Schema {
+    /// Finds the changes without making any. Refuses those that are known to fail.
+    pub(super) async fn plan(
+        file: &ProjectFile,
+        client: &Client,
+        environment: &Environment,
+    ) -> Result<Self, CliError> {
+        let mut plan = Self::default();
+        let mut live = by_name(
+            client
+                .list_collections()
+                .await?
+                .into_iter()
+                .map(ejson::to_json),
+        );
+        for (name, declared) in &file.collections.0 {
+            let live = live.remove(name);
+            plan.collection(client, name, declared, live.as_ref())
+                .await?;
+            plan.indexes(file, client, name, declared, live.as_ref())
+                .await?;
+        }
+        for name in live.keys().filter(|name| !is_system(name)) {
+            plan.row("collection", name, LEFT_ALONE);
+        }
+        if let Some(access) = &file.files.rules {
+            plan.rules(client, FILES, access).await?;
+        }
+        plan.aliases(file, environment).await?;
+        // Only an index can still fail on the data, so rules change after all of them are built.
+        plan.actions.sort_by_key(|(action, _)| match action {
+            Action::CreateCollection(..) => 0,
+            Action::BuildIndex(..) => 1,
+            Action::AddAlias(_) | Action::SetRules(..) => 2,
+        });
+        Ok(plan)
+    }
+
+    fn row(&mut self, kind: &str, name: &str, change: &str) {
+        if change == LEFT_ALONE {
+            eprintln!("note: {kind} {name} is not in yunbase.json and is left alone");
+        }
+        self.rows
+            .push(json!({ "kind": kind, "name": name, "change": change }));
+    }
+
+    async fn collection(
+        &mut self,
+        client: &Client,
+        name: &str,
+        declared: &DeclaredCollection,
+        live: Option<&Value>,
+    ) -> Result<(), CliError> {
+        self.row("collection", name, live.map_or("new", |_| UNCHANGED));
+        match (live, &declared.rules) {
+            (Some(_), Some(access)) => self.rules(client, name, access).await?,
+            (Some(_), None) => {}
+            (None, access) => {
+                let access = access.as_ref().map(|access| access.0.clone());
+                let mut text = format!("create collection {name}");
+                if let Some(access) = &access {
+                    text.push_str(&format!(" with rules {}", shown(access)));
+                    self.row("rules", name, "new");
+                }
+                self.actions
+                    .push((Action::CreateCollection(name.to_owned(), access), text));
+            }
+        }
+        Ok(())
+    }
+
+    async fn rules(
+        &mut self,
+        client: &Client,
+        name: &str,
+        access: &Access,
+    ) -> Result<(), CliError> {
+        let live = rules::access_of(client, name).await?;
+        if live == access.0 {
+            self.row("rules", name, UNCHANGED);
+            return Ok(());
+        }
+        self.row("rules", name, "changed");
+        let subject = if name == FILES { "all files" } else { name };
+        let (from, to) = (shown(&live), shown(&access.0));
+        let text = format!("change the rules of {subject} from {from} to {to}");
+        self.actions
+            .push((Action::SetRules(name.to_owned(), access.0.clone()), text));
+        Ok(())
+    }
+
+    async fn indexes(
+        &mut self,
+        file: &ProjectFile,
+        client: &Client,
+        collection: &str,
+        declared: &DeclaredCollection,
+        live: Option<&Value>,
+    ) -> Result<(), CliError> {
+        let indexes = live.and_then(|live| live["indexes"].as_array());
+        let mut indexes = by_name(indexes.into_iter().flatten().cloned());
+        for (at, declared) in declared.indexes.iter().enumerate() {
+            let member = format!("collections.{collection}.indexes[{at}]");
+            let conflict =
+                |why: String| CliError::new(Exit::Conflict, file.invalid(&member, &why).message);
+            let index = declared
+                .index()
+                .map_err(|why| file.invalid(&member, &why))?;
+            let name = index.name();
+            let drop = format!("drop it with `yunbase db index drop {collection} {name}`");
+            let change = match indexes.remove(&name) {
+                Some(other) if !declared.matches(&other) => {
+                    return Err(conflict(format!(
+                        "index `{name}` exists with other keys or options; choose another name, or {drop}"
+                    )));
+                }
+                Some(same) if same["state"] == "failed" => {
+                    let reason = &same["error"];
+                    return Err(conflict(format!(
+                        "the build of index `{name}` has failed: {reason}; correct the data and {drop}"
+                    )));
+                }
+                Some(same) if same["state"] == "ready" => UNCHANGED,
+                Some(_) => "building",
+                None => "new",
+            };
+            if change == "new"
+                && live.is_some()
+                && let Some(key) = duplicate_key(client, collection, declared).await
+            {
+                return Err(conflict(format!(
+                    "index `{name}` cannot be unique, because several documents have the key {key}; correct them first"
+                )));
+            }
+            self.row("index", &format!("{collection}.{name}"), change);
+            if change != UNCHANGED {
+                let text = format!("build index {name} of {collection}");
+                self.actions
+                    .push((Action::BuildIndex(collection.to_owned(), index), text));
+            }
+        }
+        let count = declared.indexes.len() + indexes.len();
+        if count > INDEXES_PER_COLLECTION_MAX {
+            let why = format!("{count} indexes exceed the limit of {INDEXES_PER_COLLECTION_MAX}");
+            return Err(file.invalid(&format!("collections.{collection}.indexes"), &why));
+        }
+        for name in indexes.keys() {
+            self.row("index", &format!("{collection}.{name}"), LEFT_ALONE);
+        }
+        Ok(())
+    }
+
+    async fn aliases(
+        &mut self,
+        file: &ProjectFile,
+        environment: &Environment,
+    ) -> Result<(), CliError> {
+        if file.aliases.is_empty() {
+            return Ok(());
+        }
+        let management = Management::of(&environment.cluster).await?;
+        let mut aliases = management.aliases(&environment.env).await?;
+        for other in aliases.iter().filter(|alias| !file.aliases.contains(alias)) {
+            self.row("alias", other, LEFT_ALONE);
+        }
+        for alias in file
+            .aliases
+            .iter()
+            .filter(|alias| **alias != environment.env)
+        {
+            let is_new = !aliases.contains(alias);
+            self.row("alias", alias, if is_new { "new" } else { UNCHANGED });
+            if is_new {
+                aliases.push(alias.clone());
+                self.actions.push((
+                    Action::AddAlias(alias.clone()),
+                    format!("add alias {alias}"),
+                ));
+            }
+        }
+        if aliases.len() > ALIASES_MAX {
+            let why = format!(
+                "{} aliases exceed the limit of {ALIASES_MAX}",
+                aliases.len()
+            );
+            return Err(file.invalid("aliases", &why));
+        }
+        Ok(())
+    }
+
+    /// The changes, in words.
+    pub(super) fn changes(&self) -> impl Iterator<Item = &str> {
+        self.actions.iter().map(|(_, text)| text.as_str())
+    }
+
+    /// Makes the changes. Each can be repeated, so another deploy completes one that was interrupted.
+    pub(super) async fn apply(
+        &self,
+        client: &Client,
+        environment: &Environment,
+    ) -> Result<(), CliError> {
+        for (action, text) in &self.actions {
+            action.apply(client, environment).await.map_err(|error| {
+                let message = format!(
+                    "cannot {text}: {error}; the steps of the plan before it are applied, and no function is deployed"
+                );
+                CliError::new(error.exit, message)
+            })?;
+        }
+        Ok(())
+    }
+}
+
+impl Action {
+    async fn apply(&self, client: &Client, environment: &Environment) -> Result<(), CliError> {
+        let collection = |name: &String| client.collection::<Document>(name);
+        match self {
+            Self::CreateCollection(name, access) => {
+                match client.create_collection(name).await {
+                    // A function may have created it since the plan was made.
+                    Err(error) if error.code() == ErrorCode::DatabaseCollectionAlreadyExist => {}
+                    created => created?,
+                }
+                if let Some(access) = access {
+                    collection(name).set_access(access).await?;
+                }
+            }
+            Self::BuildIndex(name, index) => {
+                collection(name).create_index(index).await?;
+                index_wait::built(&collection(name), &index.name()).await?;
+            }
+            Self::AddAlias(alias) => {
+                let management = Management::of(&environment.cluster).await?;
+                management.add_alias(&environment.env, alias).await?;
+            }
+            Self::SetRules(name, access) => collection(name).set_access(access).await?,
+        }
+        Ok(())
+    }
+}
+
+/// A key that would fail the build of a unique index. The build has the last word: this misses arrays that only overlap, and
+/// gives up on a collection that is too large for one request.
+async fn duplicate_key(client: &Client, collection: &str, index: &DeclaredIndex) -> Option<Value> {
+    let paths = || index.keys.0.iter().map(|(path, _)| path);
+    // A number selects an array element in an index, but not in an expression.
+    let has_position = |path: &String| path.split('.').any(|part| part.parse::<u32>().is_ok());
+    if !index.unique || paths().any(has_position) {
+        return None;
+    }
+    let key: Vec<String> = paths().map(|path| format!("${path}")).collect();
+    let pipeline = [
+        doc! { "$group": { "_id": key, "count": { "$sum": 1 } } },
+        doc! { "$match": { "count": { "$gt": 1 } } },
+        doc! { "$limit": 1 },
+    ];
+    let found = client
+        .collection::<Document>(collection)
+        .aggregate(pipeline);
+    Some(ejson::to_json(found.all().await.ok()?.pop()?)["_id"].take())
+}
+
+fn by_name(described: impl Iterator<Item = Value>) -> BTreeMap<String, Value> {
+    let named = described.filter_map(|one| Some((one["name"].as_str()?.to_owned(), one)));
+    named.collect()
+}
+
+/// Rules as the file spells them.
+fn shown(access: &Document) -> String {
+    match access.get_document("rule") {
+        Ok(rule) => ejson::to_json(rule.clone()).to_string(),
+        Err(_) => access.get_str("mode").unwrap_or_default().to_owned(),
+    }
+}

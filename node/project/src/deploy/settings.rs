@@ -1,0 +1,295 @@
+//! A function's settings, read from its entries in `config.json` and `cloudbaserc.json`.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+use yunbase_client::functions::FunctionConfig;
+
+use super::triggers;
+use yunbase_cli::failure::CliError;
+
+/// What functions run on, as the cluster has it.
+const RUNTIME: &str = "Node.js 24";
+/// How labels of runtimes begin that it can stand for.
+const RUNTIME_LABEL: &str = "nodejs";
+/// The members that [`Settings::add`] applies.
+const APPLIED: [&str; 11] = [
+    "timeout",
+    "memorySize",
+    "concurrency",
+    "handler",
+    "allowedHosts",
+    "triggers",
+    "path",
+    "envVariables",
+    "ignore",
+    "installDependency",
+    "runtime",
+];
+/// Unsupported members that need more than their name to be understood.
+const EXPLANATIONS: [(&str, &str); 4] = [
+    (
+        "aclRule",
+        "every signed-in user can call the function, so check the caller in its code",
+    ),
+    ("permissions", "move it to the function's config.json"),
+    (
+        "vpc",
+        "allow private networks with the `functions_allowed_networks` setting of the nodes",
+    ),
+    ("layers", "include their files with the function"),
+];
+
+/// What the files of a project say of one function.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Settings {
+    pub(super) config: FunctionConfig,
+    pub(super) variables: BTreeMap<String, String>,
+    /// Patterns of what stays out of the package, as in `.gitignore`.
+    pub(super) ignored: Vec<String>,
+    /// Whether npm may get what `package.json` names.
+    pub(super) installs: bool,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            config: FunctionConfig::default(),
+            variables: BTreeMap::new(),
+            ignored: Vec::new(),
+            installs: true,
+        }
+    }
+}
+
+impl Settings {
+    /// Takes over what `value` says; `place` names it in messages. Members in `others` are applied by someone else.
+    pub(super) fn add(
+        &mut self,
+        value: &Value,
+        place: &str,
+        others: &[&str],
+        notes: &mut Vec<String>,
+    ) -> Result<(), CliError> {
+        let members = Members::of(value, place)?;
+        members.report_others(&[&APPLIED, others].concat(), notes);
+        let config = &mut self.config;
+        let replace = |number: &mut u32, given: Option<u32>| *number = given.unwrap_or(*number);
+        replace(&mut config.timeout_s, members.number("timeout")?);
+        replace(&mut config.memory_mib, members.number("memorySize")?);
+        replace(&mut config.concurrency, members.number("concurrency")?);
+        if let Some(handler) = members.text("handler")? {
+            config.handler = handler;
+        }
+        if members.get("allowedHosts").is_some() {
+            config.allowed_hosts = members.texts("allowedHosts")?;
+        }
+        if let Some(given) = members.list("triggers")? {
+            config.timers.clear();
+            config.changes.clear();
+            config.http_paths.clear();
+            triggers::add(config, given, place, notes)?;
+        }
+        if let Some(path) = members.text("path")?.filter(|path| !path.is_empty())
+            && !config.http_paths.contains(&path)
+        {
+            config.http_paths.push(path);
+        }
+        for (name, value) in members.object("envVariables")? {
+            self.variables.insert(name.clone(), plain(value));
+        }
+        match members.get("ignore") {
+            Some(Value::String(pattern)) => self.ignored.push(pattern.clone()),
+            _ => self.ignored.extend(members.texts("ignore")?),
+        }
+        self.installs = members.flag("installDependency")?.unwrap_or(self.installs);
+        if let Some(label) = members.text("runtime")? {
+            check_runtime(&label, place, notes)?;
+        }
+        Ok(())
+    }
+}
+
+/// Notes what a function gets instead of the runtime that it names, or refuses what cannot run at all.
+fn check_runtime(label: &str, place: &str, notes: &mut Vec<String>) -> Result<(), CliError> {
+    let label_in_small = label.to_ascii_lowercase();
+    match label_in_small.strip_prefix(RUNTIME_LABEL) {
+        Some(version) if version.starts_with("24") => Ok(()),
+        Some(_) => {
+            notes.push(format!("{place}: runs on {RUNTIME}, not on {label}"));
+            Ok(())
+        }
+        None => Err(CliError::usage(format!(
+            "{place}: unknown runtime `{label}`; functions run on {RUNTIME}"
+        ))),
+    }
+}
+
+/// The members of an object in a project's file. `null` is as good as nothing.
+pub(super) struct Members<'a> {
+    members: &'a Map<String, Value>,
+    place: &'a str,
+}
+
+impl<'a> Members<'a> {
+    pub(super) fn of(value: &'a Value, place: &'a str) -> Result<Self, CliError> {
+        let members = value.as_object();
+        let members =
+            members.ok_or_else(|| CliError::usage(format!("{place} must be an object")))?;
+        Ok(Self { members, place })
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&'a Value> {
+        self.members.get(name).filter(|value| !value.is_null())
+    }
+
+    /// Notes each member that is not `known`, unless it is empty and so asks for nothing.
+    pub(super) fn report_others(&self, known: &[&str], notes: &mut Vec<String>) {
+        for (name, value) in self.members {
+            let is_empty = matches!(plain(value).as_str(), "" | "null" | "[]" | "{}");
+            if is_empty || known.contains(&name.as_str()) {
+                continue;
+            }
+            let more = EXPLANATIONS.iter().find(|(member, _)| member == name);
+            let more = more.map_or_else(String::new, |(_, more)| format!("; {more}"));
+            notes.push(format!(
+                "{}: ignoring unsupported `{name}`{more}",
+                self.place
+            ));
+        }
+    }
+
+    /// The members of an object; none where there is no such member.
+    pub(super) fn object(
+        &self,
+        name: &str,
+    ) -> Result<impl Iterator<Item = (&'a String, &'a Value)> + use<'a>, CliError> {
+        let object = |value: &'a Value| {
+            value
+                .as_object()
+                .ok_or_else(|| self.wrong(name, "an object"))
+        };
+        Ok(self
+            .get(name)
+            .map(object)
+            .transpose()?
+            .into_iter()
+            .flatten())
+    }
+
+    /// A boolean, also one that a placeholder has made a text.
+    pub(super) fn flag(&self, name: &str) -> Result<Option<bool>, CliError> {
+        let flag = self.get(name).map(|value| plain(value).trim().parse());
+        flag.transpose()
+            .map_err(|_| self.wrong(name, "true or false"))
+    }
+
+    fn wrong(&self, name: &str, what: &str) -> CliError {
+        CliError::usage(format!("{}: `{name}` must be {what}", self.place))
+    }
+
+    pub(super) fn text(&self, name: &str) -> Result<Option<String>, CliError> {
+        match self.get(name) {
+            None => Ok(None),
+            Some(Value::String(text)) => Ok(Some(text.clone())),
+            Some(_) => Err(self.wrong(name, "a string")),
+        }
+    }
+
+    pub(super) fn required(&self, name: &str) -> Result<String, CliError> {
+        let text = self.text(name)?.filter(|text| !text.is_empty());
+        text.ok_or_else(|| self.wrong(name, "given"))
+    }
+
+    /// A number, also one that a placeholder has made a text.
+    pub(super) fn number(&self, name: &str) -> Result<Option<u32>, CliError> {
+        let Some(value) = self.get(name) else {
+            return Ok(None);
+        };
+        let number = plain(value).trim().parse();
+        number.map(Some).map_err(|_| self.wrong(name, "an integer"))
+    }
+
+    pub(super) fn list(&self, name: &str) -> Result<Option<&'a [Value]>, CliError> {
+        match self.get(name) {
+            None => Ok(None),
+            Some(Value::Array(values)) => Ok(Some(values)),
+            Some(_) => Err(self.wrong(name, "a list")),
+        }
+    }
+
+    /// Texts; none where there is no such member.
+    pub(super) fn texts(&self, name: &str) -> Result<Vec<String>, CliError> {
+        let values = self.list(name)?.unwrap_or_default().iter();
+        let texts: Option<Vec<String>> = values
+            .map(|value| value.as_str().map(str::to_owned))
+            .collect();
+        texts.ok_or_else(|| self.wrong(name, "a list of strings"))
+    }
+}
+
+/// A value as a text: what is one already stays as it is.
+pub(super) fn plain(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn later_files_win_and_what_they_leave_out_stays() {
+        let (mut settings, mut notes) = (Settings::default(), Vec::new());
+        let own = json!({"permissions": {"openapi": ["wxacode.get"]}, "timeout": 20,
+            "triggers": [{"name": "a", "type": "timer", "config": "0 0 3 * * * *"}]});
+        settings
+            .add(&own, "config.json", &["permissions"], &mut notes)
+            .unwrap();
+        let project = json!({"name": "pay", "timeout": "30", "memorySize": null, "runtime": "Nodejs10.15", "installDependency": false,
+            "envVariables": {"A": "x", "B": 2}, "ignore": ["*.md"], "handler": "app.main", "vpc": {"vpcId": "v"}, "layers": []});
+        settings
+            .add(&project, "cloudbaserc.json", &["name"], &mut notes)
+            .unwrap();
+        assert_eq!(
+            (settings.config.timeout_s, settings.config.memory_mib),
+            (30, 0)
+        );
+        assert_eq!(settings.config.timers.len(), 1);
+        assert_eq!(
+            settings.variables,
+            BTreeMap::from([("A".into(), "x".into()), ("B".into(), "2".into())])
+        );
+        assert!(
+            !settings.installs
+                && settings.config.handler == "app.main"
+                && settings.ignored == ["*.md"]
+        );
+        assert!(
+            notes.len() == 2 && notes[0].contains("`vpc`") && notes[1].contains("Nodejs10.15"),
+            "{notes:?}"
+        );
+    }
+
+    #[test]
+    fn wrong_members_are_named_with_their_place() {
+        for (value, said) in [
+            (json!({"timeout": "soon"}), "`timeout` must be an integer"),
+            (json!({"timeout": -1}), "`timeout` must be an integer"),
+            (json!({"ignore": 1}), "`ignore` must be a list"),
+            (json!({"installDependency": "no"}), "true or false"),
+            (json!({"envVariables": []}), "must be an object"),
+            (json!({"runtime": "Php7"}), "unknown runtime `Php7`"),
+            (json!([]), "config.json must be an object"),
+        ] {
+            let error = Settings::default()
+                .add(&value, "config.json", &[], &mut Vec::new())
+                .unwrap_err();
+            assert!(error.message.contains(said), "{error}");
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! A function's triggers, read from `triggers` in the project files. Timers follow CloudBase; the rest is specific to
+//! yunbase:
+//!
+//! ```json
+//! [{"name": "nightly", "type": "timer", "config": "0 0 3 * * * *", "timeZone": "Asia/Shanghai", "missed": "skip"},
+//!  {"name": "paid", "type": "change", "collection": "orders", "kinds": ["update"], "filter": {"paid": true}, "retries": 5},
+//!  {"type": "http", "path": "/pay"}]
+//! ```
+
+use serde_json::Value;
+use yunbase_client::functions::{ChangeTrigger, FunctionConfig, TimerTrigger};
+
+use super::settings::{Members, plain};
+use yunbase_cli::failure::CliError;
+
+/// Adds the triggers of a list to a function. What the cluster does not have is noted.
+pub(super) fn add(
+    config: &mut FunctionConfig,
+    triggers: &[Value],
+    place: &str,
+    notes: &mut Vec<String>,
+) -> Result<(), CliError> {
+    for (index, trigger) in triggers.iter().enumerate() {
+        let place = format!("{place}, trigger {}", index + 1);
+        let members = Members::of(trigger, &place)?;
+        let name = members.text("name")?;
+        let kind = members.text("type")?.unwrap_or_default();
+        let own: &[&str] = match kind.as_str() {
+            "change" => &["collection", "kinds", "filter", "retries"],
+            "http" => &["path"],
+            _ => &["config", "timeZone", "missed", "message"],
+        };
+        members.report_others(&[&["name", "type"], own].concat(), notes);
+        match kind.as_str() {
+            "timer" | "" => config.timers.push(TimerTrigger {
+                name: name.unwrap_or_else(|| format!("timer{}", index + 1)),
+                cron: members.required("config")?,
+                time_zone: members.text("timeZone")?.unwrap_or_default(),
+                missed: members.text("missed")?.unwrap_or_default(),
+                message: members.text("message")?.unwrap_or_default(),
+                next_ms: Vec::new(),
+            }),
+            "change" => config.changes.push(ChangeTrigger {
+                name: name.unwrap_or_else(|| format!("change{}", index + 1)),
+                collection: members.required("collection")?,
+                kinds: members.texts("kinds")?,
+                filter: members.get("filter").map(plain).unwrap_or_default(),
+                retries: members.number("retries")?.unwrap_or_default(),
+            }),
+            "http" => config.http_paths.push(members.required("path")?),
+            other => notes.push(format!(
+                "{place}: ignoring unsupported type `{other}`; supported types are timer, change and http"
+            )),
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn triggers_of_all_kinds_are_read_and_unknown_ones_noted() {
+        let (mut config, mut notes) = (FunctionConfig::default(), Vec::new());
+        let triggers = json!([
+            {"name": "nightly", "type": "timer", "config": "0 0 3 * * * *", "missed": "skip"},
+            {"type": "change", "collection": "orders", "filter": {"paid": true}, "retries": "2"},
+            {"type": "http", "path": "/pay"},
+            {"name": "q", "type": "ckafka"},
+        ]);
+        add(&mut config, triggers.as_array().unwrap(), "f", &mut notes).unwrap();
+        let timer = &config.timers[0];
+        assert_eq!(
+            (
+                timer.name.as_str(),
+                timer.cron.as_str(),
+                timer.missed.as_str()
+            ),
+            ("nightly", "0 0 3 * * * *", "skip")
+        );
+        let change = &config.changes[0];
+        assert_eq!(
+            (change.name.as_str(), change.filter.as_str(), change.retries),
+            ("change2", r#"{"paid":true}"#, 2)
+        );
+        assert_eq!(config.http_paths, ["/pay"]);
+        assert!(
+            notes.len() == 1 && notes[0].contains("`ckafka`"),
+            "{notes:?}"
+        );
+        let wrong = json!([{"name": "t", "type": "timer"}]);
+        let error = add(&mut config, wrong.as_array().unwrap(), "f", &mut notes).unwrap_err();
+        assert!(
+            error.message.contains("f, trigger 1") && error.message.contains("`config`"),
+            "{error}"
+        );
+    }
+}

@@ -1,0 +1,172 @@
+//! `yunbase dev`: a real cluster of one, three or five processes on this machine, for development and evaluation.
+
+mod functions;
+mod ports;
+mod process;
+mod start;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+
+pub use yunbase_cli::dev_layout::{Addresses, DevJson, Layout, Settings};
+
+use process::Lifetime;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+
+/// Run a local development cluster of 1, 3 or 5 nodes on loopback and create an environment.
+#[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
+pub struct DevCommand {
+    #[command(subcommand)]
+    action: Option<Action>,
+    #[command(flatten)]
+    start: StartArgs,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// Stop the nodes of a development cluster gracefully; data and keys are kept.
+    Stop(DirArgs),
+    /// Restart a node whose process has exited.
+    RestartNode {
+        /// Node number, starting at 1.
+        node: u16,
+        #[command(flatten)]
+        dir: DirArgs,
+    },
+}
+
+#[derive(Debug, Args)]
+struct DirArgs {
+    /// Directory of the development cluster.
+    #[arg(long, default_value = "./.yunbase")]
+    dir: PathBuf,
+}
+
+/// Arguments of starting.
+#[derive(Debug, Args)]
+pub struct StartArgs {
+    /// Directory for data, keys, logs and `dev.json`.
+    #[arg(long, default_value = "./.yunbase")]
+    pub dir: PathBuf,
+    /// HTTP port of node 1; its peer and S3 ports follow, and each further node adds 10.
+    #[arg(long)]
+    pub port: Option<u16>,
+    /// Number of nodes: 1, 3 or 5.
+    #[arg(long, value_parser = parse_nodes)]
+    pub nodes: Option<u16>,
+    /// Environment to create.
+    #[arg(long, default_value = "demo")]
+    pub env: String,
+    /// Deploy the cloud functions in this directory or project, redeploy them on change, and print their logs.
+    #[arg(long)]
+    pub functions: Option<PathBuf>,
+    /// Delete the directory when the cluster stops.
+    #[arg(long)]
+    pub ephemeral: bool,
+    /// Return once the cluster is ready and leave it running.
+    #[arg(long)]
+    pub detach: bool,
+}
+
+fn parse_nodes(text: &str) -> Result<u16, String> {
+    match text {
+        "1" | "3" | "5" => text.parse().map_err(|_| "not a number".to_owned()),
+        _ => Err("a development cluster must have 1, 3 or 5 nodes".to_owned()),
+    }
+}
+
+impl DevCommand {
+    /// Runs the command.
+    pub async fn run(self) -> Exit {
+        let outcome = match self.action {
+            None => start::run(self.start).await,
+            Some(Action::Stop(args)) => stop(&args),
+            Some(Action::RestartNode { node, dir }) => restart_node(&dir, node).await,
+        };
+        outcome.unwrap_or_else(|problem| {
+            eprintln!("error: {}", problem.message);
+            problem.exit
+        })
+    }
+}
+
+/// Why a command could not do its work.
+#[derive(Debug)]
+pub struct Problem {
+    message: String,
+    exit: Exit,
+}
+
+impl Problem {
+    fn new(exit: Exit, message: impl Into<String>) -> Self {
+        Self {
+            message: message.into(),
+            exit,
+        }
+    }
+}
+
+impl From<CliError> for Problem {
+    fn from(error: CliError) -> Self {
+        Self::new(error.exit, error.message)
+    }
+}
+
+impl From<std::io::Error> for Problem {
+    fn from(error: std::io::Error) -> Self {
+        Self::new(Exit::Failed, error.to_string())
+    }
+}
+
+fn used(dir: &DirArgs) -> Result<(Layout, Settings), Problem> {
+    let layout = Layout::new(&dir.dir)?;
+    let settings = layout.settings()?.ok_or_else(|| {
+        Problem::new(
+            Exit::NotFound,
+            format!(
+                "no development cluster found in {}",
+                layout.path().display()
+            ),
+        )
+    })?;
+    Ok((layout, settings))
+}
+
+fn stop(args: &DirArgs) -> Result<Exit, Problem> {
+    let (layout, settings) = used(args)?;
+    process::stop(&layout, 1..=settings.nodes);
+    if settings.ephemeral {
+        std::fs::remove_dir_all(layout.path())?;
+    }
+    eprintln!("stopped");
+    Ok(Exit::Ok)
+}
+
+async fn restart_node(args: &DirArgs, k: u16) -> Result<Exit, Problem> {
+    let (layout, settings) = used(args)?;
+    if k == 0 || k > settings.nodes {
+        return Err(Problem::new(
+            Exit::NotFound,
+            format!("node number must be between 1 and {}", settings.nodes),
+        ));
+    }
+    if let Some(pid) = process::running(&layout, k) {
+        return Err(Problem::new(
+            Exit::Conflict,
+            format!("node {k} is running as process {pid}"),
+        ));
+    }
+    let pid = process::start(&layout, k, Lifetime::Detached)?;
+    if let Some(mut json) = DevJson::read(&layout)? {
+        for node in json.nodes.iter_mut().filter(|node| node.id == k) {
+            node.pid = pid;
+        }
+        json.write(&layout)?;
+    }
+    start::wait_ready(&layout, &settings, k..=k).await?;
+    eprintln!("node {k} is ready as process {pid}");
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,68 @@
+//! Checks that the ports of a development cluster are free, and that the process answering on one is the right node.
+
+use std::net::{SocketAddr, TcpListener};
+
+use yunbase_cli::dev_layout::Addresses;
+
+/// State of a listening socket in `/proc/net/tcp`.
+const LISTENING: &str = "0A";
+
+/// Describes the first of a node's addresses that cannot be bound.
+pub(super) fn unavailable(addresses: &Addresses) -> Option<String> {
+    let Addresses { http, peer, s3 } = addresses;
+    [("HTTP", http), ("peer", peer), ("S3", s3)]
+        .into_iter()
+        .find_map(|(purpose, address)| {
+            let error = TcpListener::bind(address).err()?;
+            Some(format!(
+                "cannot use {address} as its {purpose} port: {error}"
+            ))
+        })
+}
+
+/// Whether a process other than `pid` listens on `address`. Returns false if `/proc` does not show it.
+pub(super) fn belongs_to_another(address: &str, pid: u32) -> bool {
+    let (Ok(address), Ok(table), Ok(descriptors)) = (
+        address.parse::<SocketAddr>(),
+        std::fs::read_to_string("/proc/net/tcp"),
+        std::fs::read_dir(format!("/proc/{pid}/fd")),
+    ) else {
+        return false;
+    };
+    let port = format!(":{:04X}", address.port());
+    let listeners: Vec<String> = table
+        .lines()
+        .filter_map(
+            |line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+                [_, local, _, LISTENING, _, _, _, _, _, inode, ..] if local.ends_with(&port) => {
+                    Some(format!("socket:[{inode}]"))
+                }
+                _ => None,
+            },
+        )
+        .collect();
+    !listeners.is_empty()
+        && !descriptors
+            .filter_map(|entry| std::fs::read_link(entry.ok()?.path()).ok())
+            .any(|target| listeners.iter().any(|name| target.as_os_str() == &**name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_listener_is_attributed_to_its_process() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        assert!(!belongs_to_another(&address, std::process::id()));
+
+        let mut other = std::process::Command::new("cat")
+            .stdin(std::process::Stdio::piped())
+            .spawn()
+            .unwrap();
+        let foreign = belongs_to_another(&address, other.id());
+        other.wait().unwrap();
+        assert!(foreign);
+    }
+}

@@ -1,0 +1,395 @@
+//! Starting a development cluster and waiting until every node is ready.
+
+use std::ops::RangeInclusive;
+use std::time::{Duration, Instant};
+
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use tokio::signal::unix::{SignalKind, signal};
+use yunbase_base::durable_file;
+use yunbase_client::auth::Credentials;
+use yunbase_client::proto::JoinTokenRequest;
+
+use super::process::{self, Lifetime};
+use super::{Problem, StartArgs, functions, ports};
+use crate::functions::RUNTIME_FOLDER;
+use yunbase_cli::dev_layout::{Addresses, DevJson, DevNode, Layout, Operator, Settings};
+use yunbase_cli::environment::Environment;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::management::Management;
+use yunbase_cli::output::line;
+use yunbase_cli::target::Target;
+
+const DEFAULT_PORT: u16 = 7600;
+/// Name of the first operator, an owner.
+const OPERATOR: &str = "root";
+/// Longest a node may take to become ready: it may have a long log to apply.
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
+const READY_POLL: Duration = Duration::from_millis(20);
+/// Longest wait for node 1 to answer a question.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The remedy for a port conflict once the ports are stored in the folder.
+const KEEPS_PORTS: &str = "an existing cluster keeps its ports, so stop the program that uses this one, or start a new cluster with another --dir and --port";
+
+/// Runs `yunbase dev`.
+pub(super) async fn run(args: StartArgs) -> Result<Exit, Problem> {
+    if let Some(folder) = args.functions.as_ref().filter(|folder| !folder.is_dir()) {
+        let message = format!("--functions: directory {} does not exist", folder.display());
+        return Err(Problem::new(Exit::NotFound, message));
+    }
+    let layout = Layout::new(&args.dir)?;
+    let settings = settings(&layout, &args)?;
+    layout.write_gitignore()?;
+    if let Some(k) = (1..=settings.nodes).find(|k| process::running(&layout, *k).is_some()) {
+        return Err(Problem::new(
+            Exit::Conflict,
+            format!(
+                "node {k} of {} is running; stop it with `yunbase dev stop --dir {}`",
+                layout.path().display(),
+                args.dir.display()
+            ),
+        ));
+    }
+    let lifetime = if args.detach {
+        Lifetime::Detached
+    } else {
+        Lifetime::WithParent
+    };
+    let started = start_all(&layout, &settings, &args.env, lifetime).await;
+    let json = match started {
+        Ok(json) => json,
+        Err(problem) => {
+            process::stop(&layout, 1..=settings.nodes);
+            return Err(problem);
+        }
+    };
+    announce(&layout, &json);
+    let environment = environment(&json);
+    if args.detach {
+        // The cluster runs on, also when this fails.
+        if let Some(folder) = &args.functions {
+            functions::deploy_all(folder, &environment).await?;
+        }
+        return Ok(Exit::Ok);
+    }
+    let following = async {
+        match &args.functions {
+            Some(folder) => functions::follow(folder, &environment).await,
+            None => std::future::pending().await,
+        }
+    };
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    tokio::select! {
+        _ = interrupt.recv() => {}
+        _ = terminate.recv() => {}
+        () = following => {}
+    }
+    eprintln!("stopping; data is kept in {}", layout.path().display());
+    process::stop(&layout, 1..=settings.nodes);
+    if settings.ephemeral {
+        std::fs::remove_dir_all(layout.path())?;
+    }
+    Ok(Exit::Ok)
+}
+
+/// The settings of the folder, fresh or as it was first used.
+fn settings(layout: &Layout, args: &StartArgs) -> Result<Settings, Problem> {
+    let Some(present) = layout.settings()? else {
+        let settings = Settings::new(
+            args.port.unwrap_or(DEFAULT_PORT),
+            args.nodes.unwrap_or(1),
+            args.ephemeral,
+        );
+        if settings.port == 0 || Addresses::of(settings.port, settings.nodes).is_none() {
+            return Err(Problem::new(
+                Exit::Usage,
+                "--port: all node ports must be between 1 and 65535",
+            ));
+        }
+        // Checked before the ports are stored, so that the same folder can be tried again with another `--port`.
+        for k in 1..=settings.nodes {
+            if let Some(reason) = ports::unavailable(&addresses(&settings, k)?) {
+                let message = format!(
+                    "node {k} {reason}; choose other ports with --port, or stop the program that uses this one"
+                );
+                return Err(Problem::new(Exit::Failed, message));
+            }
+        }
+        layout.store(&settings)?;
+        return Ok(settings);
+    };
+    // Members know each other by these addresses, so a folder keeps what it began with.
+    if args.nodes.is_some_and(|nodes| nodes != present.nodes)
+        || args.port.is_some_and(|port| port != present.port)
+    {
+        return Err(Problem::new(
+            Exit::Conflict,
+            format!(
+                "{} contains a cluster of {} nodes starting at port {}; use the same settings, or choose another --dir",
+                layout.path().display(),
+                present.nodes,
+                present.port
+            ),
+        ));
+    }
+    Ok(present)
+}
+
+async fn start_all(
+    layout: &Layout,
+    settings: &Settings,
+    env: &str,
+    lifetime: Lifetime,
+) -> Result<DevJson, Problem> {
+    let mut nodes = Vec::new();
+    let mut token = None;
+    for k in 1..=settings.nodes {
+        let addresses = addresses(settings, k)?;
+        std::fs::create_dir_all(layout.node(k))?;
+        if k == 2 && !joined(layout, settings.nodes) {
+            token = Some(join_token(layout, settings).await?);
+        }
+        write_config(layout, settings, k, env, token.as_deref())?;
+        let pid = process::start(layout, k, lifetime)?;
+        if token.is_some() {
+            wait_joined(layout, settings, k).await?;
+        }
+        nodes.push(DevNode {
+            id: k,
+            pid,
+            http: addresses.http,
+            peer: addresses.peer,
+            s3: addresses.s3,
+            dir: layout.node(k).display().to_string(),
+        });
+    }
+    wait_ready(layout, settings, 1..=settings.nodes).await?;
+    let json = DevJson {
+        version: 1,
+        env: env.to_owned(),
+        http: nodes
+            .iter()
+            .map(|node| format!("http://{}", node.http))
+            .collect(),
+        s3: nodes
+            .iter()
+            .map(|node| format!("http://{}", node.s3))
+            .collect(),
+        secret_id: settings.secret_id.clone(),
+        secret_key: settings.secret_key.clone(),
+        operator: Operator {
+            username: OPERATOR.to_owned(),
+            password: settings.operator_password.clone(),
+        },
+        nodes,
+    };
+    json.write(layout)?;
+    Ok(json)
+}
+
+fn addresses(settings: &Settings, k: u16) -> Result<Addresses, Problem> {
+    Addresses::of(settings.port, k)
+        .ok_or_else(|| Problem::new(Exit::Usage, "all node ports must be below 65536"))
+}
+
+/// Whether all nodes have been members before, so that no token is needed.
+fn joined(layout: &Layout, nodes: u16) -> bool {
+    (2..=nodes).all(|k| layout.node(k).join("data").join("identity").exists())
+}
+
+/// Waits until node `k` has its id, so that ids follow the order of the nodes.
+async fn wait_joined(layout: &Layout, settings: &Settings, k: u16) -> Result<(), Problem> {
+    let given_up = Instant::now() + READY_TIMEOUT;
+    while !layout.node(k).join("data").join("identity").exists() {
+        for started in 1..=k {
+            require_running(layout, settings, started)?;
+        }
+        if Instant::now() > given_up {
+            let log = process::log_tail(layout, k);
+            return Err(Problem::new(
+                Exit::Failed,
+                format!("node {k} did not join the cluster; log output:\n{log}"),
+            ));
+        }
+        tokio::time::sleep(READY_POLL).await;
+    }
+    Ok(())
+}
+
+/// Asks node 1 for the right to join. Only it runs at this moment, so it is also the leader.
+async fn join_token(layout: &Layout, settings: &Settings) -> Result<String, Problem> {
+    wait_ready(layout, settings, 1..=1).await?;
+    let url = format!("http://{}", addresses(settings, 1)?.http);
+    let credentials = Credentials::SecretKey {
+        secret_id: settings.secret_id.clone(),
+        secret_key: settings.secret_key.clone(),
+    };
+    let unavailable = |status: tonic::Status| {
+        Problem::new(
+            Exit::Unavailable,
+            format!("cannot get a join token from node 1: {}", status.message()),
+        )
+    };
+    let mut management = Management::connect(&url, credentials, ANSWER_TIMEOUT)
+        .await
+        .map_err(unavailable)?;
+    let response = management
+        .join_token(JoinTokenRequest {})
+        .await
+        .map_err(unavailable)?;
+    Ok(response.token)
+}
+
+fn write_config(
+    layout: &Layout,
+    settings: &Settings,
+    k: u16,
+    env: &str,
+    token: Option<&str>,
+) -> Result<(), Problem> {
+    let own = addresses(settings, k)?;
+    let mut table = toml::Table::new();
+    let mut set =
+        |key: &str, value: String| table.insert(key.to_owned(), toml::Value::String(value));
+    set(
+        "data_dir",
+        layout.node(k).join("data").display().to_string(),
+    );
+    set("http_address", own.http);
+    set("peer_address", own.peer);
+    set("s3_address", own.s3);
+    // One for all nodes; `yunbase fn setup` fills it.
+    let runtime = layout.path().join(RUNTIME_FOLDER);
+    set("functions_runtime", runtime.to_string_lossy().into_owned());
+    if k == 1 {
+        set("bootstrap_env", env.to_owned());
+        set("bootstrap_secret_id", settings.secret_id.clone());
+        set("bootstrap_secret_key", settings.secret_key.clone());
+        set("bootstrap_operator", OPERATOR.to_owned());
+        set(
+            "bootstrap_operator_password",
+            settings.operator_password.clone(),
+        );
+        set("replicas", settings.nodes.to_string());
+    } else if let Some(token) = token {
+        set("join_token", token.to_owned());
+        set("join", addresses(settings, 1)?.peer);
+    }
+    table.insert("bootstrap".to_owned(), toml::Value::Boolean(k == 1));
+    durable_file::write_bytes(&layout.node_config(k), table.to_string().as_bytes())?;
+    Ok(())
+}
+
+/// Waits until all of `nodes` report that they are ready. Fails as soon as one of them exits.
+pub(super) async fn wait_ready(
+    layout: &Layout,
+    settings: &Settings,
+    nodes: RangeInclusive<u16>,
+) -> Result<(), Problem> {
+    for k in nodes.clone() {
+        let address = addresses(settings, k)?.http;
+        let given_up = Instant::now() + READY_TIMEOUT;
+        loop {
+            let response = tokio::time::timeout(PROBE_TIMEOUT, probe(&address)).await;
+            // Node `k` may be waiting for a quorum that includes a node that has exited.
+            for other in nodes.clone() {
+                require_running(layout, settings, other)?;
+            }
+            let pid = require_running(layout, settings, k)?;
+            let reason = match response {
+                Ok(Ok((200, _))) if !ports::belongs_to_another(&address, pid) => break,
+                Ok(Ok((200, _))) => format!("another process uses {address}; {KEEPS_PORTS}"),
+                Ok(Ok((_, reason))) => reason,
+                Ok(Err(_)) | Err(_) => "no response".to_owned(),
+            };
+            if Instant::now() > given_up {
+                let seconds = READY_TIMEOUT.as_secs();
+                let message = format!("node {k} is not ready after {seconds} s: {reason}");
+                return Err(Problem::new(Exit::Unavailable, message));
+            }
+            tokio::time::sleep(READY_POLL).await;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the process id of node `k`, or an error that explains why it exited.
+fn require_running(layout: &Layout, settings: &Settings, k: u16) -> Result<u32, Problem> {
+    if let Some(pid) = process::running(layout, k) {
+        return Ok(pid);
+    }
+    let log = process::log_tail(layout, k);
+    // A node that is exiting may still hold its own ports, so its log has to confirm the cause.
+    let taken = ports::unavailable(&addresses(settings, k)?);
+    let message = match taken.filter(|_| log.contains("failed to listen")) {
+        Some(reason) => format!("node {k} {reason}; {KEEPS_PORTS}"),
+        None => format!(
+            "node {k} exited while starting; fix the cause below, or start a new cluster with another --dir and --port. Log output from {}:\n{log}",
+            layout.node_log(k).display()
+        ),
+    };
+    Err(Problem::new(Exit::Failed, message))
+}
+
+/// One `GET /readyz`: status and body.
+async fn probe(address: &str) -> std::io::Result<(u16, String)> {
+    const ANSWER_BYTES_MAX: u64 = 64 << 10;
+    let mut stream = TcpStream::connect(address).await?;
+    stream
+        .write_all(
+            format!("GET /readyz HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n")
+                .as_bytes(),
+        )
+        .await?;
+    let mut answer = String::new();
+    stream
+        .take(ANSWER_BYTES_MAX)
+        .read_to_string(&mut answer)
+        .await?;
+    let status = answer
+        .split(' ')
+        .nth(1)
+        .and_then(|status| status.parse().ok())
+        .unwrap_or(0);
+    let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
+    Ok((status, body.trim().to_owned()))
+}
+
+/// The environment that was created, as a client sees it.
+fn environment(json: &DevJson) -> Environment {
+    let cluster = Target {
+        endpoints: json.http.clone(),
+        env: Some(json.env.clone()),
+        pids: json.nodes.iter().map(|node| node.pid).collect(),
+        credentials: Some(Credentials::SecretKey {
+            secret_id: json.secret_id.clone(),
+            secret_key: json.secret_key.clone(),
+        }),
+        deadline: ANSWER_TIMEOUT,
+    };
+    Environment {
+        cluster,
+        env: json.env.clone(),
+    }
+}
+
+fn announce(layout: &Layout, json: &DevJson) {
+    for url in &json.http {
+        line(format_args!("{url}"));
+    }
+    if let Some(url) = json.http.first() {
+        eprintln!("console: {url}/console/");
+    }
+    let Operator { username, password } = &json.operator;
+    eprintln!("console login: {username}, initial password {password}");
+    eprintln!(
+        "development sign-in is on: a Mini Program whose AppID is not configured signs in without WeChat"
+    );
+    eprintln!(
+        "environment `{}` is ready; keys and addresses: {}",
+        json.env,
+        layout.dev_json().display()
+    );
+}

@@ -1,0 +1,115 @@
+//! `yunbase fn new`: creates a function from a template, in the layout of the WeChat developer tools.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueEnum};
+use serde_json::{Value, json};
+
+use crate::deploy::{check_name, root_for_new};
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+use yunbase_cli::output::{ChangeArgs, Printed, would};
+
+/// Version of the SDK that nodes have loaded already.
+const SDK_VERSION: &str = "^4.0.0";
+
+#[derive(Debug, Args)]
+pub(super) struct NewArgs {
+    /// Name of the function and its directory
+    name: String,
+    /// Template to start from
+    #[arg(long, short = 't', value_enum, default_value_t = Template::Hello)]
+    template: Template,
+    /// Directory that contains the functions [default: that of the project in the current directory, or cloudfunctions]
+    #[arg(long)]
+    dir: Option<PathBuf>,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Template {
+    /// Returns a greeting built from its input
+    Hello,
+    /// Reads and writes documents for the calling user
+    Database,
+    /// Handles HTTP requests for a path
+    Http,
+    /// Runs on a schedule
+    Timer,
+    /// Returns the identity of the calling user
+    Login,
+}
+
+impl Template {
+    fn code(self) -> &'static str {
+        match self {
+            Self::Hello => include_str!("templates/hello.js"),
+            Self::Database => include_str!("templates/database.js"),
+            Self::Http => include_str!("templates/http.js"),
+            Self::Timer => include_str!("templates/timer.js"),
+            Self::Login => include_str!("templates/login.js"),
+        }
+    }
+
+    /// `config.json` of a function of this name.
+    fn config(self, name: &str) -> Value {
+        match self {
+            Self::Http => json!({ "triggers": [{ "type": "http", "path": format!("/{name}") }] }),
+            Self::Timer => {
+                json!({ "triggers": [{ "name": "nightly", "type": "timer", "config": "0 0 3 * * * *" }] })
+            }
+            Self::Hello | Self::Database | Self::Login => json!({ "triggers": [] }),
+        }
+    }
+}
+
+impl NewArgs {
+    pub(super) fn run(self) -> Result<Printed, CliError> {
+        let Self {
+            name,
+            template,
+            dir,
+            change,
+        } = self;
+        check_name(&name)?;
+        let dir = match dir {
+            Some(dir) => dir,
+            None => root_for_new(Path::new(""))?,
+        };
+        let folder = dir.join(&name);
+        if folder.exists() {
+            return Err(CliError::new(
+                Exit::Conflict,
+                format!("{} already exists", folder.display()),
+            ));
+        }
+        if change.dry_run {
+            return Ok(would(format!("create {}", folder.display())));
+        }
+        let package = json!({
+            "name": name, "version": "1.0.0", "private": true, "main": "index.js",
+            "dependencies": { "wx-server-sdk": SDK_VERSION },
+        });
+        let files = [
+            ("index.js", template.code().to_owned()),
+            ("package.json", format!("{package:#}\n")),
+            ("config.json", format!("{:#}\n", template.config(&name))),
+        ];
+        write(&folder, &files).map_err(|error| {
+            CliError::failed(format!("cannot write {}: {error}", folder.display()))
+        })?;
+        eprintln!("deploy it with: yunbase fn deploy {}", folder.display());
+        Ok(Printed::Value(
+            json!({ "function": name, "folder": folder.display().to_string() }),
+        ))
+    }
+}
+
+fn write(folder: &Path, files: &[(&str, String)]) -> std::io::Result<()> {
+    fs::create_dir_all(folder)?;
+    files
+        .iter()
+        .try_for_each(|(name, text)| fs::write(folder.join(name), text))
+}

@@ -1,0 +1,202 @@
+//! `yunbase init`: creates a sample Mini Program. It never replaces an existing file.
+
+mod sample;
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde_json::json;
+use tonic::transport::Uri;
+use yunbase_base::collections::check_env_name;
+
+use sample::{DEFAULT_APPID, DEFAULT_ENV, DEFAULT_URL};
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::{CliError, conclude};
+use yunbase_cli::output::{ChangeArgs, OutputArgs, Printed};
+
+/// Create a sample Mini Program with a list, image upload, a cloud function and live updates.
+#[derive(Debug, Args)]
+pub struct InitCommand {
+    /// Directory of the new project; it is created if necessary
+    #[arg(default_value = ".")]
+    dir: PathBuf,
+    /// Address of the cluster; with several comma-separated addresses, the app fails over between them
+    #[arg(long, default_value = DEFAULT_URL, value_delimiter = ',', value_parser = parse_url)]
+    url: Vec<String>,
+    /// Environment that the app uses
+    #[arg(long, short = 'e', default_value = DEFAULT_ENV, value_parser = parse_env)]
+    env: String,
+    /// AppID of the Mini Program; the default works with `yunbase dev`
+    #[arg(long, value_name = "ID", default_value = DEFAULT_APPID, value_parser = parse_appid)]
+    appid: String,
+    #[command(flatten)]
+    change: ChangeArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+impl InitCommand {
+    /// Runs the command.
+    pub async fn run(self) -> Exit {
+        conclude(self.create())
+    }
+
+    fn create(&self) -> Result<(), CliError> {
+        let files = sample::files(&self.url, &self.env, &self.appid);
+        require_absent(&self.dir, &files)?;
+        let dry_run = self.change.dry_run;
+        if !dry_run {
+            write_all(&self.dir, &files)?;
+        }
+        let change = if dry_run { "would create" } else { "created" };
+        let rows = files
+            .iter()
+            .map(|(path, _)| json!({ "file": path, "change": change }));
+        self.output.printed(Printed::Rows(rows.collect()))?;
+        if !dry_run {
+            eprintln!("\n{}", self.next_steps());
+        }
+        Ok(())
+    }
+
+    fn next_steps(&self) -> String {
+        let Self { env, appid, .. } = self;
+        let mut steps = Vec::new();
+        if self.dir != Path::new(".") {
+            steps.push(format!("cd {}", shell_word(&self.dir)));
+        }
+        match development_options(&self.url) {
+            Some(mut options) => {
+                if env != DEFAULT_ENV {
+                    options.push_str(&format!(" --env {env}"));
+                }
+                steps.push("yunbase fn setup".to_owned());
+                steps.push(format!("yunbase dev --detach{options}"));
+                steps.push("yunbase deploy".to_owned());
+            }
+            None => {
+                let target = format!("--target {}", self.url.join(","));
+                let appid = if appid == DEFAULT_APPID {
+                    "APPID"
+                } else {
+                    appid
+                };
+                steps.push(format!("yunbase login {target}"));
+                steps.push(format!(
+                    "yunbase auth wechat set {appid} --secret-file FILE {target} --env {env}"
+                ));
+                steps.push(format!("yunbase deploy {target} --env {env}"));
+            }
+        }
+        format!(
+            "Next steps:\n  {}\nThen import the directory in WeChat DevTools. README.md explains how to release the app.",
+            steps.join("\n  ")
+        )
+    }
+}
+
+/// The options with which `yunbase dev` serves `urls`, if it can.
+fn development_options(urls: &[String]) -> Option<String> {
+    let port_of = |url: &String| {
+        let port = url.strip_prefix("http://127.0.0.1:");
+        let port = port.or_else(|| url.strip_prefix("http://localhost:"))?;
+        port.parse::<u16>().ok()
+    };
+    let ports = urls.iter().map(port_of).collect::<Option<Vec<_>>>()?;
+    let mut options = String::new();
+    if urls.first()? != DEFAULT_URL {
+        options.push_str(&format!(" --port {}", ports.iter().min()?));
+    }
+    match ports.len() {
+        1 => {}
+        2 | 3 => options.push_str(" --nodes 3"),
+        _ => options.push_str(" --nodes 5"),
+    }
+    Some(options)
+}
+
+/// Quotes a path for `cd` where a shell requires it.
+fn shell_word(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    let prefix = if text.starts_with('-') { "./" } else { "" };
+    if text
+        .chars()
+        .all(|c| c.is_alphanumeric() || "/._-".contains(c))
+    {
+        format!("{prefix}{text}")
+    } else {
+        format!("'{prefix}{}'", text.replace('\'', r"'\''"))
+    }
+}
+
+/// Fails if one of the files exists, or if a file is in the place of one of their directories.
+fn require_absent(dir: &Path, files: &[(&str, String)]) -> Result<(), CliError> {
+    for (name, _) in files {
+        let path = dir.join(name);
+        let is_in_the_way =
+            |entry: &&Path| entry.symlink_metadata().is_ok() && (*entry == path || !entry.is_dir());
+        if let Some(existing) = path.ancestors().find(is_in_the_way) {
+            let message = format!(
+                "{} already exists; name a new directory, or use `yunbase migrate` for an existing Mini Program",
+                existing.display()
+            );
+            return Err(CliError::new(Exit::Conflict, message));
+        }
+    }
+    Ok(())
+}
+
+/// Writes the files. After a failure it removes those it created, so that the command can be repeated.
+fn write_all(dir: &Path, files: &[(&str, String)]) -> Result<(), CliError> {
+    let mut created = Vec::new();
+    for (name, text) in files {
+        let path = dir.join(name);
+        let mut write = || -> io::Result<()> {
+            fs::create_dir_all(path.parent().unwrap_or(dir))?;
+            let mut file = File::create_new(&path)?;
+            created.push(path.clone());
+            file.write_all(text.as_bytes())
+        };
+        if let Err(error) = write() {
+            for path in created {
+                let _ = fs::remove_file(path);
+            }
+            let message = format!("cannot write {}: {error}", path.display());
+            return Err(CliError::failed(message));
+        }
+    }
+    Ok(())
+}
+
+fn parse_url(text: &str) -> Result<String, String> {
+    let url = text.trim().trim_end_matches('/');
+    let is_origin = |authority: &str| {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-:[]".contains(c);
+        authority.chars().all(is_plain)
+            && url.parse::<Uri>().is_ok_and(|uri| {
+                let host = uri.host().unwrap_or_default();
+                !host.is_empty()
+                    && (host == authority || uri.port_u16().is_some_and(|port| port > 0))
+            })
+    };
+    match url.split_once("://") {
+        Some(("http" | "https", authority)) if is_origin(authority) => Ok(url.to_owned()),
+        _ => Err("expected an address without a path, such as https://api.example.com".to_owned()),
+    }
+}
+
+fn parse_env(text: &str) -> Result<String, String> {
+    check_env_name(text).map_err(|failure| failure.message)?;
+    Ok(text.to_owned())
+}
+
+fn parse_appid(text: &str) -> Result<String, String> {
+    let is_id = |id: &str| id.len() == 16 && id.chars().all(|c| c.is_ascii_alphanumeric());
+    if text == DEFAULT_APPID || text.strip_prefix("wx").is_some_and(is_id) {
+        Ok(text.to_owned())
+    } else {
+        Err("expected `wx` followed by 16 letters or digits".to_owned())
+    }
+}
