@@ -122,7 +122,7 @@ mod tests {
 
     fn merged(text: &str) -> Option<String> {
         let names = |names: &[&str]| names.iter().map(|&name| name.to_owned()).collect();
-        let existing = script::parse_json(text).unwrap();
+        let existing = yunbase_base::lenient_json::parse(text).unwrap();
         merge(
             text.to_owned(),
             &existing,

@@ -5,8 +5,6 @@
 
 use std::ops::Range;
 
-use serde_json::Value;
-
 pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A word, a string with its quotes, a regular expression, or one other character.
@@ -153,24 +151,6 @@ pub(crate) fn span(tokens: &[Token<'_>]) -> Range<usize> {
     tokens.first().map_or(0, |first| first.start)..tokens.last().map_or(0, Token::end)
 }
 
-/// Parses JSON that may have comments, trailing commas and a byte order mark. Blank text is an empty object.
-pub(crate) fn parse_json(text: &str) -> serde_json::Result<Value> {
-    let tokens = tokens(text);
-    if tokens.is_empty() {
-        return Ok(Value::Object(serde_json::Map::new()));
-    }
-    // Blanking instead of removing keeps the positions in error messages right.
-    let blank = |byte| if byte == b'\n' { byte } else { b' ' };
-    let mut strict: Vec<u8> = text.bytes().map(blank).collect();
-    for (index, token) in tokens.iter().enumerate() {
-        let rest = &tokens[index..];
-        if !starts_with(rest, &[",", "}"]) && !starts_with(rest, &[",", "]"]) {
-            strict[token.start..token.end()].copy_from_slice(token.text.as_bytes());
-        }
-    }
-    serde_json::from_slice(&strict)
-}
-
 /// Replaces ranges of `text` that do not overlap.
 pub(crate) fn splice(text: &str, mut edits: Vec<(Range<usize>, String)>) -> String {
     edits.sort_by_key(|(range, _)| range.start);
@@ -199,8 +179,6 @@ pub(crate) fn line_of(text: &str, offset: usize) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     fn texts(text: &str) -> Vec<&str> {
@@ -215,12 +193,5 @@ mod tests {
         assert_eq!(texts("it's\nnext"), ["it", "'s", "next"]);
         assert_eq!(texts("'\\中"), ["'\\中"]);
         assert_eq!(texts("'\\"), ["'\\"]);
-    }
-
-    #[test]
-    fn json_may_have_comments_and_trailing_commas() {
-        let text = "\u{feff}{ // c\n \"a\": \"x//y\", /* d */ \"b\": [-1.5,], }";
-        assert_eq!(parse_json(text).unwrap(), json!({"a": "x//y", "b": [-1.5]}));
-        assert_eq!(parse_json("{\n/*\n*/ oops}").unwrap_err().line(), 3);
     }
 }

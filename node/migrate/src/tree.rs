@@ -10,10 +10,9 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use yunbase_base::lenient_json;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
-
-use crate::script;
 
 /// Far more than a project has; stops a walk through a home folder.
 const ENTRIES_MAX: usize = 500_000;
@@ -130,7 +129,7 @@ impl Tree {
         let Some(text) = self.require(path)? else {
             return Ok(Value::Null);
         };
-        script::parse_json(&text).map_err(|error| {
+        lenient_json::parse(&text).map_err(|error| {
             CliError::failed(format!("{} is not valid JSON: {error}", self.display(path)))
         })
     }

@@ -87,10 +87,11 @@ async function execute(token, env, operation) {
  * @param {string | undefined} token
  * @param {string} route
  * @param {unknown} [body]
+ * @param {Record<string, string>} [headers]
  * @returns {Promise<any>}
  */
-async function rest(token, route, body) {
-  const { ok, answer } = await request(route, token, body);
+async function rest(token, route, body, headers) {
+  const { ok, answer } = await request(route, token, body, headers);
   if (!ok) throw refusal(answer.error ?? answer.code, route, answer);
   return answer;
 }
