@@ -5,6 +5,8 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
+// These tests create environments, and the others rely on a cluster with only one.
+require('../js/own-cluster')({ portOffset: 900 });
 const { newEnvironment, startRegistry, write } = require('./deploy-kit');
 
 const home = write({ npmrc: 'fetch-retries=0' });

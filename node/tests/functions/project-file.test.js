@@ -5,6 +5,8 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const { execFileSync } = require('node:child_process');
 const path = require('node:path');
+// These tests create environments, and the others rely on a cluster with only one.
+require('../js/own-cluster')({ portOffset: 960 });
 const { newEnvironment, write } = require('./deploy-kit');
 
 const byDate = { name: 'by_date', keys: { done: 1, createdAt: -1 } };
