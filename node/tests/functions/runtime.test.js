@@ -81,7 +81,7 @@ test.before(async () => {
 });
 
 test("require finds a module by its path from the function's folder", async () => {
-  assert.equal(await call(names.rooted), 42);
+  assert.equal(await call('rooted'), 42);
 });
 
 test('work that is not awaited completes for its own user, and is logged with its own call', async () => {
