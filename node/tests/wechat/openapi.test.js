@@ -46,7 +46,7 @@ const requestsTo = (path) => wechat.requests.filter((request) => request.path ==
 const openapi = (name, argument, { relay = 'relay4', options, token } = {}) => call(relay, { method: `openapi.${name}`, argument, options }, { token, node });
 
 for (const [relay, version] of Object.entries(RELAYS)) {
-  test(`wx-server-sdk ${version}: every built-in method returns WeChat's result`, async () => {
+  test(`WX01 WX03: wx-server-sdk ${version}: every built-in method returns WeChat's result`, async () => {
     assert.deepEqual(rows('auth', 'wechat', 'api', 'list').map(({ name }) => name), Object.keys(METHODS));
     for (const [name, [argument, members]] of Object.entries(METHODS)) {
       assert.deepEqual(await openapi(name, argument, { relay }), { ...members, errCode: 0, errMsg: `openapi.${name}:ok` });

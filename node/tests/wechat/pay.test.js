@@ -47,7 +47,7 @@ async function payRefusedOrder() {
 }
 
 for (const [relay, version] of Object.entries(RELAYS)) {
-  test(`wx-server-sdk ${version}: an order is paid, notified and refunded`, async () => {
+  test(`WX02: wx-server-sdk ${version}: an order is paid, notified and refunded`, async () => {
     const [outTradeNo, outRefundNo] = [newNumber(), newNumber()];
     const placed = await order(outTradeNo, { attach: 'table 4' }, relay);
     assertMembers(placed, { errCode: 0, returnCode: 'SUCCESS', returnMsg: 'OK', resultCode: 'SUCCESS', subMchId: mchId });
