@@ -223,17 +223,28 @@ async fn a_leader_that_reaches_a_minority_lets_the_majority_elect_another() {
 async fn a_restart_does_not_shorten_the_lease_of_a_leader() {
     let (old, restarted, impatient) = (1, 2, 3);
     let lease = Duration::from_secs(3);
-    let dir = tempfile::tempdir().unwrap();
-    let mut sim = Sim::start_with(1, dir.path(), |options| {
+    let tune = |options: &mut HostOptions| {
         options.raft = test_raft();
         if options.node_id != impatient {
             options.raft.election_min = lease;
             options.raft.election_max = lease + Duration::from_millis(100);
         }
-    })
-    .await;
-    assert_eq!(sim.leader(&[1, 2, 3]).await, old);
-    sim.propose(old, "a=1", lease).await.unwrap();
+    };
+    // The case needs `old` as an established leader, and a first leader may be deposed before it has committed anything.
+    let given_up = soon();
+    let (_dir, mut sim) = loop {
+        let dir = tempfile::tempdir().unwrap();
+        let sim = Sim::start_with(1, dir.path(), tune).await;
+        sim.leader(&[1, 2, 3]).await;
+        match sim.propose(old, "a=1", lease).await {
+            Ok(()) => break (dir, sim),
+            Err(ProposeError::NotLeader { .. }) if Instant::now() < given_up => {}
+            Err(error) => panic!("{error}"),
+        }
+        for host in sim.hosts.values() {
+            host.close_group(GROUP).await;
+        }
+    };
     for group in sim.groups.values() {
         group.read_barrier(soon()).await.unwrap();
     }
