@@ -349,6 +349,7 @@ impl Storage for StorageService {
             for _ in 0..ATTEMPTS_MAX {
                 let from = self.find(&scope, &asked.from, &asked.from_version).await?;
                 let mut new = to.clone();
+                from.pass_on(&mut new.metadata);
                 if asked.keep_properties {
                     new = NewFile {
                         content_type: Some(from.content_type.clone()),

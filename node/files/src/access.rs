@@ -8,6 +8,8 @@
 //! A rule sees a file as the document `{_id, path, openid, _openid, size, type, modifiedAt, metadata}`, under the name
 //! `resource` or `doc`. A file stored by an administrator belongs to no user.
 //!
+//! A private file ([`FileRecord::is_private`]) is refused to every end user except its owner, whatever the rules say.
+//!
 //! A decision is valid only at the time of the check. Callers pass anything that must still be true when the file
 //! changes as a condition; see [`crate::links::UploadTicket`].
 
@@ -18,8 +20,10 @@ use bson::{Bson, Document, RawDocumentBuf, doc};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Call, Caller, EndUser, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::names::UNSIGNED_URLS;
 use yunbase_base::system_store::Scope;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::access::Permission;
@@ -28,6 +32,7 @@ use yunbase_rules::trial::{Trial, test};
 use yunbase_rules::{Action, Documents, Principal, RuleCache, Rules};
 
 use crate::error::{StorageError, StorageResult};
+use crate::files::Files;
 use crate::path::FilePath;
 use crate::record::FileRecord;
 
@@ -40,6 +45,8 @@ pub struct StorageAccess {
     default: Arc<Rules>,
     /// How long one read of the database may take.
     timeout: Duration,
+    /// Has the policies of environments.
+    map: SharedMap,
 }
 
 impl StorageAccess {
@@ -50,7 +57,13 @@ impl StorageAccess {
             compiled: Arc::new(RuleCache::default()),
             default: Arc::new(Rules::ReadOnly),
             timeout,
+            map: SharedMap::default(),
         }
+    }
+
+    /// Also applies the setting `unsigned_file_urls` of the policies in `map`.
+    pub fn with_policies(self, map: SharedMap) -> Self {
+        Self { map, ..self }
     }
 
     /// Refuses what `caller` may not do with the file at `path`, which is `record` if there is one.
@@ -81,6 +94,12 @@ impl StorageAccess {
         path: &FilePath,
         record: Option<&FileRecord>,
     ) -> StorageResult<()> {
+        let is_foreign = |record: &FileRecord| record.owner.as_ref() != Some(&user.openid);
+        if record.is_some_and(|record| record.is_private() && is_foreign(record)) {
+            return Err(StorageError::Denied(
+                "the file is private; create a signed URL for it with a secret key".to_owned(),
+            ));
+        }
         let before = record.map(document_of).transpose()?;
         // What is announced of the new content is its place and whose it will be.
         let owner = match record {
@@ -149,6 +168,9 @@ impl StorageAccess {
 
     /// Whether everyone reads every file, signed in or not.
     pub async fn is_public(&self, scope: &Scope) -> StorageResult<bool> {
+        if !self.map.allows(&scope.env, UNSIGNED_URLS) {
+            return Ok(false);
+        }
         let rules = self.rules(scope).await?;
         Ok(rules.permission(Action::Read) == Permission::Everyone)
     }
@@ -181,29 +203,7 @@ impl StorageAccess {
 
     /// The access document and its version.
     async fn read(&self, scope: &Scope) -> StorageResult<(u64, RawDocumentBuf)> {
-        let op = Op::GetAccess {
-            collection: FILES.to_owned(),
-        };
-        let documents = match self.run(scope, op).await {
-            Ok(OpReply::Described { documents }) => documents,
-            Ok(_) => return Err(unexpected()),
-            // Nobody has stored a file or set rules yet.
-            Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => {
-                return Ok((0, RawDocumentBuf::new()));
-            }
-            Err(failure) => return Err(failure.into()),
-        };
-        let document = documents.first().ok_or_else(unexpected)?;
-        let version = document
-            .get_i64("version")
-            .ok()
-            .and_then(|version| u64::try_from(version).ok())
-            .ok_or_else(unexpected)?;
-        let access = document
-            .get_document("access")
-            .map_err(|_| unexpected())?
-            .to_owned();
-        Ok((version, access))
+        access_document(self.run(scope, get_access()).await)
     }
 
     async fn run(&self, scope: &Scope, op: Op) -> Result<OpReply, Failure> {
@@ -218,6 +218,51 @@ impl StorageAccess {
         };
         self.execute.execute(call).await
     }
+}
+
+impl Files {
+    /// Whether the storage rules let everyone read every file that is not private.
+    pub async fn is_public(&self, scope: &Scope) -> StorageResult<bool> {
+        if !self.inner().map.allows(&scope.env, UNSIGNED_URLS) {
+            return Ok(false);
+        }
+        let (version, access) = access_document(self.inner().store.run(scope, get_access()).await)?;
+        if access.is_empty() {
+            return Ok(true);
+        }
+        let rules = RuleCache::default().compiled(&scope.env, FILES, version, &access);
+        Ok(rules.map_err(of_rules)?.permission(Action::Read) == Permission::Everyone)
+    }
+}
+
+fn get_access() -> Op {
+    Op::GetAccess {
+        collection: FILES.to_owned(),
+    }
+}
+
+/// The version and the access document in the reply to [`get_access`].
+fn access_document(reply: Result<OpReply, Failure>) -> StorageResult<(u64, RawDocumentBuf)> {
+    let documents = match reply {
+        Ok(OpReply::Described { documents }) => documents,
+        Ok(_) => return Err(unexpected()),
+        // Nobody has stored a file or set rules yet.
+        Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => {
+            return Ok((0, RawDocumentBuf::new()));
+        }
+        Err(failure) => return Err(failure.into()),
+    };
+    let document = documents.first().ok_or_else(unexpected)?;
+    let version = document
+        .get_i64("version")
+        .ok()
+        .and_then(|version| u64::try_from(version).ok())
+        .ok_or_else(unexpected)?;
+    let access = document
+        .get_document("access")
+        .map_err(|_| unexpected())?
+        .to_owned();
+    Ok((version, access))
 }
 
 /// Documents of the environment, for `get()` in rules.
@@ -268,8 +313,7 @@ fn document_of(record: &FileRecord) -> StorageResult<RawDocumentBuf> {
         bson::DateTime::from_millis(record.modified_at_ms),
     );
     let metadata: Document = record
-        .metadata
-        .iter()
+        .user_metadata()
         .map(|(name, value)| (name.clone(), Bson::String(value.clone())))
         .collect();
     document.insert("metadata", metadata);

@@ -38,7 +38,7 @@ impl Files {
                     scope,
                     DELETED_FILES,
                     filter,
-                    &["file.content"],
+                    &["file.content", "file.metadata.:parts"],
                     Vec::new(),
                     limit,
                 )

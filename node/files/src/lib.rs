@@ -25,6 +25,7 @@ pub mod limits;
 pub mod links;
 pub mod list;
 pub mod manifests;
+pub mod metadata;
 mod once;
 pub mod parts;
 pub mod path;

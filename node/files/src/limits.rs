@@ -8,8 +8,10 @@ pub const PATH_BYTES_MAX: usize = 1024;
 pub const INLINE_CHUNKS_MAX: usize = 4096;
 /// Chunks that such a list names.
 pub const LIST_CHUNKS_MAX: usize = 16_384;
-/// Name and value of all metadata of a file, as in S3.
+/// Names and values of the user metadata of a file, as in S3.
 pub const METADATA_BYTES_MAX: usize = 2048;
+/// Names and values of the response headers that are stored with a file; S3 allows this much for all request headers.
+pub const STORED_HEADER_BYTES_MAX: usize = 8192;
 /// Longest media type.
 pub const CONTENT_TYPE_BYTES_MAX: usize = 256;
 /// Most files of one page of a listing, as in S3.

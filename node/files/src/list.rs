@@ -10,6 +10,9 @@ use crate::record::FileRecord;
 
 /// Files of one page of a listing that skips what has a common prefix.
 const LIST_PAGE: usize = 256;
+/// The large fields of a manifest, which a listing omits.
+const UNLISTED: [&str; 2] = ["content", "metadata.:parts"];
+
 /// What to list, by path in the order of bytes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ListQuery {
@@ -71,7 +74,7 @@ impl Files {
             let page = self
                 .inner()
                 .store
-                .page::<FileRecord>(scope, FILES, filter, &["content"], Vec::new(), LIST_PAGE)
+                .page::<FileRecord>(scope, FILES, filter, &UNLISTED, Vec::new(), LIST_PAGE)
                 .await?;
             let is_last = page.next.is_empty();
             for file in page.records {

@@ -7,10 +7,12 @@
 
 use std::ops::Range;
 
+use bson::RawDocumentBuf;
+use bson::raw::{CStr, cstr};
 use md5::{Digest as _, Md5};
 use tokio::io::AsyncRead;
 use tokio_util::io::StreamReader;
-use yunbase_base::system_store::{Changes, Scope};
+use yunbase_base::system_store::{self, Changes, Scope};
 use yunbase_chunkstore::UploadId;
 
 use crate::blobs::WriteOptions;
@@ -18,11 +20,27 @@ use crate::blobs::content::Built;
 use crate::error::{StorageError, StorageResult};
 use crate::files::{ATTEMPTS_MAX, Condition, Files, NewFile, busy, check};
 use crate::limits::PARTS_MAX;
+use crate::metadata::Metadata;
 use crate::path::FilePath;
 use crate::record::{Content, FileRecord, PARTS, PartRecord, UPLOADS, UploadRecord};
 
 /// Parts whose contents are in memory at once, each of up to 150 kB; an upload may have ten thousand.
 const PAGE: usize = 16;
+/// The field of a part's document that holds its checksum, beside those of [`PartRecord`].
+const PART_CHECKSUM: &CStr = cstr!("checksum");
+
+/// A part to store.
+#[derive(Debug, Clone, Copy)]
+pub struct NewPart<'a> {
+    /// The id of the upload.
+    pub upload: &'a str,
+    /// The part number, from 1.
+    pub number: u32,
+    /// The MD5 that the content must have.
+    pub md5: Option<[u8; 16]>,
+    /// The maximum size.
+    pub bytes_max: u64,
+}
 
 impl Files {
     /// Begins an upload. `new.condition` and what concerns the content are not looked at.
@@ -59,13 +77,37 @@ impl Files {
         md5: Option<[u8; 16]>,
         bytes_max: u64,
     ) -> StorageResult<PartRecord> {
+        let part = NewPart {
+            upload,
+            number,
+            md5,
+            bytes_max,
+        };
+        self.put_part_with_checksum(scope, part, body, |_| None)
+            .await
+    }
+
+    /// Like [`Self::put_part`]. After the body has been read, `checksum` supplies the checksum to store with the part.
+    pub async fn put_part_with_checksum<B: AsyncRead + Send + Unpin>(
+        &self,
+        scope: &Scope,
+        part: NewPart<'_>,
+        mut body: B,
+        checksum: impl FnOnce(&B) -> Option<String> + Send,
+    ) -> StorageResult<PartRecord> {
+        let NewPart {
+            upload,
+            number,
+            md5,
+            bytes_max,
+        } = part;
         check_number(number)?;
         self.upload(scope, upload).await?;
         let options = WriteOptions {
             bytes_max: bytes_max.min(self.limits().file_bytes_max),
             md5: true,
         };
-        let written = self.inner().blobs.write(body, options).await?;
+        let written = self.inner().blobs.write(&mut body, options).await?;
         if md5.is_some() && md5 != written.md5 {
             return Err(StorageError::BadContent(
                 "the MD5 of the part does not match the declared MD5; send the part again"
@@ -82,9 +124,13 @@ impl Files {
             content: written.content,
         };
         let filter = bson::doc! { "_id": &part.id };
+        let mut document = system_store::raw(&part)?;
+        if let Some(checksum) = checksum(&body) {
+            document.append(PART_CHECKSUM, checksum.as_str());
+        }
         let store = &self.inner().store;
         store
-            .replace(scope, PARTS, &part.id, filter, &part, true)
+            .replace(scope, PARTS, &part.id, filter, &document, true)
             .await?;
         // Given up meanwhile: the part would stay behind.
         if let Err(error) = self.upload(scope, upload).await {
@@ -118,6 +164,18 @@ impl Files {
         after: u32,
         limit: usize,
     ) -> StorageResult<Vec<PartRecord>> {
+        let parts = self.parts_with_checksums(scope, upload, after, limit);
+        Ok(parts.await?.into_iter().map(|(part, _)| part).collect())
+    }
+
+    /// Like [`Self::parts`], with the checksum that was stored with each part.
+    pub async fn parts_with_checksums(
+        &self,
+        scope: &Scope,
+        upload: &str,
+        after: u32,
+        limit: usize,
+    ) -> StorageResult<Vec<(PartRecord, Option<String>)>> {
         let filter = bson::doc! { "_id": {
             "$gt": part_id(upload, after), "$lte": part_id(upload, PARTS_MAX),
         } };
@@ -131,9 +189,12 @@ impl Files {
             let page = self
                 .inner()
                 .store
-                .page(scope, PARTS, filter.clone(), &["content"], next, wanted)
+                .page::<RawDocumentBuf>(scope, PARTS, filter.clone(), &["content"], next, wanted)
                 .await?;
-            parts.extend(page.records);
+            for document in &page.records {
+                let checksum = document.get_str(PART_CHECKSUM.as_str()).ok();
+                parts.push((system_store::record(document)?, checksum.map(str::to_owned)));
+            }
             if page.next.is_empty() {
                 return Ok(parts);
             }
@@ -183,7 +244,21 @@ impl Files {
         parts: &[(u32, String)],
         condition: Condition,
     ) -> StorageResult<FileRecord> {
-        let begun = self.upload(scope, upload).await?;
+        self.complete_described(scope, upload, parts, condition, |_| {})
+            .await
+    }
+
+    /// Like [`Self::complete_upload`]; `describe` adds the metadata that depends on the parts.
+    pub async fn complete_described(
+        &self,
+        scope: &Scope,
+        upload: &str,
+        parts: &[(u32, String)],
+        condition: Condition,
+        describe: impl FnOnce(&mut Metadata) + Send,
+    ) -> StorageResult<FileRecord> {
+        let mut begun = self.upload(scope, upload).await?;
+        describe(&mut begun.metadata);
         if parts.is_empty() || !parts.is_sorted_by(|a, b| a.0 < b.0) {
             return Err(StorageError::Invalid(
                 "completing an upload requires at least one part, in ascending order of part number".to_owned(),

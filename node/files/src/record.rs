@@ -36,7 +36,7 @@ pub struct FileRecord {
     /// The openid of the user that it belongs to; `None` where an administrator stored it.
     #[serde(rename = "_openid", default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
-    /// Metadata supplied by the uploader.
+    /// User metadata and system entries; see [`crate::metadata`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,
     /// Milliseconds since 1970, of this content.

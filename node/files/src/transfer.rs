@@ -23,10 +23,10 @@ mod answer;
 mod arrival;
 mod conditions;
 mod download;
-mod form;
+pub mod form;
 mod known;
-mod part_head;
-mod range;
+pub mod part_head;
+pub mod range;
 #[cfg(test)]
 mod transfer_test;
 mod upload;
@@ -51,6 +51,7 @@ use crate::address;
 use crate::error::{StorageError, StorageResult};
 use crate::file_service::FileService;
 
+pub use answer::escape as escape_xml;
 pub use known::user_metadata;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");

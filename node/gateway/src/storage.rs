@@ -248,7 +248,7 @@ impl<'a> FileCalls<'a> {
     /// Lets the caller read the file of an id, for as many seconds as asked for within the limits.
     async fn link(&self, id: &str, life_s: Option<u64>, public: bool) -> StorageResult<Link> {
         let path = self.path_of(id)?;
-        self.readable(&path).await?;
+        let public = !self.readable(&path).await?.is_private() && public;
         let limits = self.door.files.limits();
         let longest = limits.download_link_life_max.as_secs();
         let life_s = match life_s {

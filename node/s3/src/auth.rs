@@ -1,14 +1,13 @@
 //! Authentication and bucket authorization. The secret keys of environments are the S3 keys, and a bucket is an environment.
 //!
-//! `s3s` verifies signatures (version 4, in headers, in presigned URLs and per chunk) with the secret that this module
+//! `s3s` verifies signatures (in headers, in presigned URLs and per chunk) with the secret that this module
 //! supplies. The remaining checks follow before the request is processed: the session token of a temporary key, the
 //! maximum lifetime of a presigned URL, and the bucket.
 
 use std::sync::Arc;
 use std::time::Instant;
 
-use axum::http::Extensions;
-use s3s::access::{S3Access, S3AccessContext};
+use axum::http::{Extensions, HeaderMap};
 use s3s::auth::S3Auth;
 use s3s::validation::NameValidation;
 use s3s::{S3Error, S3Response, S3Result, s3_error};
@@ -18,7 +17,6 @@ use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::collections::check_env_name;
-use yunbase_base::identity::random_id;
 use yunbase_base::system_store::Scope;
 
 use crate::limits::{CATCH_UP_TIMEOUT, PRESIGNED_LIFE_MAX};
@@ -34,6 +32,8 @@ pub(super) struct Asked {
     pub(super) env: Option<String>,
     /// Travels through logs and into every error.
     pub(super) request_id: String,
+    /// The request headers, with the options from the query string or the form.
+    pub(super) headers: Arc<HeaderMap>,
 }
 
 impl Asked {
@@ -62,6 +62,13 @@ impl Asked {
     pub(super) fn tell<T>(&self, outcome: S3Result<T>) -> S3Result<S3Response<T>> {
         outcome
             .map(S3Response::new)
+            .map_err(|error| self.sign(error))
+    }
+
+    /// Like [`Self::tell`], for an output with additional response headers.
+    pub(super) fn respond<T>(&self, outcome: S3Result<(T, HeaderMap)>) -> S3Result<S3Response<T>> {
+        outcome
+            .map(|(output, headers)| S3Response::with_headers(output, headers))
             .map_err(|error| self.sign(error))
     }
 
@@ -109,7 +116,7 @@ impl Keyring {
         ))
     }
 
-    async fn find(&self, id: &str) -> S3Result<SecretKey> {
+    pub(super) async fn find(&self, id: &str) -> S3Result<SecretKey> {
         let mut key = self.directory.find(id);
         if key.is_none() {
             let deadline = Instant::now() + CATCH_UP_TIMEOUT;
@@ -132,13 +139,14 @@ impl Keyring {
     }
 
     /// Everything about a signed request that its signature does not say.
-    async fn admit(&self, claim: &Claim) -> S3Result<Asked> {
+    pub(super) async fn admit(&self, claim: &Claim) -> S3Result<Asked> {
         let key = self.find(&claim.key_id).await?;
         check_session_token(&key, claim.session_token.as_deref())?;
         check_life(claim.presigned_life.as_deref())?;
         let asked = Asked {
             env: key.env,
             request_id: claim.request_id.clone(),
+            headers: Arc::default(),
         };
         if let Some(bucket) = &claim.bucket {
             if claim.creates_bucket {
@@ -165,66 +173,16 @@ impl S3Auth for Keyring {
     }
 }
 
-#[async_trait::async_trait]
-impl S3Access for Keyring {
-    async fn check(&self, cx: &mut S3AccessContext<'_>) -> S3Result<()> {
-        let claim = Claim::of(cx)?;
-        let asked = self.admit(&claim).await.map_err(|mut error| {
-            error.set_request_id(claim.request_id.clone());
-            error
-        })?;
-        cx.extensions_mut().insert(asked);
-        Ok(())
-    }
-}
-
 /// What a signed request says besides its signature.
-struct Claim {
-    key_id: String,
-    session_token: Option<String>,
-    presigned_life: Option<String>,
-    bucket: Option<String>,
-    owner: Option<String>,
-    creates_bucket: bool,
-    request_id: String,
-}
-
-impl Claim {
-    fn of(cx: &mut S3AccessContext<'_>) -> S3Result<Self> {
-        let request_id = cx
-            .extensions_mut()
-            .get::<RequestId>()
-            .map_or_else(random_id, |id| id.0.clone());
-        let Some(credentials) = cx.credentials() else {
-            let mut error = s3_error!(
-                AccessDenied,
-                "the request is not signed; configure the client with an access key id and secret"
-            );
-            error.set_request_id(request_id);
-            return Err(error);
-        };
-        let header = |name: &str| {
-            let value = cx.headers().get(name)?.to_str().ok()?;
-            Some(value.to_owned())
-        };
-        let query = cx.uri().query().unwrap_or_default();
-        let parameter = |name: &str| {
-            form_urlencoded::parse(query.as_bytes())
-                .find(|(key, _)| key == name)
-                .map(|(_, value)| value.into_owned())
-        };
-        Ok(Self {
-            key_id: credentials.access_key.clone(),
-            session_token: header("x-amz-security-token")
-                .or_else(|| parameter("X-Amz-Security-Token"))
-                .filter(|token| !token.is_empty()),
-            presigned_life: parameter("X-Amz-Expires"),
-            bucket: cx.s3_path().get_bucket_name().map(str::to_owned),
-            owner: header("x-amz-expected-bucket-owner"),
-            creates_bucket: cx.s3_op().name() == "CreateBucket",
-            request_id,
-        })
-    }
+pub(super) struct Claim {
+    pub(super) key_id: String,
+    pub(super) session_token: Option<String>,
+    /// The lifetime of a presigned URL, in seconds.
+    pub(super) presigned_life: Option<String>,
+    pub(super) bucket: Option<String>,
+    pub(super) owner: Option<String>,
+    pub(super) creates_bucket: bool,
+    pub(super) request_id: String,
 }
 
 /// A temporary key counts with its own session token only, and a permanent one without any.
@@ -261,7 +219,7 @@ fn check_life(presigned: Option<&str>) -> S3Result<()> {
     }
     Err(s3_error!(
         AuthorizationQueryParametersError,
-        "X-Amz-Expires must be at most {seconds_max} seconds"
+        "a presigned URL must expire within {seconds_max} seconds"
     ))
 }
 

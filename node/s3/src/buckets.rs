@@ -1,4 +1,4 @@
-//! Buckets: the environments that the key can access. They are created and deleted with `yunbase env`, not through S3.
+//! Buckets: the environments that the key can access. S3 neither creates nor deletes them.
 
 use s3s::dto::{
     Bucket, GetBucketLocationOutput, HeadBucketOutput, ListBucketsInput, ListBucketsOutput, Owner,
@@ -29,7 +29,10 @@ impl S3Service {
         };
         let prefix = input.prefix.unwrap_or_default();
         let after = input.continuation_token.unwrap_or_default();
-        let (buckets, next) = page(&self.map.get(), asked, &prefix, &after, limit);
+        let (buckets, next) = match input.bucket_region.as_deref() {
+            None | Some(REGION) => page(&self.map.get(), asked, &prefix, &after, limit),
+            Some(_) => (Vec::new(), None),
+        };
         let owner = asked.env.clone().unwrap_or_else(|| "yunbase".to_owned());
         Ok(ListBucketsOutput {
             buckets: Some(buckets),
@@ -49,9 +52,10 @@ impl S3Service {
                 BucketAlreadyOwnedByYou,
                 "the bucket already exists as environment `{bucket}`"
             ),
-            Err(error) if *error.code() == S3ErrorCode::NoSuchBucket => {
-                by_command("create", bucket)
-            }
+            Err(error) if *error.code() == S3ErrorCode::NoSuchBucket => s3_error!(
+                MethodNotAllowed,
+                "buckets are environments; use `yunbase env create {bucket}`"
+            ),
             Err(error) => error,
         }
     }
@@ -72,11 +76,11 @@ pub(super) fn location() -> GetBucketLocationOutput {
     }
 }
 
-/// Buckets are not made and removed over S3: an environment is more than its files.
-pub(super) fn by_command(what: &str, bucket: &str) -> S3Error {
+/// DeleteBucket: an environment is more than its files.
+pub(super) fn deletion() -> S3Error {
     s3_error!(
         MethodNotAllowed,
-        "buckets are environments; use `yunbase env {what} {bucket}`"
+        "a bucket is an environment and cannot be deleted; delete its objects instead"
     )
 }
 
@@ -124,6 +128,7 @@ mod tests {
         let asked = Asked {
             env: env.map(str::to_owned),
             request_id: "r".to_owned(),
+            headers: Default::default(),
         };
         let (buckets, next) = page(&map, &asked, prefix, after, limit);
         assert!(buckets.iter().all(|bucket| bucket.creation_date.is_some()));

@@ -1,42 +1,54 @@
-//! Conditional requests: preconditions for reading, copying or replacing an object.
+//! Conditional requests (RFC 9110, section 13): preconditions for reading, copying or replacing an object.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use axum::http::{HeaderMap, HeaderValue, header};
-use s3s::dto::{ETag, ETagCondition, Timestamp};
+use s3s::dto::ETag;
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
 use yunbase_files::files::Condition;
+use yunbase_files::path::FilePath;
 use yunbase_files::record::FileRecord;
 
-use crate::moment;
+use crate::auth::Asked;
+use crate::error;
+use crate::headers::{joined, text};
+use crate::state::S3Service;
+
+/// A list of entity tags, or `*`. As in S3, the quotes are optional.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct EtagList(pub(super) String);
+
+impl EtagList {
+    pub(super) fn of(headers: &HeaderMap, name: &str) -> S3Result<Option<Self>> {
+        let list = joined(headers, name)?;
+        if list
+            .as_ref()
+            .is_some_and(|list| list.matches('"').count() % 2 == 1)
+        {
+            return Err(s3_error!(InvalidArgument, "{name} has an unclosed quote"));
+        }
+        Ok(list.map(Self))
+    }
+
+    fn is_any(&self) -> bool {
+        self.0.trim() == "*"
+    }
+
+    /// A weak tag matches too: proxies that compress responses weaken the tag, and objects have only strong ones.
+    pub(super) fn matches(&self, etag: &str) -> bool {
+        let mut tags = self.0.split(',').map(str::trim);
+        self.is_any() || tags.any(|tag| tag.trim_start_matches("W/").trim_matches('"') == etag)
+    }
+}
 
 /// What a request demands of an object before anything is read of it.
-#[derive(Debug, Default)]
-pub(super) struct Conditions<'a> {
-    pub(super) if_match: Option<&'a ETagCondition>,
-    pub(super) if_none_match: Option<&'a ETagCondition>,
-    pub(super) if_modified_since: Option<&'a Timestamp>,
-    pub(super) if_unmodified_since: Option<&'a Timestamp>,
+#[derive(Debug)]
+pub(super) struct Conditions {
+    if_match: Option<EtagList>,
+    if_none_match: Option<EtagList>,
+    if_modified_since: Option<SystemTime>,
+    if_unmodified_since: Option<SystemTime>,
 }
-
-/// The conditions of an input. The fields are called the same in all of them, and so are those of copies.
-macro_rules! conditions {
-    (source of $input:expr) => {
-        $crate::conditions::Conditions {
-            if_match: $input.copy_source_if_match.as_ref(),
-            if_none_match: $input.copy_source_if_none_match.as_ref(),
-            if_modified_since: $input.copy_source_if_modified_since.as_ref(),
-            if_unmodified_since: $input.copy_source_if_unmodified_since.as_ref(),
-        }
-    };
-    ($input:expr) => {
-        $crate::conditions::Conditions {
-            if_match: $input.if_match.as_ref(),
-            if_none_match: $input.if_none_match.as_ref(),
-            if_modified_since: $input.if_modified_since.as_ref(),
-            if_unmodified_since: $input.if_unmodified_since.as_ref(),
-        }
-    };
-}
-pub(super) use conditions;
 
 /// What conditions say of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,33 +58,56 @@ enum Verdict {
     Failed,
 }
 
-impl Conditions<'_> {
+impl Conditions {
+    /// The conditions of a read. As the RFC requires, an invalid date is ignored.
+    pub(super) fn of_read(headers: &HeaderMap) -> S3Result<Self> {
+        Ok(Self {
+            if_match: EtagList::of(headers, "if-match")?,
+            if_none_match: EtagList::of(headers, "if-none-match")?,
+            if_modified_since: date(headers, "if-modified-since").unwrap_or_default(),
+            if_unmodified_since: date(headers, "if-unmodified-since").unwrap_or_default(),
+        })
+    }
+
+    /// The conditions on the source of a copy.
+    pub(super) fn of_source(headers: &HeaderMap) -> S3Result<Self> {
+        Ok(Self {
+            if_match: EtagList::of(headers, "x-amz-copy-source-if-match")?,
+            if_none_match: EtagList::of(headers, "x-amz-copy-source-if-none-match")?,
+            if_modified_since: date(headers, "x-amz-copy-source-if-modified-since")?,
+            if_unmodified_since: date(headers, "x-amz-copy-source-if-unmodified-since")?,
+        })
+    }
+
     /// In the order of RFC 9110: an etag counts before a time of the same kind.
     fn judge(&self, record: &FileRecord) -> Verdict {
-        let modified = moment::second_of_ms(record.modified_at_ms);
-        match (self.if_match, self.if_unmodified_since) {
-            (Some(wanted), _) if !is_met(wanted, &record.etag) => return Verdict::Failed,
-            (None, Some(time)) if modified > *time => return Verdict::Failed,
+        let modified = modified(record);
+        match (&self.if_match, self.if_unmodified_since) {
+            (Some(wanted), _) if !wanted.matches(&record.etag) => return Verdict::Failed,
+            (None, Some(time)) if modified > time => return Verdict::Failed,
             _ => {}
         }
-        match (self.if_none_match, self.if_modified_since) {
-            (Some(known), _) if is_met(known, &record.etag) => Verdict::NotModified,
-            (None, Some(time)) if modified <= *time => Verdict::NotModified,
+        match (&self.if_none_match, self.if_modified_since) {
+            (Some(known), _) if known.matches(&record.etag) => Verdict::NotModified,
+            (None, Some(time)) if modified <= time => Verdict::NotModified,
             _ => Verdict::Met,
         }
     }
 
-    /// Whether an object may be answered.
+    /// Whether an object may be returned.
     pub(super) fn check_read(&self, record: &FileRecord) -> S3Result<()> {
         match self.judge(record) {
             Verdict::Met => Ok(()),
             Verdict::Failed => Err(failed()),
             Verdict::NotModified => {
-                let mut error = S3Error::new(S3ErrorCode::NotModified);
-                let mut headers = HeaderMap::new();
+                let caching = [header::CACHE_CONTROL, header::EXPIRES];
+                let stored = record.stored_headers();
+                let mut headers: HeaderMap =
+                    stored.filter(|(name, _)| caching.contains(name)).collect();
                 if let Ok(etag) = HeaderValue::try_from(format!("\"{}\"", record.etag)) {
                     headers.insert(header::ETAG, etag);
                 }
+                let mut error = S3Error::new(S3ErrorCode::NotModified);
                 error.set_headers(headers);
                 Err(error)
             }
@@ -88,46 +123,61 @@ impl Conditions<'_> {
     }
 }
 
-fn is_met(condition: &ETagCondition, etag: &str) -> bool {
-    match condition {
-        ETagCondition::Any => true,
-        ETagCondition::ETag(wanted) => wanted.value() == etag,
-    }
+/// Whether `If-Range` allows a partial response. Otherwise the client has another content and needs all of this one.
+pub(super) fn allows_range(headers: &HeaderMap, record: &FileRecord) -> bool {
+    let is_same_etag = |tag: &str| tag.trim_matches('"') == record.etag;
+    !headers.contains_key(header::IF_RANGE)
+        || text(headers, "if-range").is_some_and(is_same_etag)
+        || date(headers, "if-range").is_ok_and(|date| date == Some(modified(record)))
 }
 
-fn failed() -> S3Error {
+fn date(headers: &HeaderMap, name: &str) -> S3Result<Option<SystemTime>> {
+    let date = text(headers, name).map(httpdate::parse_http_date);
+    date.transpose()
+        .map_err(|_| s3_error!(InvalidArgument, "{name} is not an HTTP date"))
+}
+
+/// The modification time in whole seconds, as HTTP has it.
+fn modified(record: &FileRecord) -> SystemTime {
+    UNIX_EPOCH + Duration::from_secs(u64::try_from(record.modified_at_ms / 1000).unwrap_or(0))
+}
+
+pub(super) fn failed() -> S3Error {
     s3_error!(
         PreconditionFailed,
         "the object does not meet the precondition"
     )
 }
 
-/// What must be so when an object is stored, in the instant in which it is.
-pub(super) fn of_write(
-    if_match: Option<&ETagCondition>,
-    if_none_match: Option<&ETagCondition>,
-) -> S3Result<Condition> {
-    match (if_match, if_none_match) {
-        (None, None) => Ok(Condition::None),
-        (None, Some(ETagCondition::Any)) => Ok(Condition::Absent),
-        (None, Some(ETagCondition::ETag(_))) => Err(s3_error!(
-            NotImplemented,
-            "If-None-Match on a write must be `*`; use If-Match with the ETag of the object to replace"
-        )),
-        (Some(wanted), None) => Ok(of_match(wanted)),
-        (Some(_), Some(_)) => Err(s3_error!(
-            InvalidRequest,
-            "a write cannot specify both If-Match and If-None-Match"
-        )),
+impl S3Service {
+    /// Evaluates the conditions of a write, and returns what must still hold when the write is committed.
+    pub(super) async fn write_condition(
+        &self,
+        asked: &Asked,
+        bucket: &str,
+        path: &FilePath,
+    ) -> S3Result<Condition> {
+        let if_match = EtagList::of(&asked.headers, "if-match")?;
+        let if_none_match = EtagList::of(&asked.headers, "if-none-match")?;
+        match (&if_match, &if_none_match) {
+            (None, None) => return Ok(Condition::None),
+            (None, Some(list)) if list.is_any() => return Ok(Condition::Absent),
+            _ => {}
+        }
+        let found = self.files.stat(&asked.scope(bucket), path).await;
+        let Some(FileRecord { etag, .. }) = found.map_err(error::told)? else {
+            return match if_match {
+                Some(_) => Err(error::no_such_key()),
+                None => Ok(Condition::Absent),
+            };
+        };
+        match (if_match, if_none_match) {
+            (Some(list), _) if !list.matches(&etag) => Err(failed()),
+            (_, Some(list)) if list.matches(&etag) => Err(failed()),
+            (Some(list), None) if list.is_any() => Ok(Condition::Etag("*".to_owned())),
+            _ => Ok(Condition::Etag(etag)),
+        }
     }
-}
-
-/// The object that is replaced or deleted must have this etag.
-pub(super) fn of_match(wanted: &ETagCondition) -> Condition {
-    Condition::Etag(match wanted {
-        ETagCondition::Any => "*".to_owned(),
-        ETagCondition::ETag(etag) => etag.value().to_owned(),
-    })
 }
 
 /// The etag of an object.
@@ -138,13 +188,17 @@ pub(super) fn etag(record: &FileRecord) -> ETag {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::headers::header_map;
+
+    const SECOND: &str = "Tue, 14 Nov 2023 22:13:20 GMT";
+    const BEFORE: &str = "Tue, 14 Nov 2023 22:13:19 GMT";
 
     fn record() -> FileRecord {
         FileRecord {
             path: "a".to_owned(),
             size: 3,
             content_type: "text/plain".to_owned(),
-            etag: "900150983cd24fb0d6963f7d28e17f72".to_owned(),
+            etag: "e".to_owned(),
             version: "v".to_owned(),
             owner: None,
             metadata: std::collections::BTreeMap::new(),
@@ -153,72 +207,39 @@ mod tests {
         }
     }
 
-    fn tag(value: &str) -> ETagCondition {
-        ETagCondition::ETag(ETag::Strong(value.to_owned()))
-    }
-
     #[test]
     fn reads_are_conditional() {
-        let record = record();
-        let (same, other, any) = (tag(&record.etag), tag("other"), ETagCondition::Any);
-        let second = moment::of_ms(1_700_000_000_000);
-        let before = moment::of_ms(1_699_999_999_000);
-        let judge = |if_match, if_none_match, if_modified_since, if_unmodified_since| {
-            Conditions {
-                if_match,
-                if_none_match,
-                if_modified_since,
-                if_unmodified_since,
-            }
-            .judge(&record)
-        };
-        assert_eq!(judge(None, None, None, None), Verdict::Met);
-        assert_eq!(judge(Some(&same), None, None, None), Verdict::Met);
-        assert_eq!(judge(Some(&any), None, None, None), Verdict::Met);
-        assert_eq!(judge(Some(&other), None, None, None), Verdict::Failed);
-        assert_eq!(judge(None, Some(&same), None, None), Verdict::NotModified);
-        assert_eq!(judge(None, Some(&any), None, None), Verdict::NotModified);
-        assert_eq!(judge(None, Some(&other), None, None), Verdict::Met);
-        // The fraction of the second that the object was stored in cannot be said in HTTP.
-        assert_eq!(judge(None, None, Some(&second), None), Verdict::NotModified);
-        assert_eq!(judge(None, None, Some(&before), None), Verdict::Met);
-        assert_eq!(judge(None, None, None, Some(&second)), Verdict::Met);
-        assert_eq!(judge(None, None, None, Some(&before)), Verdict::Failed);
-        // An etag counts before a time.
-        assert_eq!(judge(Some(&same), None, None, Some(&before)), Verdict::Met);
-        assert_eq!(judge(None, Some(&other), Some(&second), None), Verdict::Met);
+        use Verdict::{Failed, Met, NotModified};
+        let cases: [(&[(&str, &str)], Verdict); 15] = [
+            (&[], Met),
+            (&[("if-match", "\"e\"")], Met),
+            (&[("if-match", "*")], Met),
+            (&[("if-match", "\"x\", e")], Met),
+            (&[("if-match", "\"x\"")], Failed),
+            (&[("if-none-match", "\"x\", \"e\"")], NotModified),
+            (&[("if-none-match", "*")], NotModified),
+            (&[("if-none-match", "\"x\"")], Met),
+            (&[("if-modified-since", SECOND)], NotModified),
+            (&[("if-modified-since", BEFORE)], Met),
+            (&[("if-modified-since", "never")], Met),
+            (&[("if-unmodified-since", SECOND)], Met),
+            (&[("if-unmodified-since", BEFORE)], Failed),
+            (&[("if-match", "e"), ("if-unmodified-since", BEFORE)], Met),
+            (
+                &[("if-none-match", "x"), ("if-modified-since", SECOND)],
+                Met,
+            ),
+        ];
+        for (headers, verdict) in cases {
+            let conditions = Conditions::of_read(&header_map(headers)).expect("valid");
+            assert_eq!(conditions.judge(&record()), verdict, "{headers:?}");
+        }
     }
 
     #[test]
-    fn what_is_not_modified_tells_its_etag() {
-        let record = record();
-        let same = tag(&record.etag);
-        let conditions = Conditions {
-            if_none_match: Some(&same),
-            ..Conditions::default()
-        };
-        let error = conditions.check_read(&record).expect_err("not modified");
-        assert_eq!(error.status_code().map(|status| status.as_u16()), Some(304));
-        let headers = error.headers().expect("headers");
-        assert_eq!(headers["etag"], "\"900150983cd24fb0d6963f7d28e17f72\"");
-        let copy = conditions.check_copy(&record).expect_err("refused");
-        assert_eq!(copy.code(), &S3ErrorCode::PreconditionFailed);
-    }
-
-    #[test]
-    fn writes_are_conditional() {
-        let (any, etag) = (ETagCondition::Any, tag("e"));
-        assert_eq!(of_write(None, None).ok(), Some(Condition::None));
-        assert_eq!(of_write(None, Some(&any)).ok(), Some(Condition::Absent));
-        assert_eq!(
-            of_write(Some(&etag), None).ok(),
-            Some(Condition::Etag("e".to_owned()))
-        );
-        assert_eq!(
-            of_write(Some(&any), None).ok(),
-            Some(Condition::Etag("*".to_owned()))
-        );
-        assert!(of_write(None, Some(&etag)).is_err());
-        assert!(of_write(Some(&etag), Some(&any)).is_err());
+    fn a_range_needs_the_same_content() {
+        let allows = |value| allows_range(&header_map(&[("if-range", value)]), &record());
+        assert!(allows("\"e\"") && allows(SECOND));
+        assert!(!allows("\"x\"") && !allows("W/\"e\"") && !allows(BEFORE));
     }
 }

@@ -1,72 +1,116 @@
-//! CopyObject: adds another name for existing content. No data is copied.
+//! CopyObject: adds another name for existing content. No data is copied, and none is read unless a new checksum is requested.
 
-use s3s::dto::{
-    CopyObjectInput, CopyObjectOutput, CopyObjectResult, CopySource, MetadataDirective,
-};
+use std::ops::Range;
+
+use s3s::dto::{CopyObjectInput, CopyObjectOutput, CopyObjectResult, CopySource};
 use s3s::{S3Result, s3_error};
 use yunbase_files::error::StorageError;
-use yunbase_files::files::{ATTEMPTS_MAX, Condition, NewFile, busy};
+use yunbase_files::files::{ATTEMPTS_MAX, busy};
+use yunbase_files::metadata::{CHECKSUM, TAGS};
 use yunbase_files::record::FileRecord;
 
+use crate::arrival::Arrival;
 use crate::auth::Asked;
-use crate::conditions::{conditions, etag};
-use crate::headers::{carried, kept};
+use crate::checksums::{Algorithm, Checksums, Sum, with_sum};
+use crate::conditions::{Conditions, etag};
+use crate::headers::text;
 use crate::state::S3Service;
-use crate::unsupported_options::{check_customer_key, wishes};
+use crate::upload_body::UploadBody;
+use crate::uploads::refused;
 use crate::{error, moment};
 
 impl S3Service {
-    /// CopyObject.
+    /// CopyObject. The copy of a private object is private unless the request sets another ACL.
     pub(super) async fn copy(
         &self,
         asked: &Asked,
-        mut input: CopyObjectInput,
+        input: CopyObjectInput,
     ) -> S3Result<CopyObjectOutput> {
-        wishes!(input).check()?;
-        check_customer_key(input.copy_source_sse_customer_algorithm.as_deref())?;
-        let path = error::path(&input.key)?;
-        let replaced = match replaces_metadata(input.metadata_directive.as_ref())? {
-            true => {
-                let metadata = carried(input.metadata.take(), kept!(input))?;
-                Some((input.content_type.take(), metadata))
-            }
-            false => None,
-        };
+        let mut requested = self.new_object(asked, &input.key, input.metadata)?;
+        let replaces_metadata = replaces(asked, "x-amz-metadata-directive")?;
+        let replaces_tags = replaces(asked, "x-amz-tagging-directive")?;
+        let tags = requested.metadata.remove(TAGS);
+        if tags.is_some() && !replaces_tags {
+            return Err(s3_error!(
+                InvalidArgument,
+                "x-amz-tagging on a copy requires x-amz-tagging-directive: REPLACE"
+            ));
+        }
+        let algorithm = Algorithm::requested(&asked.headers)?;
         let scope = asked.scope(&input.bucket);
         for _ in 0..ATTEMPTS_MAX {
             let (bucket, from) = self.source(asked, &input.copy_source).await?;
-            conditions!(source of input).check_copy(&from)?;
             let is_itself = bucket == input.bucket && from.path == input.key;
-            if is_itself && replaced.is_none() {
+            if is_itself && !replaces_metadata && algorithm.is_none() {
                 return Err(s3_error!(
                     InvalidRequest,
                     "an object can only be copied onto itself to replace its metadata; set x-amz-metadata-directive to REPLACE"
                 ));
             }
-            let (content_type, metadata) = replaced
-                .clone()
-                .unwrap_or_else(|| (Some(from.content_type.clone()), from.metadata.clone()));
-            let new = NewFile {
-                path: path.clone(),
-                content_type,
-                metadata,
-                // Whose it was it stays; a copy belongs to nobody but the environment.
-                owner: from.owner.clone().filter(|_| is_itself),
-                condition: Condition::None,
-                md5_etag: true,
-                md5: None,
-                bytes_max: self.files.limits().file_bytes_max,
+            let mut new = requested.clone();
+            if !replaces_metadata {
+                new.content_type = Some(from.content_type.clone());
+                new.metadata.clone_from(&from.metadata);
+            }
+            from.pass_on(&mut new.metadata);
+            new.metadata.remove(TAGS);
+            let source_tags = from.metadata.get(TAGS).cloned();
+            let tags = if replaces_tags {
+                tags.clone()
+            } else {
+                source_tags
             };
+            new.metadata
+                .extend(tags.map(|tags| (TAGS.to_owned(), tags)));
+            // Whose it was it stays; a copy belongs to nobody but the environment.
+            new.owner = from.owner.clone().filter(|_| is_itself);
+            self.apply_acl(asked, &input.bucket, &mut new.metadata)
+                .await?;
+            new.condition = self
+                .write_condition(asked, &input.bucket, &new.path)
+                .await?;
+            if let Some(sum) = self.recomputed(&from, algorithm).await? {
+                new.metadata.insert(CHECKSUM.to_owned(), sum.to_string());
+            }
             match self.files.copy(&scope, &bucket, &from, new).await {
                 // Another content has come into its place meanwhile, and stays there: only what is said of the object changes.
                 Err(StorageError::ConditionFailed(_)) if is_itself => {}
                 copied => return copied.map(|copy| output(&copy)).map_err(error::told),
             }
         }
-        Err(error::told(busy(&path)))
+        Err(error::told(busy(&requested.path)))
     }
 
-    /// The object that is to be copied, and its bucket, which the key must open too.
+    /// Reads an object to compute a checksum that it does not have yet.
+    async fn recomputed(
+        &self,
+        from: &FileRecord,
+        algorithm: Option<Algorithm>,
+    ) -> S3Result<Option<Sum>> {
+        let known = Sum::of(from).filter(|sum| !sum.is_composite());
+        if algorithm.is_none() || algorithm == known.map(|sum| sum.algorithm) {
+            return Ok(None);
+        }
+        let _permit = self.download_permit()?;
+        let mut body = self.read_source(from, 0..from.bytes(), Checksums::computing(algorithm));
+        let read = tokio::io::copy(&mut body, &mut tokio::io::sink()).await;
+        read.map_err(|error| refused(&body, StorageError::Damaged(error.to_string())))?;
+        Ok(body.sum())
+    }
+
+    /// A range of an object as the body of an upload.
+    pub(super) fn read_source(
+        &self,
+        from: &FileRecord,
+        range: Range<u64>,
+        checksums: Checksums,
+    ) -> UploadBody {
+        let bytes = range.end - range.start;
+        let stream = self.files.open(from, range);
+        UploadBody::of_stream(stream, bytes..=bytes, checksums, Arrival::default())
+    }
+
+    /// The object that is to be copied, if it meets the conditions, and its bucket, which the key must open too.
     pub(super) async fn source(
         &self,
         asked: &Asked,
@@ -84,48 +128,42 @@ impl S3Service {
             ));
         };
         self.keyring.check_bucket(asked, bucket).await?;
+        let owner = text(&asked.headers, "x-amz-source-expected-bucket-owner");
+        if owner.is_some_and(|owner| owner != &**bucket) {
+            return Err(s3_error!(
+                AccessDenied,
+                "x-amz-source-expected-bucket-owner does not match the owner, which is the bucket name; omit the header"
+            ));
+        }
         let record = self
             .object(asked, bucket, key, version_id.as_deref())
             .await?;
+        Conditions::of_source(&asked.headers)?.check_copy(&record)?;
         Ok((bucket.to_string(), record))
     }
 }
 
 fn output(copy: &FileRecord) -> CopyObjectOutput {
+    let sum = Sum::of(copy);
+    let result = CopyObjectResult {
+        checksum_type: sum.as_ref().map(Sum::kind),
+        e_tag: Some(etag(copy)),
+        last_modified: Some(moment::of_ms(copy.modified_at_ms)),
+        ..CopyObjectResult::default()
+    };
     CopyObjectOutput {
-        copy_object_result: Some(CopyObjectResult {
-            e_tag: Some(etag(copy)),
-            last_modified: Some(moment::of_ms(copy.modified_at_ms)),
-            ..CopyObjectResult::default()
-        }),
+        copy_object_result: Some(with_sum!(result, sum)),
         ..CopyObjectOutput::default()
     }
 }
 
-fn replaces_metadata(directive: Option<&MetadataDirective>) -> S3Result<bool> {
-    match directive.map(MetadataDirective::as_str) {
-        None | Some(MetadataDirective::COPY) => Ok(false),
-        Some(MetadataDirective::REPLACE) => Ok(true),
+fn replaces(asked: &Asked, directive: &str) -> S3Result<bool> {
+    match text(&asked.headers, directive) {
+        None | Some("COPY") => Ok(false),
+        Some("REPLACE") => Ok(true),
         Some(_) => Err(s3_error!(
             InvalidArgument,
-            "x-amz-metadata-directive must be COPY or REPLACE"
+            "{directive} must be COPY or REPLACE"
         )),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn metadata_is_copied_unless_it_is_replaced() {
-        let of = |text: &str| {
-            let directive = MetadataDirective::from(text.to_owned());
-            replaces_metadata(Some(&directive)).ok()
-        };
-        assert_eq!(replaces_metadata(None).ok(), Some(false));
-        assert_eq!(of("COPY"), Some(false));
-        assert_eq!(of("REPLACE"), Some(true));
-        assert_eq!(of("replace"), None);
     }
 }

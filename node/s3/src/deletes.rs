@@ -3,17 +3,36 @@
 use futures::{StreamExt as _, stream};
 use s3s::dto::{
     self, DeleteObjectInput, DeleteObjectOutput, DeleteObjectsInput, DeleteObjectsOutput,
-    DeletedObject, ETagCondition, ObjectIdentifier,
+    DeletedObject, ObjectIdentifier, Timestamp,
 };
 use s3s::{S3Result, s3_error};
-use yunbase_files::files::Condition;
+use yunbase_files::error::StorageError;
+use yunbase_files::files::{ATTEMPTS_MAX, Condition, busy};
 use yunbase_files::path::FilePath;
+use yunbase_files::record::FileRecord;
 
 use crate::auth::Asked;
-use crate::conditions::of_match;
-use crate::error;
+use crate::conditions::{EtagList, failed};
 use crate::limits::{DELETE_KEYS_MAX, DELETES_AT_ONCE};
 use crate::state::S3Service;
+use crate::{error, moment};
+
+/// The conditions of a delete.
+#[derive(Default, PartialEq)]
+struct Expected {
+    etag: Option<EtagList>,
+    size: Option<i64>,
+    modified: Option<Timestamp>,
+}
+
+impl Expected {
+    fn holds(&self, record: &FileRecord) -> bool {
+        let modified = moment::second_of_ms(record.modified_at_ms);
+        (self.etag.as_ref()).is_none_or(|list| list.matches(&record.etag))
+            && self.size.is_none_or(|size| size == record.size)
+            && self.modified.as_ref().is_none_or(|time| *time == modified)
+    }
+}
 
 impl S3Service {
     /// DeleteObject.
@@ -22,15 +41,13 @@ impl S3Service {
         asked: &Asked,
         input: DeleteObjectInput,
     ) -> S3Result<DeleteObjectOutput> {
-        if input.if_match_size.is_some() || input.if_match_last_modified_time.is_some() {
-            return Err(s3_error!(
-                NotImplemented,
-                "a conditional delete supports only the ETag; use If-Match"
-            ));
-        }
         error::check_version(input.version_id.as_deref())?;
-        let condition = input.if_match.as_ref().map_or(Condition::None, of_match);
-        self.delete_one(asked, &input.bucket, &input.key, condition)
+        let expected = Expected {
+            etag: EtagList::of(&asked.headers, "if-match")?,
+            size: input.if_match_size,
+            modified: input.if_match_last_modified_time,
+        };
+        self.delete_one(asked, &input.bucket, &input.key, expected)
             .await?;
         Ok(DeleteObjectOutput::default())
     }
@@ -81,21 +98,19 @@ impl S3Service {
         object: ObjectIdentifier,
     ) -> Result<DeletedObject, dto::Error> {
         let outcome = async {
-            if object.size.is_some() || object.last_modified_time.is_some() {
-                return Err(s3_error!(
-                    NotImplemented,
-                    "a conditional delete supports only the ETag"
-                ));
-            }
             error::check_version(object.version_id.as_deref())?;
-            let etag = object.e_tag.clone().map(ETagCondition::ETag);
-            let condition = etag.as_ref().map_or(Condition::None, of_match);
-            self.delete_one(asked, bucket, &object.key, condition).await
+            let expected = Expected {
+                etag: (object.e_tag.clone()).map(|etag| EtagList(etag.into_value())),
+                size: object.size,
+                modified: object.last_modified_time.clone(),
+            };
+            self.delete_one(asked, bucket, &object.key, expected).await
         };
         let outcome = outcome.await;
         match outcome {
             Ok(()) => Ok(DeletedObject {
                 key: Some(object.key),
+                version_id: object.version_id,
                 ..DeletedObject::default()
             }),
             Err(error) => Err(dto::Error {
@@ -113,13 +128,26 @@ impl S3Service {
         asked: &Asked,
         bucket: &str,
         key: &str,
-        condition: Condition,
+        expected: Expected,
     ) -> S3Result<()> {
         let Ok(path) = FilePath::parse(key) else {
             return Ok(());
         };
         let scope = asked.scope(bucket);
-        let deleted = self.files.delete(&scope, &path, condition).await;
-        deleted.map(drop).map_err(error::told)
+        for _ in 0..ATTEMPTS_MAX {
+            let mut condition = Condition::None;
+            if expected != Expected::default() {
+                match self.files.stat(&scope, &path).await.map_err(error::told)? {
+                    None => return Ok(()),
+                    Some(record) if !expected.holds(&record) => return Err(failed()),
+                    Some(record) => condition = Condition::Version(record.version),
+                }
+            }
+            match self.files.delete(&scope, &path, condition).await {
+                Err(StorageError::ConditionFailed(_)) => {}
+                deleted => return deleted.map(drop).map_err(error::told),
+            }
+        }
+        Err(error::told(busy(&path)))
     }
 }

@@ -31,6 +31,12 @@ pub(super) fn told(error: StorageError) -> S3Error {
         }
         StorageError::Unavailable(_) => S3ErrorCode::ServiceUnavailable,
         StorageError::Damaged(_) => S3ErrorCode::InternalError,
+        StorageError::Database(failure) if failure.code == ErrorCode::ExceedRequestLimit => {
+            // Clients retry 429 and 503, which cannot help here.
+            let mut refused = S3Error::with_message(custom("QuotaExceeded"), message);
+            refused.set_status_code(StatusCode::FORBIDDEN);
+            return refused;
+        }
         StorageError::Database(failure) => code_of(&failure),
     };
     S3Error::with_message(code, message)
@@ -41,7 +47,10 @@ fn code_of(failure: &Failure) -> S3ErrorCode {
         (Some(ErrorCode::InvalidEnv), _) => S3ErrorCode::NoSuchBucket,
         (Some(ErrorCode::InvalidParam), _) => S3ErrorCode::InvalidArgument,
         (Some(ErrorCode::DatabasePermissionDenied), _) => S3ErrorCode::AccessDenied,
-        (Some(ErrorCode::ExceedConcurrentRequestLimit), _) => S3ErrorCode::SlowDown,
+        (Some(ErrorCode::ExceedConcurrentRequestLimit | ErrorCode::ExceedRatelimit), _) => {
+            S3ErrorCode::SlowDown
+        }
+        (Some(ErrorCode::ExceedRequestSizeLimit), _) => S3ErrorCode::EntityTooLarge,
         (_, Retry::Safe | Retry::SameSequence) => S3ErrorCode::ServiceUnavailable,
         (_, Retry::Never) => S3ErrorCode::InternalError,
     }
@@ -135,6 +144,17 @@ mod tests {
                 database("SERVER_TIMEOUT", Retry::Safe),
                 "ServiceUnavailable",
                 503,
+            ),
+            (
+                database("EXCEED_REQUEST_LIMIT", Retry::Never),
+                "QuotaExceeded",
+                403,
+            ),
+            (database("EXCEED_RATELIMIT", Retry::Safe), "SlowDown", 503),
+            (
+                database("EXCEED_REQUEST_SIZE_LIMIT", Retry::Never),
+                "EntityTooLarge",
+                400,
             ),
             (database("SYS_ERR", Retry::Never), "InternalError", 500),
         ] {

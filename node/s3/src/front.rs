@@ -1,9 +1,9 @@
 //! The layer in front of `s3s`: request ids, the concurrency limit, checks that run before the body is read, and body
 //! limits.
 //!
-//! It rejects requests that `s3s` has no option to disable: version 2 signatures, whose hash is broken; signatures that
-//! do not cover the requested operation (`signed`); and form uploads and STS requests, whose bodies `s3s` reads before
-//! authentication.
+//! It rejects requests that `s3s` has no option to disable: version 2 signatures in a header, which it accepts for ever;
+//! signatures that do not cover the requested operation (`signed`); and STS requests, whose bodies it reads before
+//! authentication. Form uploads bypass `s3s` (`form`).
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -12,23 +12,26 @@ use std::time::Instant;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, Method, Response, StatusCode, header};
+use axum::http::{HeaderValue, Method, Response, StatusCode, header};
 use futures::{FutureExt as _, StreamExt as _};
-use s3s::service::S3Service;
 use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use yunbase_base::identity::random_id;
+use yunbase_files::transfer::part_head::boundary_of;
 
 use crate::arrival::{Arrival, ArrivingBody, Timeouts};
 use crate::auth::RequestId;
 use crate::chunks::Chunks;
+use crate::headers::text;
 use crate::limits::{DRAIN_TIME_MAX, DRAINED_BYTES_MAX, REQUESTS_MAX, XML_BODY_TIME_MAX};
-use crate::upload_body::Fault;
-use crate::{signed, xml};
+use crate::operations::Target;
+use crate::query::Query;
+use crate::state::S3Service;
+use crate::{gate, server, signed, xml};
 
 /// What S3 clients show when something went wrong.
 const REQUEST_ID: &str = "x-amz-request-id";
-/// The one way in which requests are signed.
+/// The one way in which requests are signed in a header.
 const SIGNATURE_V4: &[u8] = b"AWS4-HMAC-SHA256";
 /// How a signature for STS names what it was made for.
 const STS: &[u8] = b"/sts/aws4_request";
@@ -36,6 +39,7 @@ const STS: &[u8] = b"/sts/aws4_request";
 /// What stands in front.
 pub(super) struct Front {
     service: S3Service,
+    protocol: s3s::service::S3Service,
     requests: Semaphore,
     patience: Timeouts,
 }
@@ -43,6 +47,7 @@ pub(super) struct Front {
 impl Front {
     pub(super) fn new(service: S3Service, patience: Timeouts) -> Self {
         Self {
+            protocol: server::protocol(service.clone()),
             service,
             requests: Semaphore::new(REQUESTS_MAX),
             patience,
@@ -52,23 +57,18 @@ impl Front {
     /// Lets one request through.
     async fn pass(&self, request: Request, request_id: &str) -> S3Result<HttpResponse> {
         let (mut parts, body) = request.into_parts();
-        check(&parts)?;
+        if is_form(&parts) {
+            return self.pass_form(&parts, body, request_id).await;
+        }
+        check(&mut parts)?;
         let is_xml = xml::is_xml(&parts.method, &parts.uri);
         // `s3s` calls it an accident of its own. Nobody knows yet who sends it, so it takes no place from others.
         if is_xml && xml::is_too_large(&parts.headers) {
             let read = read_and_drop(body, DRAINED_BYTES_MAX);
             let _ = tokio::time::timeout(DRAIN_TIME_MAX, read).await;
-            return Err(s3_error!(
-                MaxMessageLengthExceeded,
-                "the XML body exceeds 4 MiB; split it into several requests"
-            ));
+            return Err(xml::too_large());
         }
-        let _permit = self.requests.try_acquire().map_err(|_| {
-            s3_error!(
-                SlowDown,
-                "too many concurrent requests on this node; retry later"
-            )
-        })?;
+        let _permit = self.permit()?;
         let arrival = Arrival::default();
         parts.extensions.insert(RequestId(request_id.to_owned()));
         parts.extensions.insert(arrival.clone());
@@ -82,17 +82,55 @@ impl Front {
         };
         let body = ArrivingBody::new(body, chunks, arrival.clone(), patience);
         let request = HttpRequest::from_parts(parts, s3s::Body::http_body_unsync(body));
-        let response = self.service.call(request).await.map_err(|error| {
-            let error: s3s::StdError = error.into();
-            s3_error!(InternalError, "the request failed: {error}")
-        })?;
-        match arrival.stopped() {
-            // `s3s` reads an XML body completely or reports a failure of its own. Handlers that read object content
-            // report body errors themselves.
-            Some(stop) if is_xml => Err(Fault::Stopped(stop).told()),
-            _ => Ok(response),
-        }
+        call(&self.protocol, request).await
     }
+
+    async fn pass_form(&self, parts: &Parts, body: Body, id: &str) -> S3Result<HttpResponse> {
+        let query = parts.uri.query().unwrap_or_default();
+        let ((Target::Bucket, Some(bucket)), "") = (gate::target(&parts.uri), query) else {
+            return Err(s3_error!(
+                NotImplemented,
+                "a form must be posted to /bucket, without a key or a query"
+            ));
+        };
+        let boundary = text(&parts.headers, "content-type").and_then(boundary_of);
+        let boundary = boundary.ok_or_else(|| {
+            s3_error!(
+                MalformedPOSTRequest,
+                "the Content-Type of a form must be multipart/form-data with a boundary"
+            )
+        })?;
+        let arrival = Arrival::default();
+        let body = ArrivingBody::new(body, None, arrival.clone(), self.patience);
+        let body = s3s::Body::http_body_unsync(body);
+        let admitted = self
+            .service
+            .admit_form(bucket, &boundary, body, arrival, id);
+        let upload = admitted.await?;
+        // Taken only now, so that unauthenticated clients cannot occupy the slots.
+        let _permit = self.permit()?;
+        self.service.store_form(upload).await
+    }
+
+    fn permit(&self) -> S3Result<SemaphorePermit<'_>> {
+        self.requests.try_acquire().map_err(|_| {
+            s3_error!(
+                SlowDown,
+                "too many concurrent requests on this node; retry later"
+            )
+        })
+    }
+}
+
+/// Passes a request to `s3s`.
+pub(super) async fn call(
+    service: &s3s::service::S3Service,
+    request: HttpRequest,
+) -> S3Result<HttpResponse> {
+    service.call(request).await.map_err(|error| {
+        let error: s3s::StdError = error.into();
+        s3_error!(InternalError, "the request failed: {error}")
+    })
 }
 
 /// Reads what is not wanted, up to a bound: who is hung up upon while still sending may lose the answer.
@@ -136,7 +174,7 @@ pub(super) async fn answer(State(front): State<Arc<Front>>, request: Request) ->
 }
 
 /// An error as an answer.
-fn refusal(mut error: S3Error, request_id: &str) -> HttpResponse {
+pub(super) fn refusal(mut error: S3Error, request_id: &str) -> HttpResponse {
     error.set_request_id(request_id);
     error.to_http_response().unwrap_or_else(|_| {
         let mut response = HttpResponse::new(s3s::Body::empty());
@@ -161,15 +199,13 @@ fn finished(response: HttpResponse, request_id: &str) -> Response<Body> {
     Response::from_parts(parts, body)
 }
 
-/// Refuses what `s3s` would let in.
-fn check(parts: &Parts) -> S3Result<()> {
+/// Refuses what `s3s` would let in, and prepares a version 2 URL for verification.
+fn check(parts: &mut Parts) -> S3Result<()> {
+    let query = Query::of(&parts.uri)?;
     let authorization = parts.headers.get(header::AUTHORIZATION);
     let authorization = authorization.map(HeaderValue::as_bytes);
     let is_other = |authorization: &[u8]| !authorization.starts_with(SIGNATURE_V4);
-    let query = parts.uri.query().unwrap_or_default();
-    let is_version_2 = form_urlencoded::parse(query.as_bytes())
-        .any(|(name, _)| name == "Signature" || name == "AWSAccessKeyId");
-    if is_version_2 || authorization.is_some_and(is_other) {
+    if authorization.is_some_and(is_other) {
         return Err(s3_error!(
             InvalidRequest,
             "requests must be signed with Signature Version 4 (AWS4-HMAC-SHA256); configure the client to use it"
@@ -181,28 +217,27 @@ fn check(parts: &Parts) -> S3Result<()> {
             "STS is not supported; sign requests for the service `s3`"
         ));
     }
-    signed::check(&parts.headers, &parts.uri)?;
-    let is_form = parts
-        .headers
-        .get_all(header::CONTENT_TYPE)
-        .iter()
-        .any(|value| {
-            value
-                .as_bytes()
-                .get(.."multipart/".len())
-                .is_some_and(|start| start.eq_ignore_ascii_case(b"multipart/"))
-        });
-    if is_form && parts.method == Method::POST {
-        return Err(s3_error!(
-            NotImplemented,
-            "form uploads are not supported; use PUT with a presigned URL"
-        ));
+    if query.is_v2() {
+        // Version 2 signs all `x-amz-*` headers and few parameters, so the options must be headers before it is verified.
+        query.add_options(&mut parts.headers)?;
+        let hash = text(&parts.headers, "x-amz-content-sha256");
+        if hash.is_some_and(|hash| hash != "UNSIGNED-PAYLOAD") {
+            return Err(s3_error!(
+                InvalidRequest,
+                "x-amz-content-sha256 requires Signature Version 4; omit the header"
+            ));
+        }
     }
-    Ok(())
+    signed::check(&parts.headers, &parts.uri, query.is_v2())
 }
 
-fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    headers.get(name)?.to_str().ok()
+fn is_form(parts: &Parts) -> bool {
+    let is_multipart = |value: &HeaderValue| {
+        let start = value.as_bytes().get(.."multipart/".len());
+        start.is_some_and(|start| start.eq_ignore_ascii_case(b"multipart/"))
+    };
+    let mut types = parts.headers.get_all(header::CONTENT_TYPE).iter();
+    parts.method == Method::POST && types.any(is_multipart)
 }
 
 #[cfg(test)]
@@ -212,8 +247,8 @@ mod tests {
     use super::*;
 
     fn code(request: http::request::Builder) -> Option<String> {
-        let (parts, ()) = request.body(()).expect("a request").into_parts();
-        check(&parts)
+        let (mut parts, ()) = request.body(()).expect("a request").into_parts();
+        check(&mut parts)
             .err()
             .map(|error| error.code().as_str().to_owned())
     }
@@ -233,27 +268,8 @@ mod tests {
             let refused = code(get().header("authorization", other));
             assert_eq!(refused.as_deref(), Some("InvalidRequest"), "{other}");
         }
-        for query in [
-            "Signature=x&AWSAccessKeyId=a",
-            "Sig%6Eature=x",
-            "AWSAccessKeyId=a",
-        ] {
-            let refused = code(http::Request::get(format!("/demo/a?{query}")));
-            assert_eq!(refused.as_deref(), Some("InvalidRequest"), "{query}");
-        }
-    }
-
-    #[test]
-    fn forms_are_not_let_in() {
-        for kind in ["multipart/form-data; boundary=x", "Multipart/Form-Data"] {
-            let refused = code(http::Request::post("/demo").header("content-type", kind));
-            assert_eq!(refused.as_deref(), Some("NotImplemented"), "{kind}");
-        }
-        // An object of whatever media type may be stored.
-        let put = http::Request::put("/demo/a").header("content-type", "multipart/mixed");
-        assert_eq!(code(put), None);
-        let post = http::Request::post("/demo?delete").header("content-type", "text/xml");
-        assert_eq!(code(post), None);
+        let repeated = code(http::Request::get("/demo/a?acl&ac%6C&Signature=x"));
+        assert_eq!(repeated.as_deref(), Some("InvalidArgument"));
     }
 
     #[tokio::test]

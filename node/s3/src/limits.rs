@@ -21,9 +21,20 @@ pub(super) const XML_BODY_TIME_MAX: Duration = Duration::from_secs(60);
 pub(super) const SIGNED_CHUNK_BYTES_MAX: u32 = 16 << 20;
 /// Longest life of a presigned address, as in S3.
 pub(super) const PRESIGNED_LIFE_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
-/// Largest object whose etag is its MD5 although nobody sent one. An MD5 costs as much as all else that a node does with a content,
-/// and the tools that compare it send larger objects in parts, or announce the MD5 themselves.
-pub(super) const MD5_ETAG_BYTES_MAX: u64 = 16 << 20;
+/// How far the clock of a client may be ahead, as in S3.
+pub(super) const CLOCK_SKEW_MAX: Duration = Duration::from_secs(15 * 60);
+/// Most fields of a form before its file.
+pub(super) const FORM_FIELDS_MAX: usize = 128;
+/// Their names and values together, as in S3.
+pub(super) const FORM_FIELDS_BYTES_MAX: usize = 20 << 10;
+/// Longest wait for them: as long as for the head of a request, because the sender is not authenticated yet.
+pub(super) const FORM_FIELDS_TIME_MAX: Duration = Duration::from_secs(10);
+/// Most tags of an object, as in S3.
+pub(super) const TAGS_MAX: usize = 10;
+/// Longest key of a tag, as in S3.
+pub(super) const TAG_KEY_CHARS_MAX: usize = 128;
+/// Longest value of a tag, as in S3.
+pub(super) const TAG_VALUE_CHARS_MAX: usize = 256;
 /// Smallest part of an upload in parts, but for the last, as in S3.
 pub(super) const PART_BYTES_MIN: u64 = 5 << 20;
 /// Largest part, as in S3.

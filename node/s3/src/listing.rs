@@ -1,4 +1,4 @@
-//! ListObjects, versions 1 and 2: a page of keys in byte order, with common prefixes.
+//! ListObjects, ListObjectsV2 and ListObjectVersions: a page of keys in byte order, with common prefixes.
 //!
 //! The versions specify the start of a page differently. Version 2 uses a token that only the server interprets. Version
 //! 1 uses a key, or a previously returned common prefix, which represents all keys under it.
@@ -7,8 +7,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use s3s::dto::{
-    CommonPrefix, EncodingType, ListObjectsInput, ListObjectsOutput, ListObjectsV2Input,
-    ListObjectsV2Output, Object, ObjectStorageClass, Owner,
+    CommonPrefix, EncodingType, ListObjectVersionsInput, ListObjectVersionsOutput,
+    ListObjectsInput, ListObjectsOutput, ListObjectsV2Input, ListObjectsV2Output, Object,
+    ObjectStorageClass, ObjectVersion, ObjectVersionStorageClass, Owner,
 };
 use s3s::{S3Result, s3_error};
 use yunbase_files::limits::LIST_FILES_MAX;
@@ -16,6 +17,7 @@ use yunbase_files::record::FileRecord;
 use yunbase_files::{ListQuery, Listing};
 
 use crate::auth::Asked;
+use crate::checksums::Sum;
 use crate::conditions::etag;
 use crate::state::S3Service;
 use crate::{error, moment};
@@ -27,6 +29,9 @@ const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'.')
     .remove(b'*')
     .remove(b'/');
+
+/// The version id of every object, as in a bucket that never had versioning.
+const NULL_VERSION: &str = "null";
 
 /// The last of all characters: whatever begins with a prefix comes before the prefix with this behind it.
 const LAST: char = '\u{10ffff}';
@@ -105,6 +110,57 @@ impl S3Service {
         })
     }
 
+    /// ListObjectVersions: each object is its only version.
+    pub(super) async fn list_versions(
+        &self,
+        asked: &Asked,
+        input: ListObjectVersionsInput,
+    ) -> S3Result<ListObjectVersionsOutput> {
+        error::check_version(input.version_id_marker.as_deref())?;
+        let listing = ListObjectsInput {
+            bucket: input.bucket,
+            delimiter: input.delimiter,
+            encoding_type: input.encoding_type,
+            marker: input.key_marker,
+            max_keys: input.max_keys,
+            prefix: input.prefix,
+            ..ListObjectsInput::default()
+        };
+        let page = self.list_v1(asked, listing).await?;
+        let version = |object: Object| ObjectVersion {
+            checksum_algorithm: object.checksum_algorithm,
+            checksum_type: object.checksum_type,
+            e_tag: object.e_tag,
+            is_latest: Some(true),
+            key: object.key,
+            last_modified: object.last_modified,
+            owner: object.owner,
+            restore_status: None,
+            size: object.size,
+            storage_class: Some(ObjectVersionStorageClass::from_static(
+                ObjectVersionStorageClass::STANDARD,
+            )),
+            version_id: Some(NULL_VERSION.to_owned()),
+        };
+        Ok(ListObjectVersionsOutput {
+            common_prefixes: page.common_prefixes,
+            delimiter: page.delimiter,
+            encoding_type: page.encoding_type,
+            is_truncated: page.is_truncated,
+            key_marker: page.marker,
+            max_keys: page.max_keys,
+            name: page.name,
+            next_version_id_marker: page.next_marker.as_ref().map(|_| NULL_VERSION.to_owned()),
+            next_key_marker: page.next_marker,
+            prefix: page.prefix,
+            version_id_marker: Some(input.version_id_marker.unwrap_or_default()),
+            versions: page
+                .contents
+                .map(|all| all.into_iter().map(version).collect()),
+            ..ListObjectVersionsOutput::default()
+        })
+    }
+
     async fn page(&self, asked: &Asked, bucket: &str, query: ListQuery) -> S3Result<Listing> {
         if query.limit == 0 {
             return Ok(Listing::default());
@@ -157,6 +213,8 @@ impl Spelling {
 
 fn objects(files: &[FileRecord], spelling: Spelling, owner: Option<&Owner>) -> Vec<Object> {
     let object = |file: &FileRecord| Object {
+        checksum_algorithm: Sum::of(file).map(|sum| vec![sum.algorithm.dto()]),
+        checksum_type: Sum::of(file).map(|sum| sum.kind()),
         e_tag: Some(etag(file)),
         key: Some(spelling.spell(&file.path)),
         last_modified: Some(moment::of_ms(file.modified_at_ms)),
@@ -170,7 +228,7 @@ fn objects(files: &[FileRecord], spelling: Spelling, owner: Option<&Owner>) -> V
     files.iter().map(object).collect()
 }
 
-fn prefixes(prefixes: &[String], spelling: Spelling) -> Vec<CommonPrefix> {
+pub(super) fn prefixes(prefixes: &[String], spelling: Spelling) -> Vec<CommonPrefix> {
     let prefix = |prefix: &String| CommonPrefix {
         prefix: Some(spelling.spell(prefix)),
     };

@@ -1,5 +1,6 @@
 //! Multipart uploads.
 
+use axum::http::HeaderMap;
 use s3s::dto::{
     self, AbortMultipartUploadInput, AbortMultipartUploadOutput, CopyPartResult,
     CreateMultipartUploadInput, CreateMultipartUploadOutput, ETag, UploadPartCopyInput,
@@ -7,17 +8,16 @@ use s3s::dto::{
 };
 use s3s::{S3Result, s3_error};
 use yunbase_base::system_store::Scope;
-use yunbase_files::files::{Condition, NewFile};
 use yunbase_files::limits::PARTS_MAX;
-use yunbase_files::record::UploadRecord;
+use yunbase_files::parts::NewPart;
+use yunbase_files::record::{PartRecord, UploadRecord};
 
 use crate::auth::Asked;
-use crate::checksums::{Checksums, sent_checksums};
-use crate::conditions::conditions;
-use crate::headers::{carried, kept};
+use crate::checksums::{Algorithm, Checksums, Sum, with_sum};
+use crate::headers::text;
+use crate::layout::Scheme;
 use crate::limits::{PART_BYTES_MAX, UPLOAD_ID_BYTES_MAX};
 use crate::state::S3Service;
-use crate::unsupported_options::{check_customer_key, wishes};
 use crate::upload_body::UploadBody;
 use crate::uploads::{RequestContext, check_size, md5, refused};
 use crate::{error, moment};
@@ -27,24 +27,32 @@ impl S3Service {
     pub(super) async fn begin(
         &self,
         asked: &Asked,
-        mut input: CreateMultipartUploadInput,
+        input: CreateMultipartUploadInput,
     ) -> S3Result<CreateMultipartUploadOutput> {
-        wishes!(input).check()?;
-        let new = NewFile {
-            path: error::path(&input.key)?,
-            metadata: carried(input.metadata.take(), kept!(input))?,
-            content_type: input.content_type,
-            owner: None,
-            condition: Condition::None,
-            md5_etag: true,
-            md5: None,
-            bytes_max: self.files.limits().file_bytes_max,
+        let mut new = self.new_object(asked, &input.key, input.metadata)?;
+        self.apply_acl(asked, &input.bucket, &mut new.metadata)
+            .await?;
+        let kind = text(&asked.headers, "x-amz-checksum-type");
+        let scheme = match (Algorithm::requested(&asked.headers)?, kind) {
+            (Some(algorithm), kind) => Some(Scheme::new(algorithm, kind)?),
+            (None, None) => None,
+            (None, Some(_)) => {
+                return Err(s3_error!(
+                    InvalidRequest,
+                    "x-amz-checksum-type requires x-amz-checksum-algorithm"
+                ));
+            }
         };
+        if let Some(scheme) = scheme {
+            scheme.record(&mut new.metadata);
+        }
         let scope = asked.scope(&input.bucket);
         let begun = self.files.begin_upload(&scope, new).await;
         let upload = begun.map_err(error::told)?;
         Ok(CreateMultipartUploadOutput {
             bucket: Some(input.bucket),
+            checksum_algorithm: scheme.map(|scheme| scheme.algorithm.dto()),
+            checksum_type: scheme.map(Scheme::kind),
             key: Some(input.key),
             upload_id: Some(upload.id),
             ..CreateMultipartUploadOutput::default()
@@ -56,45 +64,22 @@ impl S3Service {
         &self,
         asked: &Asked,
         input: UploadPartInput,
-        around: RequestContext,
-    ) -> S3Result<UploadPartOutput> {
-        check_customer_key(input.sse_customer_algorithm.as_deref())?;
+        context: RequestContext,
+    ) -> S3Result<(UploadPartOutput, HeaderMap)> {
         let number = part_number(input.part_number)?;
-        let md5 = md5(input.content_md5.as_deref())?;
+        let md5 = md5(&asked.headers)?;
         let scope = asked.scope(&input.bucket);
         let upload = self
             .known_upload(&scope, &input.key, &input.upload_id)
             .await?;
-        let checksums = Checksums::new(
-            sent_checksums!(input),
-            input.checksum_algorithm.as_ref(),
-            &around.headers,
-        );
-        let bytes_max = PART_BYTES_MAX.min(self.files.limits().file_bytes_max);
-        let mut body = UploadBody::new(
-            input.body,
-            input.content_length,
-            checksums,
-            around.trailers,
-            around.arrival,
-        )?;
-        check_size(&body, bytes_max)?;
-        let _permit = self.upload_permit()?;
-        let stored = self
-            .files
-            .put_part(&scope, &upload.id, number, &mut body, md5, bytes_max)
-            .await;
-        let part = stored.map_err(|error| refused(&body, error))?;
-        let checksums = body.into_checksums();
-        Ok(UploadPartOutput {
-            checksum_crc32: checksums.checksum_crc32,
-            checksum_crc32c: checksums.checksum_crc32c,
-            checksum_crc64nvme: checksums.checksum_crc64nvme,
-            checksum_sha1: checksums.checksum_sha1,
-            checksum_sha256: checksums.checksum_sha256,
+        let checksums = checksums_of(&upload).verifying(&asked.headers)?;
+        let body = UploadBody::new(input.body, &asked.headers, checksums, context)?;
+        let (part, sum) = self.store_part(&scope, &upload, number, md5, body).await?;
+        let output = UploadPartOutput {
             e_tag: Some(ETag::Strong(part.etag)),
             ..UploadPartOutput::default()
-        })
+        };
+        Ok((output, sum.map(|sum| sum.headers()).unwrap_or_default()))
     }
 
     /// UploadPartCopy.
@@ -103,36 +88,49 @@ impl S3Service {
         asked: &Asked,
         input: UploadPartCopyInput,
     ) -> S3Result<UploadPartCopyOutput> {
-        check_customer_key(input.sse_customer_algorithm.as_deref())?;
-        check_customer_key(input.copy_source_sse_customer_algorithm.as_deref())?;
         let number = part_number(input.part_number)?;
         let scope = asked.scope(&input.bucket);
         let upload = self
             .known_upload(&scope, &input.key, &input.upload_id)
             .await?;
         let (_, from) = self.source(asked, &input.copy_source).await?;
-        conditions!(source of input).check_copy(&from)?;
         let range = source_range(input.copy_source_range.as_deref(), from.bytes())?;
-        let bytes_max = PART_BYTES_MAX.min(self.files.limits().file_bytes_max);
-        if range.end - range.start > bytes_max {
-            return Err(s3_error!(
-                EntityTooLarge,
-                "a part must not exceed {bytes_max} bytes; copy the source in ranges"
-            ));
-        }
-        let _permit = self.upload_permit()?;
-        let copied = self
-            .files
-            .copy_part(&scope, &upload.id, number, &from, range);
-        let part = copied.await.map_err(error::told)?;
+        let body = self.read_source(&from, range, checksums_of(&upload));
+        let (part, sum) = self.store_part(&scope, &upload, number, None, body).await?;
+        let result = CopyPartResult {
+            e_tag: Some(ETag::Strong(part.etag)),
+            last_modified: Some(moment::of_ms(part.stored_at.timestamp_millis())),
+            ..CopyPartResult::default()
+        };
         Ok(UploadPartCopyOutput {
-            copy_part_result: Some(CopyPartResult {
-                e_tag: Some(ETag::Strong(part.etag)),
-                last_modified: Some(moment::of_ms(part.stored_at.timestamp_millis())),
-                ..CopyPartResult::default()
-            }),
+            copy_part_result: Some(with_sum!(result, sum)),
             ..UploadPartCopyOutput::default()
         })
+    }
+
+    async fn store_part(
+        &self,
+        scope: &Scope,
+        upload: &UploadRecord,
+        number: u32,
+        md5: Option<[u8; 16]>,
+        mut body: UploadBody,
+    ) -> S3Result<(PartRecord, Option<Sum>)> {
+        let bytes_max = PART_BYTES_MAX.min(self.files.limits().file_bytes_max);
+        check_size(&body, bytes_max)?;
+        let _permit = self.upload_permit()?;
+        let part = NewPart {
+            upload: &upload.id,
+            number,
+            md5,
+            bytes_max,
+        };
+        let checksum = |body: &&mut UploadBody| body.sum().map(|sum| sum.to_string());
+        let stored = self
+            .files
+            .put_part_with_checksum(scope, part, &mut body, checksum)
+            .await;
+        Ok((stored.map_err(|error| refused(&body, error))?, body.sum()))
     }
 
     /// AbortMultipartUpload.
@@ -141,12 +139,6 @@ impl S3Service {
         asked: &Asked,
         input: AbortMultipartUploadInput,
     ) -> S3Result<AbortMultipartUploadOutput> {
-        if input.if_match_initiated_time.is_some() {
-            return Err(s3_error!(
-                NotImplemented,
-                "conditional abort is not supported; specify only the upload id"
-            ));
-        }
         let scope = asked.scope(&input.bucket);
         let upload = self
             .known_upload(&scope, &input.key, &input.upload_id)
@@ -172,6 +164,11 @@ impl S3Service {
         }
         Ok(upload)
     }
+}
+
+/// Every part gets a checksum of the upload's algorithm, whether or not the client sends one.
+fn checksums_of(upload: &UploadRecord) -> Checksums {
+    Checksums::computing(Scheme::of(upload).map(|scheme| scheme.algorithm))
 }
 
 fn part_number(number: i32) -> S3Result<u32> {

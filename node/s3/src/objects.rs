@@ -2,31 +2,80 @@
 
 use std::ops::Range;
 
-use axum::http::{HeaderMap, HeaderValue, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use s3s::dto::{
-    self, GetObjectAttributesInput, GetObjectAttributesOutput, GetObjectInput, GetObjectOutput,
-    HeadObjectInput, HeadObjectOutput, StorageClass, StreamingBlob,
+    Checksum, GetObjectAttributesInput, GetObjectAttributesOutput, GetObjectAttributesParts,
+    GetObjectInput, GetObjectOutput, HeadObjectInput, HeadObjectOutput, ObjectPart, StorageClass,
+    StreamingBlob, Timestamp, TimestampFormat,
 };
 use s3s::{S3Error, S3Result, s3_error};
 use yunbase_files::record::FileRecord;
+use yunbase_files::transfer::range::{self, Wanted};
 
 use crate::auth::Asked;
-use crate::conditions::{conditions, etag};
+use crate::checksums::{Sum, with_sum};
+use crate::conditions::{Conditions, allows_range, etag};
 use crate::download::Download;
-use crate::headers::Shown;
+use crate::headers::{shown, text};
+use crate::layout::{Part, parts_of};
+use crate::listing::page_size;
 use crate::state::S3Service;
-use crate::unsupported_options::check_customer_key;
-use crate::{error, moment};
+use crate::{error, moment, tags};
 
 /// Ranges are in bytes.
 const BYTES: &str = "bytes";
 
-/// What of an object is asked for.
+/// The bytes of an object that a request selects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Span {
     bytes: Range<u64>,
     /// `Content-Range`; `None` = the whole object was asked for.
     content_range: Option<String>,
+    /// The checksum of exactly these bytes.
+    sum: Option<Sum>,
+    /// The number of parts, if a part of a multipart object was asked for.
+    parts_count: Option<i32>,
+}
+
+/// Evaluates a GetObject or HeadObject input, whose fields have the same names: the object, the selected bytes, and the
+/// output without a body with its additional headers.
+macro_rules! read {
+    ($service:expr, $asked:expr, $input:expr, $output:ident) => {{
+        let version = $input.version_id.as_deref();
+        let record = $service.object($asked, &$input.bucket, &$input.key, version);
+        let record = record.await?;
+        Conditions::of_read(&$asked.headers)?.check_read(&record)?;
+        let span = span(&record, &$asked.headers, $input.part_number)?;
+        let overrides = [
+            (header::CACHE_CONTROL, $input.response_cache_control),
+            (
+                header::CONTENT_DISPOSITION,
+                $input.response_content_disposition,
+            ),
+            (header::CONTENT_ENCODING, $input.response_content_encoding),
+            (header::CONTENT_LANGUAGE, $input.response_content_language),
+            (header::CONTENT_TYPE, $input.response_content_type),
+            (
+                header::EXPIRES,
+                $input.response_expires.as_ref().and_then(http_date),
+            ),
+        ];
+        let headers = response_headers(&record, &span, &$asked.headers, overrides)?;
+        let (metadata, missing_meta) = shown(&record);
+        let output = $output {
+            accept_ranges: Some(BYTES.to_owned()),
+            content_length: i64::try_from(span.bytes.end - span.bytes.start).ok(),
+            content_range: span.content_range,
+            content_type: Some(record.content_type.clone()),
+            e_tag: Some(etag(&record)),
+            last_modified: Some(moment::of_ms(record.modified_at_ms)),
+            metadata,
+            missing_meta,
+            parts_count: span.parts_count,
+            ..$output::default()
+        };
+        (record, span.bytes, output, headers)
+    }};
 }
 
 impl S3Service {
@@ -35,39 +84,15 @@ impl S3Service {
         &self,
         asked: &Asked,
         input: GetObjectInput,
-    ) -> S3Result<GetObjectOutput> {
-        check_customer_key(input.sse_customer_algorithm.as_deref())?;
-        let version = input.version_id.as_deref();
-        let record = self
-            .object(asked, &input.bucket, &input.key, version)
-            .await?;
-        conditions!(input).check_read(&record)?;
-        let span = span(&record, input.range.as_ref(), input.part_number)?;
+    ) -> S3Result<(GetObjectOutput, HeaderMap)> {
+        let (record, bytes, mut output, headers) = read!(self, asked, input, GetObjectOutput);
         let permit = self.download_permit()?;
-        let bytes = span.bytes.end - span.bytes.start;
-        let body = self.files.open(&record, span.bytes);
+        let length = bytes.end - bytes.start;
+        let body = self.files.open(&record, bytes);
         let idle = self.files.limits().idle_timeout;
-        let download = Download::begin(body, bytes, permit, idle)
-            .await
-            .map_err(error::told)?;
-        let shown = Shown::of(&record);
-        Ok(GetObjectOutput {
-            accept_ranges: Some(BYTES.to_owned()),
-            body: Some(StreamingBlob::new(download)),
-            cache_control: shown.kept.cache_control,
-            content_disposition: shown.kept.content_disposition,
-            content_encoding: shown.kept.content_encoding,
-            content_language: shown.kept.content_language,
-            content_length: i64::try_from(bytes).ok(),
-            content_range: span.content_range,
-            e_tag: Some(etag(&record)),
-            expires: shown.kept.expires,
-            last_modified: Some(moment::of_ms(record.modified_at_ms)),
-            metadata: shown.metadata,
-            missing_meta: shown.missing,
-            content_type: Some(record.content_type),
-            ..GetObjectOutput::default()
-        })
+        let download = Download::begin(body, length, permit, idle).await;
+        output.body = Some(StreamingBlob::new(download.map_err(error::told)?));
+        Ok((output, headers))
     }
 
     /// HeadObject.
@@ -75,115 +100,185 @@ impl S3Service {
         &self,
         asked: &Asked,
         input: HeadObjectInput,
-    ) -> S3Result<HeadObjectOutput> {
-        check_customer_key(input.sse_customer_algorithm.as_deref())?;
-        let version = input.version_id.as_deref();
-        let record = self
-            .object(asked, &input.bucket, &input.key, version)
-            .await?;
-        conditions!(input).check_read(&record)?;
-        let span = span(&record, input.range.as_ref(), input.part_number)?;
-        let shown = Shown::of(&record);
-        let or = |instead: Option<String>, kept: Option<String>| instead.or(kept);
-        Ok(HeadObjectOutput {
-            accept_ranges: Some(BYTES.to_owned()),
-            cache_control: or(input.response_cache_control, shown.kept.cache_control),
-            content_disposition: or(
-                input.response_content_disposition,
-                shown.kept.content_disposition,
-            ),
-            content_encoding: or(input.response_content_encoding, shown.kept.content_encoding),
-            content_language: or(input.response_content_language, shown.kept.content_language),
-            content_length: i64::try_from(span.bytes.end - span.bytes.start).ok(),
-            content_range: span.content_range,
-            e_tag: Some(etag(&record)),
-            expires: input.response_expires.or(shown.kept.expires),
-            last_modified: Some(moment::of_ms(record.modified_at_ms)),
-            metadata: shown.metadata,
-            missing_meta: shown.missing,
-            content_type: or(input.response_content_type, Some(record.content_type)),
-            ..HeadObjectOutput::default()
-        })
+    ) -> S3Result<(HeadObjectOutput, HeaderMap)> {
+        let (_, _, output, headers) = read!(self, asked, input, HeadObjectOutput);
+        Ok((output, headers))
     }
 
-    /// GetObjectAttributes, as far as objects have any.
+    /// GetObjectAttributes.
     pub(super) async fn attributes(
         &self,
         asked: &Asked,
         input: GetObjectAttributesInput,
     ) -> S3Result<GetObjectAttributesOutput> {
-        check_customer_key(input.sse_customer_algorithm.as_deref())?;
         let version = input.version_id.as_deref();
         let record = self
             .object(asked, &input.bucket, &input.key, version)
             .await?;
-        // One header with commas, or several.
-        let wanted = |name: &str| {
-            let mut names = input
-                .object_attributes
-                .iter()
-                .flat_map(|header| header.as_str().split(','));
-            names.any(|one| one.trim() == name)
-        };
-        Ok(GetObjectAttributesOutput {
-            e_tag: wanted("ETag").then(|| etag(&record)),
+        let mut output = GetObjectAttributesOutput {
             last_modified: Some(moment::of_ms(record.modified_at_ms)),
-            object_size: wanted("ObjectSize").then_some(record.size),
-            storage_class: wanted("StorageClass")
-                .then(|| StorageClass::from_static(StorageClass::STANDARD)),
             ..GetObjectAttributesOutput::default()
-        })
-    }
-}
-
-/// What of an object a range or the number of a part stands for.
-fn span(
-    record: &FileRecord,
-    range: Option<&dto::Range>,
-    part_number: Option<i32>,
-) -> S3Result<Span> {
-    let size = record.bytes();
-    match (range, part_number) {
-        (None, None) => Ok(Span {
-            bytes: 0..size,
-            content_range: None,
-        }),
-        (Some(_), Some(_)) => Err(s3_error!(
-            InvalidRequest,
-            "a request cannot specify both a range and a part number"
-        )),
-        (Some(range), None) => {
-            let bytes = range.check(size).map_err(|_| out_of_range(size))?;
-            if bytes.is_empty() {
-                return Err(out_of_range(size));
+        };
+        // One header with commas, or several.
+        let headers = input.object_attributes.iter();
+        for name in headers.flat_map(|header| header.as_str().split(',')) {
+            match name.trim() {
+                "Checksum" => output.checksum = Sum::of(&record).map(checksum_element),
+                "ETag" => output.e_tag = Some(etag(&record)),
+                "ObjectParts" => output.object_parts = page_of_parts(&record, &input)?,
+                "ObjectSize" => output.object_size = Some(record.size),
+                "StorageClass" => {
+                    output.storage_class = Some(StorageClass::from_static(StorageClass::STANDARD));
+                }
+                name => {
+                    return Err(s3_error!(
+                        InvalidArgument,
+                        "unknown object attribute {name:?}; use Checksum, ETag, ObjectParts, ObjectSize or StorageClass"
+                    ));
+                }
             }
-            Ok(part_of(bytes, size))
         }
-        // Where the parts of an object were is not kept; one without others is all of it.
-        (None, Some(1)) if has_one_part(&record.etag) => Ok(match size {
-            0 => Span {
-                bytes: 0..0,
-                content_range: None,
-            },
-            size => part_of(0..size, size),
-        }),
-        (None, Some(_)) => Err(s3_error!(
-            NotImplemented,
-            "reading an object by part number is not supported; use ranges"
-        )),
+        Ok(output)
     }
 }
 
-/// By its etag: that of an object in parts ends with their number.
-fn has_one_part(etag: &str) -> bool {
-    etag.rsplit_once('-').is_none_or(|(_, parts)| parts == "1")
+fn checksum_element(sum: Sum) -> Checksum {
+    let element = Checksum {
+        checksum_type: Some(sum.kind()),
+        ..Checksum::default()
+    };
+    with_sum!(element, Some(sum))
 }
 
-fn part_of(bytes: Range<u64>, size: u64) -> Span {
-    let content_range = format!("{BYTES} {}-{}/{size}", bytes.start, bytes.end - 1);
+fn page_of_parts(
+    record: &FileRecord,
+    input: &GetObjectAttributesInput,
+) -> S3Result<Option<GetObjectAttributesParts>> {
+    let Some(parts) = parts_of(record) else {
+        return Ok(None);
+    };
+    let total = i32::try_from(parts.len()).ok();
+    let limit = page_size(input.max_parts)?;
+    let after = input.part_number_marker.unwrap_or(0);
+    let element = |(part, number): (Part, i32)| {
+        let element = ObjectPart {
+            part_number: Some(number),
+            size: i64::try_from(part.bytes).ok(),
+            ..ObjectPart::default()
+        };
+        with_sum!(element, part.sum)
+    };
+    let mut rest = (parts.into_iter().zip(1..)).filter(|(_, number)| *number > after);
+    let page: Vec<ObjectPart> = rest.by_ref().take(limit).map(element).collect();
+    Ok(Some(GetObjectAttributesParts {
+        is_truncated: Some(rest.next().is_some()),
+        max_parts: i32::try_from(limit).ok(),
+        next_part_number_marker: page.last().and_then(|part| part.part_number),
+        part_number_marker: Some(after),
+        parts: Some(page),
+        total_parts_count: total,
+    }))
+}
+
+/// The response headers that the outputs of `s3s` cannot carry in all their forms.
+fn response_headers(
+    record: &FileRecord,
+    span: &Span,
+    request: &HeaderMap,
+    overrides: [(HeaderName, Option<String>); 6],
+) -> S3Result<HeaderMap> {
+    let mut headers: HeaderMap = record.stored_headers().collect();
+    for (name, value) in overrides {
+        let Some(value) = value else { continue };
+        let value = HeaderValue::try_from(value)
+            .map_err(|_| s3_error!(InvalidArgument, "response-{name} is not valid as a header"))?;
+        headers.insert(name, value);
+    }
+    let mode = text(request, "x-amz-checksum-mode");
+    if mode.is_some_and(|mode| mode.eq_ignore_ascii_case("ENABLED"))
+        && let (Some(sum), Some(whole)) = (&span.sum, Sum::of(record))
+    {
+        headers.extend(sum.headers());
+        if let Ok(kind) = HeaderValue::from_str(whole.kind().as_str()) {
+            headers.insert("x-amz-checksum-type", kind);
+        }
+    }
+    let tags = tags::of(record).len();
+    if tags > 0 {
+        headers.insert("x-amz-tagging-count", HeaderValue::from(tags));
+    }
+    Ok(headers)
+}
+
+fn http_date(time: &Timestamp) -> Option<String> {
+    let mut text = Vec::new();
+    time.format(TimestampFormat::HttpDate, &mut text).ok()?;
+    String::from_utf8(text).ok()
+}
+
+/// The bytes that a range or a part number selects. Several ranges, or a malformed one, select the whole object.
+fn span(record: &FileRecord, headers: &HeaderMap, part_number: Option<i32>) -> S3Result<Span> {
+    let size = record.bytes();
+    let range = text(headers, "range");
+    if let Some(number) = part_number {
+        if range.is_some() {
+            return Err(s3_error!(
+                InvalidRequest,
+                "a request cannot specify both a range and a part number"
+            ));
+        }
+        return span_of_part(record, number);
+    }
+    match range::parse(range.filter(|_| allows_range(headers, record)), size) {
+        Wanted::Whole => Ok(Span {
+            content_range: None,
+            ..partial(record, 0..size)
+        }),
+        Wanted::Part(bytes) => Ok(partial(record, bytes)),
+        Wanted::Nothing => Err(out_of_range(size)),
+    }
+}
+
+fn span_of_part(record: &FileRecord, number: i32) -> S3Result<Span> {
+    let missing = |count: usize| {
+        s3_error!(
+            InvalidPart,
+            "part {number} does not exist; the object has {count} parts"
+        )
+    };
+    let Some(mut parts) = parts_of(record) else {
+        // The etag of a multipart object ends with the number of its parts.
+        return match (record.etag.rsplit_once('-'), number) {
+            (None | Some((_, "1")), 1) => Ok(partial(record, 0..record.bytes())),
+            (None | Some((_, "1")), _) => Err(missing(1)),
+            _ => Err(s3_error!(
+                NotImplemented,
+                "this object was stored without the sizes of its parts; use a range"
+            )),
+        };
+    };
+    let count = parts.len();
+    let index = usize::try_from(number).ok().and_then(|n| n.checked_sub(1));
+    let index = index
+        .filter(|at| *at < count)
+        .ok_or_else(|| missing(count))?;
+    let start: u64 = parts[..index].iter().map(|part| part.bytes).sum();
+    let part = parts.swap_remove(index);
+    Ok(Span {
+        sum: part.sum,
+        parts_count: i32::try_from(count).ok(),
+        ..partial(record, start..start + part.bytes)
+    })
+}
+
+fn partial(record: &FileRecord, bytes: Range<u64>) -> Span {
+    let size = record.bytes();
+    let content_range = || format!("{BYTES} {}-{}/{size}", bytes.start, bytes.end - 1);
     Span {
+        content_range: (!bytes.is_empty()).then(content_range),
+        sum: Sum::of(record).filter(|_| bytes == (0..size)),
+        parts_count: None,
         bytes,
-        content_range: Some(content_range),
     }
 }
 
@@ -212,6 +307,7 @@ mod tests {
     use yunbase_files::record::Content;
 
     use super::*;
+    use crate::headers::header_map;
 
     fn record(size: i64, etag: &str) -> FileRecord {
         FileRecord {
@@ -230,8 +326,7 @@ mod tests {
     #[test]
     fn ranges_lie_within_the_object() {
         let of = |text: &str, size| {
-            let range = dto::Range::parse(text).expect("a range");
-            span(&record(size, "e"), Some(&range), None)
+            span(&record(size, "e"), &header_map(&[("range", text)]), None)
                 .map(|span| (span.bytes, span.content_range))
         };
         for (text, bytes, told) in [
@@ -258,7 +353,7 @@ mod tests {
 
     #[test]
     fn an_object_stored_at_once_is_its_only_part() {
-        let of = |record: &FileRecord, part| span(record, None, Some(part));
+        let of = span_of_part;
         let whole = of(&record(10, "e"), 1).expect("the whole");
         assert_eq!(whole.content_range.as_deref(), Some("bytes 0-9/10"));
         let empty = of(&record(0, "e"), 1).expect("the whole");
@@ -266,9 +361,7 @@ mod tests {
         assert!(of(&record(10, "e"), 2).is_err());
         assert!(of(&record(10, "e-1"), 1).is_ok());
         assert!(of(&record(10, "e-2"), 1).is_err());
-        let range = dto::Range::parse("bytes=0-1").expect("a range");
-        assert!(span(&record(10, "e"), Some(&range), Some(1)).is_err());
-        let all = span(&record(10, "e"), None, None).expect("the whole");
-        assert_eq!((all.bytes, all.content_range), (0..10, None));
+        let range = header_map(&[("range", "bytes=0-1")]);
+        assert!(span(&record(10, "e"), &range, Some(1)).is_err());
     }
 }

@@ -1,14 +1,19 @@
 //! ListParts and ListMultipartUploads: uploads that have been started but not completed.
 
+use std::collections::BTreeMap;
+
 use s3s::dto::{
     ETag, Initiator, ListMultipartUploadsInput, ListMultipartUploadsOutput, ListPartsInput,
     ListPartsOutput, MultipartUpload, Part, StorageClass,
 };
 use s3s::{S3Result, s3_error};
+use yunbase_files::limits::LIST_FILES_MAX;
 use yunbase_files::record::{PartRecord, UploadRecord};
 
 use crate::auth::Asked;
-use crate::listing::{Spelling, owner, page_size};
+use crate::checksums::{Sum, with_sum};
+use crate::layout::Scheme;
+use crate::listing::{Spelling, owner, page_size, prefixes};
 use crate::state::S3Service;
 use crate::{error, moment};
 
@@ -26,21 +31,19 @@ impl S3Service {
         let upload = self
             .known_upload(&scope, &input.key, &input.upload_id)
             .await?;
-        let mut parts = Vec::new();
-        let mut is_truncated = false;
-        if max_parts > 0 {
-            let page = self.files.parts(&scope, &upload.id, after, max_parts);
-            parts = page.await.map_err(error::told)?;
-            if let (Some(last), true) = (parts.last(), parts.len() >= max_parts) {
-                let last = u32::try_from(last.number).unwrap_or(u32::MAX);
-                let more = self.files.parts(&scope, &upload.id, last, 1).await;
-                is_truncated = !more.map_err(error::told)?.is_empty();
-            }
-        }
+        let page = self
+            .files
+            .parts_with_checksums(&scope, &upload.id, after, max_parts + 1);
+        let mut parts = page.await.map_err(error::told)?;
+        let is_truncated = max_parts > 0 && parts.len() > max_parts;
+        parts.truncate(max_parts);
         let last = parts
             .last()
-            .and_then(|part| i32::try_from(part.number).ok());
+            .and_then(|(part, _)| i32::try_from(part.number).ok());
+        let scheme = Scheme::of(&upload);
         Ok(ListPartsOutput {
+            checksum_algorithm: scheme.map(|scheme| scheme.algorithm.dto()),
+            checksum_type: scheme.map(Scheme::kind),
             initiator: Some(initiator(&input.bucket)),
             owner: Some(owner(&input.bucket)),
             bucket: Some(input.bucket),
@@ -56,58 +59,86 @@ impl S3Service {
         })
     }
 
-    /// ListMultipartUploads. They come in the order of their ids, not of their keys; pages fit together all the same.
+    /// ListMultipartUploads, by key and then by upload id.
     pub(super) async fn list_uploads(
         &self,
         asked: &Asked,
         input: ListMultipartUploadsInput,
     ) -> S3Result<ListMultipartUploadsOutput> {
-        if input
-            .delimiter
-            .as_ref()
-            .is_some_and(|text| !text.is_empty())
-        {
-            return Err(s3_error!(
-                NotImplemented,
-                "grouping multipart uploads is not supported; omit delimiter"
-            ));
-        }
         let spelling = Spelling::of(input.encoding_type.as_ref())?;
         let max_uploads = page_size(input.max_uploads)?;
-        let scope = asked.scope(&input.bucket);
-        let prefix = input.prefix.unwrap_or_default();
-        let after = input.upload_id_marker.clone().unwrap_or_default();
-        let mut uploads = Vec::new();
-        let mut is_truncated = false;
-        if max_uploads > 0 {
-            let page = self.files.uploads(&scope, &prefix, &after, max_uploads);
-            uploads = page.await.map_err(error::told)?;
-            if let (Some(last), true) = (uploads.last(), uploads.len() >= max_uploads) {
-                let more = self.files.uploads(&scope, &prefix, &last.id, 1).await;
-                is_truncated = !more.map_err(error::told)?.is_empty();
+        let mut entries = self.first_entries(asked, &input, max_uploads + 1).await?;
+        let is_truncated = max_uploads > 0 && entries.len() > max_uploads;
+        if entries.len() > max_uploads {
+            entries.pop_last();
+        }
+        let last = entries.keys().next_back().filter(|_| is_truncated).cloned();
+        let (mut uploads, mut common) = (Vec::new(), Vec::new());
+        for ((key, _), record) in entries {
+            match record {
+                Some(record) => uploads.push(upload(&record, &input.bucket, spelling)),
+                None => common.push(key),
             }
         }
-        let last = uploads.last().filter(|_| is_truncated);
         Ok(ListMultipartUploadsOutput {
-            next_key_marker: last.map(|upload| spelling.spell(&upload.path)),
-            next_upload_id_marker: last.map(|upload| upload.id.clone()),
-            uploads: Some(
-                uploads
-                    .iter()
-                    .map(|record| upload(record, &input.bucket, spelling))
-                    .collect(),
-            ),
+            next_key_marker: last.as_ref().map(|(key, _)| spelling.spell(key)),
+            next_upload_id_marker: last.map(|(_, id)| id),
+            uploads: Some(uploads),
+            common_prefixes: Some(prefixes(&common, spelling)),
             bucket: Some(input.bucket),
+            delimiter: input.delimiter.map(|delimiter| spelling.spell(&delimiter)),
             encoding_type: input.encoding_type,
             is_truncated: Some(is_truncated),
             key_marker: input.key_marker.map(|marker| spelling.spell(&marker)),
             max_uploads: i32::try_from(max_uploads).ok(),
-            prefix: Some(spelling.spell(&prefix)),
+            prefix: Some(spelling.spell(&input.prefix.unwrap_or_default())),
             upload_id_marker: input.upload_id_marker,
             ..ListMultipartUploadsOutput::default()
         })
     }
+
+    /// The first `limit` entries after the markers. Uploads are stored by id, so this reads all of them.
+    async fn first_entries(
+        &self,
+        asked: &Asked,
+        input: &ListMultipartUploadsInput,
+        limit: usize,
+    ) -> S3Result<Entries> {
+        let scope = asked.scope(&input.bucket);
+        let prefix = input.prefix.as_deref().unwrap_or_default();
+        let delimiter = input.delimiter.as_deref().filter(|text| !text.is_empty());
+        let key_marker = input.key_marker.as_deref().unwrap_or_default();
+        let id_marker = (input.upload_id_marker.as_deref()).filter(|id| !id.is_empty());
+        let (mut entries, mut after) = (Entries::new(), String::new());
+        loop {
+            let page = self.files.uploads(&scope, prefix, &after, LIST_FILES_MAX);
+            let page = page.await.map_err(error::told)?;
+            let is_last = page.len() < LIST_FILES_MAX;
+            for record in page {
+                after.clone_from(&record.id);
+                let rest = &record.path[prefix.len()..];
+                let end = delimiter.and_then(|text| Some(rest.find(text)? + text.len()));
+                let (key, id, record) = match end {
+                    Some(end) => (format!("{prefix}{}", &rest[..end]), String::new(), None),
+                    None => (record.path.clone(), record.id.clone(), Some(record)),
+                };
+                let is_later_id = id_marker.is_some_and(|marker| id.as_str() > marker);
+                if key.as_str() > key_marker || (key == key_marker && is_later_id) {
+                    entries.insert((key, id), record);
+                }
+                if entries.len() > limit {
+                    entries.pop_last();
+                }
+            }
+            if is_last {
+                return Ok(entries);
+            }
+        }
+    }
 }
+
+/// Uploads by key and id. A common prefix has an empty id and no record.
+type Entries = BTreeMap<(String, String), Option<UploadRecord>>;
 
 fn initiator(bucket: &str) -> Initiator {
     Initiator {
@@ -116,24 +147,27 @@ fn initiator(bucket: &str) -> Initiator {
     }
 }
 
-fn part(record: PartRecord) -> Part {
-    Part {
+fn part((record, checksum): (PartRecord, Option<String>)) -> Part {
+    let part = Part {
         e_tag: Some(ETag::Strong(record.etag)),
         last_modified: Some(moment::of_ms(record.stored_at.timestamp_millis())),
         part_number: i32::try_from(record.number).ok(),
         size: Some(record.size),
         ..Part::default()
-    }
+    };
+    with_sum!(part, checksum.as_deref().and_then(Sum::parse))
 }
 
 fn upload(record: &UploadRecord, bucket: &str, spelling: Spelling) -> MultipartUpload {
+    let scheme = Scheme::of(record);
     MultipartUpload {
+        checksum_algorithm: scheme.map(|scheme| scheme.algorithm.dto()),
+        checksum_type: scheme.map(Scheme::kind),
         initiated: Some(moment::of_ms(record.begun_at.timestamp_millis())),
         initiator: Some(initiator(bucket)),
         key: Some(spelling.spell(&record.path)),
         owner: Some(owner(bucket)),
         storage_class: Some(StorageClass::from_static(StorageClass::STANDARD)),
         upload_id: Some(record.id.clone()),
-        ..MultipartUpload::default()
     }
 }

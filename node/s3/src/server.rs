@@ -3,20 +3,22 @@
 use std::sync::Arc;
 
 use axum::Router;
+use axum::http::{HeaderName, header};
 use futures::future::BoxFuture;
-use s3s::config::{S3Config, StaticConfigProvider};
 use s3s::service::S3ServiceBuilder;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use yunbase_net::client_address::TrustedProxies;
+use yunbase_net::cors;
 use yunbase_net::http::{self, HttpLimits};
+use yunbase_net::member_origins::MemberOrigins;
 
 use crate::arrival::Timeouts;
 use crate::auth::EnvironmentNames;
 use crate::front::{Front, answer};
-use crate::limits::{READ_BYTES_MAX, XML_BODY_BYTES_MAX};
+use crate::gate::Gate;
+use crate::limits::READ_BYTES_MAX;
 use crate::state::S3Service;
-use crate::xml::Admission;
 
 /// Serves S3 on `listener` until `stop` says so, then lets requests in progress finish.
 pub fn serve(
@@ -36,27 +38,40 @@ pub fn serve(
     })
 }
 
-/// Everything that is behind the port.
+/// The S3 endpoint without CORS.
 pub fn router(door: S3Service) -> Router {
-    let limits = door.files.limits();
+    router_with_cors(door, &[])
+}
+
+/// The S3 endpoint, which web pages from `cors_origins` may call (all pages if it contains `*`).
+pub fn router_with_cors(service: S3Service, cors_origins: &[String]) -> Router {
+    let limits = service.files.limits();
     let patience = Timeouts {
         idle: limits.idle_timeout,
         whole: limits.upload_timeout,
     };
-    let front = Arc::new(Front::new(service(door), patience));
-    Router::new().fallback(answer).with_state(front)
+    // Pages may read all response headers, because metadata can have any name.
+    let cors = cors::for_apps(cors_origins, MemberOrigins::new(service.map.clone()))
+        .expose_headers([header::ETAG, HeaderName::from_static("*")]);
+    let front = Arc::new(Front::new(service, patience));
+    Router::new().fallback(answer).with_state(front).layer(cors)
 }
 
-fn service(door: S3Service) -> s3s::service::S3Service {
-    let keyring = door.keyring.clone();
-    let mut config = S3Config::default();
-    config.xml_max_body_size = XML_BODY_BYTES_MAX;
-    let mut builder = S3ServiceBuilder::new(door);
-    builder.set_config(Arc::new(StaticConfigProvider::new(Arc::new(config))));
-    builder.set_auth(keyring.clone());
-    builder.set_access(Admission::new(keyring));
-    builder.set_validation(EnvironmentNames);
-    builder.build()
+/// The operations of the service that only verifies signatures: the gate takes all its requests.
+struct NoOperations;
+
+impl s3s::S3 for NoOperations {}
+
+/// The `s3s` service that verifies signatures, with the gate and the operations behind it.
+pub(super) fn protocol(service: S3Service) -> s3s::service::S3Service {
+    let keyring = service.keyring.clone();
+    let mut operations = S3ServiceBuilder::new(service);
+    operations.set_validation(EnvironmentNames);
+    let mut signatures = S3ServiceBuilder::new(NoOperations);
+    signatures.set_auth(keyring.clone());
+    signatures.set_route(Gate::new(keyring, operations.build()));
+    signatures.set_validation(EnvironmentNames);
+    signatures.build()
 }
 
 #[cfg(test)]

@@ -1,14 +1,12 @@
-//! Dispatches each S3 operation to the module that implements it. Any other operation returns a NotImplemented error that
-//! names it.
+//! Dispatches each S3 operation to the module that implements it. Only those in `operations` arrive here.
 
 use s3s::dto::*;
 use s3s::{S3, S3Request, S3Response, S3Result};
 
-use crate::absent::{self, Setting, grants_in_headers};
+use crate::absent::{self, Setting};
 use crate::auth::Asked;
-use crate::buckets;
 use crate::state::S3Service;
-use crate::uploads::RequestContext;
+use crate::{acl, buckets};
 
 /// Carries out an operation that looks at nothing of its request but the input, and signs its error.
 macro_rules! carry_out {
@@ -63,8 +61,7 @@ impl S3 for S3Service {
         &self,
         req: S3Request<DeleteBucketInput>,
     ) -> S3Result<S3Response<DeleteBucketOutput>> {
-        let refused = buckets::by_command("delete", &req.input.bucket);
-        Asked::of(&req.extensions)?.tell(Err(refused))
+        Asked::of(&req.extensions)?.tell(Err(buckets::deletion()))
     }
 
     async fn put_object(
@@ -72,22 +69,24 @@ impl S3 for S3Service {
         req: S3Request<PutObjectInput>,
     ) -> S3Result<S3Response<PutObjectOutput>> {
         let asked = Asked::of(&req.extensions)?;
-        let (input, around) = RequestContext::of(req);
-        asked.tell(self.put(&asked, input, around).await)
+        let context = req.extensions.get().cloned().unwrap_or_default();
+        asked.respond(self.put(&asked, req.input, context).await)
     }
 
     async fn get_object(
         &self,
         req: S3Request<GetObjectInput>,
     ) -> S3Result<S3Response<GetObjectOutput>> {
-        carry_out!(self.get, req)
+        let asked = Asked::of(&req.extensions)?;
+        asked.respond(self.get(&asked, req.input).await)
     }
 
     async fn head_object(
         &self,
         req: S3Request<HeadObjectInput>,
     ) -> S3Result<S3Response<HeadObjectOutput>> {
-        carry_out!(self.head, req)
+        let asked = Asked::of(&req.extensions)?;
+        asked.respond(self.head(&asked, req.input).await)
     }
 
     async fn get_object_attributes(
@@ -144,8 +143,8 @@ impl S3 for S3Service {
         req: S3Request<UploadPartInput>,
     ) -> S3Result<S3Response<UploadPartOutput>> {
         let asked = Asked::of(&req.extensions)?;
-        let (input, around) = RequestContext::of(req);
-        asked.tell(self.part(&asked, input, around).await)
+        let context = req.extensions.get().cloned().unwrap_or_default();
+        asked.respond(self.part(&asked, req.input, context).await)
     }
 
     async fn upload_part_copy(
@@ -187,64 +186,57 @@ impl S3 for S3Service {
         &self,
         req: S3Request<GetBucketAclInput>,
     ) -> S3Result<S3Response<GetBucketAclOutput>> {
-        Asked::of(&req.extensions)?.tell(Ok(absent::bucket_acl(&req.input.bucket)))
+        Asked::of(&req.extensions)?.tell(Ok(acl::bucket_acl(&req.input.bucket)))
     }
 
     async fn get_object_acl(
         &self,
         req: S3Request<GetObjectAclInput>,
     ) -> S3Result<S3Response<GetObjectAclOutput>> {
-        let asked = Asked::of(&req.extensions)?;
-        let GetObjectAclInput {
-            bucket,
-            key,
-            version_id,
-            ..
-        } = req.input;
-        let object = self.object(&asked, &bucket, &key, version_id.as_deref());
-        asked.tell(object.await.map(|_| absent::object_acl(&bucket)))
+        carry_out!(self.object_acl, req)
     }
 
     async fn put_bucket_acl(
         &self,
         req: S3Request<PutBucketAclInput>,
     ) -> S3Result<S3Response<PutBucketAclOutput>> {
-        let canned = req.input.acl.as_ref().map(BucketCannedACL::as_str);
-        let policy = req.input.access_control_policy.as_ref();
-        let in_headers = grants_in_headers!(req.input);
-        let checked = absent::check_acl(&req.input.bucket, canned, in_headers, policy);
-        Asked::of(&req.extensions)?.tell(checked.map(|()| PutBucketAclOutput::default()))
+        let asked = Asked::of(&req.extensions)?;
+        asked.tell(acl::set_bucket_acl(&asked, &req.input))
     }
 
     async fn put_object_acl(
         &self,
         req: S3Request<PutObjectAclInput>,
     ) -> S3Result<S3Response<PutObjectAclOutput>> {
-        let asked = Asked::of(&req.extensions)?;
-        let input = req.input;
-        let version = input.version_id.as_deref();
-        let object = self.object(&asked, &input.bucket, &input.key, version);
-        asked.tell(object.await.and_then(|_| {
-            let canned = input.acl.as_ref().map(ObjectCannedACL::as_str);
-            let policy = input.access_control_policy.as_ref();
-            absent::check_acl(&input.bucket, canned, grants_in_headers!(input), policy)?;
-            Ok(PutObjectAclOutput::default())
-        }))
+        carry_out!(self.set_object_acl, req)
     }
 
     async fn get_object_tagging(
         &self,
         req: S3Request<GetObjectTaggingInput>,
     ) -> S3Result<S3Response<GetObjectTaggingOutput>> {
-        let asked = Asked::of(&req.extensions)?;
-        let GetObjectTaggingInput {
-            bucket,
-            key,
-            version_id,
-            ..
-        } = req.input;
-        let object = self.object(&asked, &bucket, &key, version_id.as_deref());
-        asked.tell(object.await.map(|_| absent::object_tagging()))
+        carry_out!(self.tags, req)
+    }
+
+    async fn put_object_tagging(
+        &self,
+        req: S3Request<PutObjectTaggingInput>,
+    ) -> S3Result<S3Response<PutObjectTaggingOutput>> {
+        carry_out!(self.put_tags, req)
+    }
+
+    async fn delete_object_tagging(
+        &self,
+        req: S3Request<DeleteObjectTaggingInput>,
+    ) -> S3Result<S3Response<DeleteObjectTaggingOutput>> {
+        carry_out!(self.delete_tags, req)
+    }
+
+    async fn list_object_versions(
+        &self,
+        req: S3Request<ListObjectVersionsInput>,
+    ) -> S3Result<S3Response<ListObjectVersionsOutput>> {
+        carry_out!(self.list_versions, req)
     }
 
     async fn get_bucket_versioning(

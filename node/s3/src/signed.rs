@@ -14,18 +14,21 @@ const COMMANDS: &str = "x-amz-";
 const CONTENT_HASH: &str = "x-amz-content-sha256";
 
 /// Refuses a signed request with headers that anybody could have added.
-pub(super) fn check(headers: &HeaderMap, uri: &Uri) -> S3Result<()> {
-    let Some(listed) = listed(headers, uri) else {
+pub(super) fn check(headers: &HeaderMap, uri: &Uri, is_v2: bool) -> S3Result<()> {
+    let listed = listed(headers, uri);
+    if listed.is_none() && !is_v2 {
         // Not signed at all, which is refused where keys are asked for.
         return Ok(());
-    };
+    }
+    let listed = listed.unwrap_or_default();
     for (name, value) in headers {
         let name = name.as_str();
         if !name.starts_with(COMMANDS) || name == CONTENT_HASH {
             continue;
         }
-        // Compared as `s3s` does: a name in capitals covers nothing, nor does one whose value is no text.
-        let is_covered = listed.split(';').any(|one| one == name)
+        // Compared as `s3s` does: a name in capitals covers nothing, nor does one whose value is no text. Version 2 has no
+        // list and covers all these headers.
+        let is_covered = (is_v2 || listed.split(';').any(|one| one == name))
             && std::str::from_utf8(value.as_bytes()).is_ok();
         if !is_covered {
             return Err(s3_error!(
@@ -71,7 +74,7 @@ mod tests {
             request = request.header(*name, value);
         }
         let (parts, ()) = request.body(()).expect("a request").into_parts();
-        match check(&parts.headers, &parts.uri) {
+        match check(&parts.headers, &parts.uri, false) {
             Ok(()) => true,
             Err(error) => {
                 assert_eq!(error.code().as_str(), "AccessDenied");

@@ -2,20 +2,26 @@
 //! them at the end, before file storage treats the content as complete.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use axum::http::{HeaderMap, StatusCode};
 use bytes::Bytes;
-use futures::Stream as _;
-use s3s::dto::{Checksum, StreamingBlob};
+use futures::stream::BoxStream;
+use futures::{StreamExt as _, TryStreamExt as _};
+use s3s::dto::StreamingBlob;
 use s3s::stream::ByteStream as _;
 use s3s::{S3Error, S3ErrorCode, S3Result, StdError, TrailingHeaders, s3_error};
 use tokio::io::{AsyncRead, ReadBuf};
+use yunbase_files::error::StorageError;
+use yunbase_files::files::FileBody;
 
 use crate::arrival::{Arrival, Stop};
-use crate::checksums::Checksums;
-use crate::error::custom;
+use crate::checksums::{Checksums, Sum};
+use crate::error::{self, custom};
+use crate::headers::text;
+use crate::uploads::RequestContext;
 
 /// What was wrong with a content.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -31,6 +37,12 @@ pub(super) enum Fault {
         /// What the headers say.
         announced: u64,
     },
+    /// The file of a form is smaller than its policy allows.
+    #[error("the file is smaller than the minimum of {0} bytes in the policy")]
+    TooSmall(u64),
+    /// The form or the object that it is read from failed.
+    #[error("{0}")]
+    Source(StorageError),
     /// A checksum is not that of what arrived.
     #[error("the {0} in the request does not match the received content")]
     Checksum(&'static str),
@@ -53,6 +65,8 @@ impl Fault {
     pub(super) fn told(&self) -> S3Error {
         let code = match self {
             Self::Stopped(Stop::Idle | Stop::TooLong) => S3ErrorCode::RequestTimeout,
+            Self::Source(error) => return error::told(error.clone()),
+            Self::TooSmall(_) => S3ErrorCode::EntityTooSmall,
             Self::Stopped(Stop::LargeChunk) => S3ErrorCode::EntityTooLarge,
             Self::Stopped(Stop::Cut) | Self::Length { .. } => S3ErrorCode::IncompleteBody,
             Self::Checksum(_) => S3ErrorCode::BadDigest,
@@ -74,6 +88,9 @@ impl Fault {
         if let Some(stop) = arrival.stopped() {
             return Self::Stopped(stop);
         }
+        if let Some(error) = error.downcast_ref::<StorageError>() {
+            return Self::Source(error.clone());
+        }
         let text = error.to_string();
         if text.contains("Sha256Mismatch") {
             Self::Hash
@@ -87,32 +104,38 @@ impl Fault {
     }
 }
 
+/// The size that a content must have.
+enum Size {
+    /// As declared in the headers.
+    Exactly(u64),
+    Within(RangeInclusive<u64>),
+}
+
 /// A content that arrives. The files read it to its end.
 pub(super) struct UploadBody {
-    stream: StreamingBlob,
+    stream: BoxStream<'static, Result<Bytes, StdError>>,
     current: Bytes,
-    announced: u64,
+    size: Size,
     received: u64,
     /// Taken at the end.
     checksums: Option<Checksums>,
     trailers: Option<TrailingHeaders>,
     arrival: Arrival,
-    outcome: Option<Result<Checksum, Fault>>,
+    outcome: Option<Result<Option<Sum>, Fault>>,
 }
 
 impl UploadBody {
     /// The body of a request. Its length must be known from the start, as in S3.
     pub(super) fn new(
         stream: Option<StreamingBlob>,
-        content_length: Option<i64>,
+        headers: &HeaderMap,
         checksums: Checksums,
-        trailers: Option<TrailingHeaders>,
-        arrival: Arrival,
+        context: RequestContext,
     ) -> S3Result<Self> {
         let stream = stream.unwrap_or_else(|| StreamingBlob::from(s3s::Body::empty()));
         let known = stream.remaining_length().exact().map(|bytes| bytes as u64);
-        let announced = content_length
-            .and_then(|bytes| u64::try_from(bytes).ok())
+        let announced = text(headers, "content-length")
+            .and_then(|bytes| bytes.parse().ok())
             .or(known)
             .ok_or_else(|| {
                 s3_error!(
@@ -121,20 +144,42 @@ impl UploadBody {
                 )
             })?;
         Ok(Self {
-            stream,
+            stream: Box::pin(stream),
             current: Bytes::new(),
-            announced,
+            size: Size::Exactly(announced),
             received: 0,
             checksums: Some(checksums),
-            trailers,
-            arrival,
+            trailers: context.trailers,
+            arrival: context.arrival,
             outcome: None,
         })
     }
 
-    /// How many bytes it has by its own account.
-    pub(super) fn announced(&self) -> u64 {
-        self.announced
+    /// The file of a form, or the content of another object.
+    pub(super) fn of_stream(
+        stream: FileBody,
+        size: RangeInclusive<u64>,
+        checksums: Checksums,
+        arrival: Arrival,
+    ) -> Self {
+        Self {
+            stream: Box::pin(stream.map_err(StdError::from)),
+            current: Bytes::new(),
+            size: Size::Within(size),
+            received: 0,
+            checksums: Some(checksums),
+            trailers: None,
+            arrival,
+            outcome: None,
+        }
+    }
+
+    /// The least size that it can have.
+    pub(super) fn bytes_min(&self) -> u64 {
+        match &self.size {
+            Size::Exactly(bytes) => *bytes,
+            Size::Within(range) => *range.start(),
+        }
     }
 
     /// What was wrong with it.
@@ -142,19 +187,19 @@ impl UploadBody {
         self.outcome.as_ref()?.as_ref().err()
     }
 
-    /// The checksums of all of it.
-    pub(super) fn into_checksums(self) -> Checksum {
-        self.outcome.and_then(Result::ok).unwrap_or_default()
+    /// The checksum to store, once all of it has been read.
+    pub(super) fn sum(&self) -> Option<Sum> {
+        self.outcome.clone()?.ok()?
     }
 
     /// The next piece; `None` at the end.
     fn poll_piece(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Bytes, Fault>>> {
-        match Pin::new(&mut self.stream).poll_next(cx) {
+        match self.stream.poll_next_unpin(cx) {
             Poll::Pending => Poll::Pending,
             Poll::Ready(Some(Ok(bytes))) => {
                 self.received += bytes.len() as u64;
-                if self.received > self.announced {
-                    return Poll::Ready(Some(Err(self.wrong_length())));
+                if let Err(fault) = self.check_size(false) {
+                    return Poll::Ready(Some(Err(fault)));
                 }
                 if let Some(checksums) = &mut self.checksums {
                     checksums.update(&bytes);
@@ -169,21 +214,29 @@ impl UploadBody {
     }
 
     /// Judges the whole.
-    fn finish(&mut self) -> Result<Checksum, Fault> {
-        if self.received != self.announced {
-            return Err(self.wrong_length());
-        }
+    fn finish(&mut self) -> Result<Option<Sum>, Fault> {
+        self.check_size(true)?;
         let Some(checksums) = self.checksums.take() else {
-            return Ok(Checksum::default());
+            return Ok(None);
         };
         let trailers: Option<HeaderMap> = self.trailers.as_ref().and_then(TrailingHeaders::take);
         checksums.finish(trailers.as_ref())
     }
 
-    fn wrong_length(&self) -> Fault {
-        Fault::Length {
-            received: self.received,
-            announced: self.announced,
+    fn check_size(&self, is_complete: bool) -> Result<(), Fault> {
+        let received = self.received;
+        let is_short = is_complete && received < self.bytes_min();
+        match &self.size {
+            &Size::Exactly(announced) if is_short || received > announced => Err(Fault::Length {
+                received,
+                announced,
+            }),
+            Size::Within(range) if is_short => Err(Fault::TooSmall(*range.start())),
+            Size::Within(range) if received > *range.end() => {
+                let bytes_max = *range.end();
+                Err(Fault::Source(StorageError::TooLarge { bytes_max }))
+            }
+            _ => Ok(()),
         }
     }
 }

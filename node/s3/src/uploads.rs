@@ -1,45 +1,29 @@
-//! Storing objects: PutObject, and the code that it shares with part uploads.
+//! Storing objects: PutObject, and the code that it shares with forms, copies and multipart uploads.
 
-use axum::http::{Extensions, HeaderMap};
+use axum::http::HeaderMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use s3s::dto::{PutObjectInput, PutObjectOutput};
-use s3s::{S3Error, S3Request, S3Result, TrailingHeaders, s3_error};
+use s3s::dto::{self, PutObjectInput, PutObjectOutput};
+use s3s::{S3Error, S3Result, TrailingHeaders, s3_error};
 use yunbase_files::error::StorageError;
-use yunbase_files::files::NewFile;
+use yunbase_files::files::{Condition, NewFile};
+use yunbase_files::metadata::{CHECKSUM, Metadata, TAGS};
+use yunbase_files::record::FileRecord;
 
 use crate::arrival::Arrival;
 use crate::auth::Asked;
-use crate::checksums::{Checksums, sent_checksums};
-use crate::conditions::{etag, of_write};
-use crate::error;
-use crate::headers::{carried, kept};
-use crate::limits::MD5_ETAG_BYTES_MAX;
+use crate::checksums::{Checksums, Sum};
+use crate::conditions::etag;
+use crate::headers::{joined, stored, text};
 use crate::state::S3Service;
-use crate::unsupported_options::wishes;
 use crate::upload_body::{Fault, UploadBody};
+use crate::{error, tags};
 
-/// What the body of a request needs to know of the rest of it.
+/// What the reader of a request body needs besides the headers.
+#[derive(Clone, Default)]
 pub(super) struct RequestContext {
-    pub(super) headers: HeaderMap,
     pub(super) trailers: Option<TrailingHeaders>,
     pub(super) arrival: Arrival,
-}
-
-impl RequestContext {
-    /// Those of a request; its input remains.
-    pub(super) fn of<T>(request: S3Request<T>) -> (T, Self) {
-        let surroundings = Self {
-            headers: request.headers,
-            trailers: request.trailing_headers,
-            arrival: arrival(&request.extensions),
-        };
-        (request.input, surroundings)
-    }
-}
-
-fn arrival(extensions: &Extensions) -> Arrival {
-    extensions.get::<Arrival>().cloned().unwrap_or_default()
 }
 
 impl S3Service {
@@ -47,59 +31,72 @@ impl S3Service {
     pub(super) async fn put(
         &self,
         asked: &Asked,
-        mut input: PutObjectInput,
-        around: RequestContext,
-    ) -> S3Result<PutObjectOutput> {
-        wishes!(input).check()?;
-        if input.write_offset_bytes.is_some() {
-            return Err(s3_error!(
-                NotImplemented,
-                "appending to objects is not supported; omit x-amz-write-offset-bytes"
-            ));
-        }
-        let path = error::path(&input.key)?;
-        let condition = of_write(input.if_match.as_ref(), input.if_none_match.as_ref())?;
-        let md5 = md5(input.content_md5.as_deref())?;
-        let metadata = carried(input.metadata.take(), kept!(input))?;
-        let checksums = Checksums::new(
-            sent_checksums!(input),
-            input.checksum_algorithm.as_ref(),
-            &around.headers,
-        );
-        let bytes_max = self.files.limits().file_bytes_max;
-        let mut body = UploadBody::new(
-            input.body,
-            input.content_length,
-            checksums,
-            around.trailers,
-            around.arrival,
-        )?;
-        check_size(&body, bytes_max)?;
-        let _permit = self.upload_permit()?;
-        let new = NewFile {
-            path,
-            content_type: input.content_type,
-            metadata,
-            owner: None,
-            condition,
-            md5_etag: md5.is_some() || body.announced() <= MD5_ETAG_BYTES_MAX,
-            md5,
-            bytes_max,
-        };
-        let stored = self
-            .files
-            .put(&asked.scope(&input.bucket), new, &mut body)
-            .await;
-        let record = stored.map_err(|error| refused(&body, error))?;
-        let checksums = body.into_checksums();
-        Ok(PutObjectOutput {
-            checksum_crc32: checksums.checksum_crc32,
-            checksum_crc32c: checksums.checksum_crc32c,
-            checksum_crc64nvme: checksums.checksum_crc64nvme,
-            checksum_sha1: checksums.checksum_sha1,
-            checksum_sha256: checksums.checksum_sha256,
+        input: PutObjectInput,
+        context: RequestContext,
+    ) -> S3Result<(PutObjectOutput, HeaderMap)> {
+        let checksums = Checksums::default().verifying(&asked.headers)?;
+        let body = UploadBody::new(input.body, &asked.headers, checksums, context)?;
+        let stored = self.store(asked, &input.bucket, &input.key, input.metadata, body);
+        let record = stored.await?;
+        let sum = Sum::of(&record);
+        let output = PutObjectOutput {
+            checksum_type: sum.as_ref().map(Sum::kind),
             e_tag: Some(etag(&record)),
             ..PutObjectOutput::default()
+        };
+        Ok((output, sum.map(|sum| sum.headers()).unwrap_or_default()))
+    }
+
+    /// Stores `body` as the object that the request headers describe.
+    pub(super) async fn store(
+        &self,
+        asked: &Asked,
+        bucket: &str,
+        key: &str,
+        user: Option<dto::Metadata>,
+        body: UploadBody,
+    ) -> S3Result<FileRecord> {
+        let mut new = self.new_object(asked, key, user)?;
+        new.md5 = md5(&asked.headers)?;
+        check_size(&body, new.bytes_max)?;
+        self.apply_acl(asked, bucket, &mut new.metadata).await?;
+        new.condition = self.write_condition(asked, bucket, &new.path).await?;
+        let _permit = self.upload_permit()?;
+        let (scope, mut body) = (asked.scope(bucket), body);
+        let describe = |body: &&mut UploadBody, metadata: &mut Metadata| {
+            metadata.extend(body.sum().map(|sum| (CHECKSUM.to_owned(), sum.to_string())));
+        };
+        let stored = self.files.put_described(&scope, new, &mut body, describe);
+        let stored = stored.await;
+        stored.map_err(|error| refused(&body, error))
+    }
+
+    /// The object that the request headers describe, without its ACL and conditions.
+    pub(super) fn new_object(
+        &self,
+        asked: &Asked,
+        key: &str,
+        user: Option<dto::Metadata>,
+    ) -> S3Result<NewFile> {
+        let headers = &asked.headers;
+        let class = text(headers, "x-amz-storage-class");
+        if !matches!(class, None | Some("STANDARD" | "REDUCED_REDUNDANCY")) {
+            return Err(s3_error!(
+                InvalidStorageClass,
+                "the only supported storage class is STANDARD"
+            ));
+        }
+        let mut metadata = stored(user, headers)?;
+        metadata.extend(tags::requested(headers)?.map(|tags| (TAGS.to_owned(), tags)));
+        Ok(NewFile {
+            path: error::path(key)?,
+            content_type: joined(headers, "content-type")?,
+            metadata,
+            owner: None,
+            condition: Condition::None,
+            md5_etag: true,
+            md5: None,
+            bytes_max: self.files.limits().file_bytes_max,
         })
     }
 }
@@ -111,18 +108,20 @@ pub(super) fn refused(body: &UploadBody, error: StorageError) -> S3Error {
 
 /// Refuses a body that says itself that it is too large, before any of it is read.
 pub(super) fn check_size(body: &UploadBody, bytes_max: u64) -> S3Result<()> {
-    if body.announced() <= bytes_max {
+    if body.bytes_min() <= bytes_max {
         return Ok(());
     }
     Err(error::told(StorageError::TooLarge { bytes_max }))
 }
 
 /// What `Content-MD5` says.
-pub(super) fn md5(header: Option<&str>) -> S3Result<Option<[u8; 16]>> {
-    let Some(text) = header else {
+pub(super) fn md5(headers: &HeaderMap) -> S3Result<Option<[u8; 16]>> {
+    let Some(value) = headers.get("content-md5") else {
         return Ok(None);
     };
-    let bytes = STANDARD.decode(text.trim()).unwrap_or_default();
+    let bytes = STANDARD
+        .decode(value.as_bytes().trim_ascii())
+        .unwrap_or_default();
     <[u8; 16]>::try_from(bytes).map(Some).map_err(|_| {
         s3_error!(
             InvalidDigest,
@@ -134,17 +133,19 @@ pub(super) fn md5(header: Option<&str>) -> S3Result<Option<[u8; 16]>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::headers::header_map;
 
     #[test]
     fn content_md5_is_sixteen_bytes_in_base64() {
-        assert_eq!(md5(None).ok(), Some(None));
-        let empty = md5(Some("1B2M2Y8AsgTpgAmY7PhCfg==")).expect("good");
+        assert_eq!(md5(&HeaderMap::new()).ok(), Some(None));
+        let of = |value| md5(&header_map(&[("content-md5", value)]));
+        let empty = of("1B2M2Y8AsgTpgAmY7PhCfg==").expect("good");
         assert_eq!(
             empty.map(hex::encode).as_deref(),
             Some("d41d8cd98f00b204e9800998ecf8427e")
         );
         for bad in ["", "x", "1B2M2Y8AsgTpgAmY7PhCfg", "AAAA"] {
-            let error = md5(Some(bad)).expect_err("refused");
+            let error = of(bad).expect_err("refused");
             assert_eq!(error.code().as_str(), "InvalidDigest", "{bad}");
         }
     }

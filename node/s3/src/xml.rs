@@ -1,50 +1,68 @@
-//! Requests with an XML body. `s3s` buffers such a body completely, so only a limited number are admitted at a time. A
+//! Requests with an XML body. Such a body is buffered completely, so only a limited number are admitted at a time. A
 //! request gets its slot after its signature is verified and before its body is read, so unauthenticated clients cannot
 //! occupy slots.
 
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, Method, Uri, header};
-use s3s::access::{S3Access, S3AccessContext};
-use s3s::{S3Result, s3_error};
+use s3s::crypto::{Checksum as _, Md5};
+use s3s::{Body, S3Result, s3_error};
+use tokio::io::AsyncReadExt as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::auth::{Asked, Keyring};
+use crate::checksums::Checksums;
 use crate::limits::{XML_BODY_BYTES_MAX, XML_REQUESTS_MAX, XML_WAIT_MAX};
+use crate::operations::Operation;
+use crate::upload_body::{Fault, UploadBody};
+use crate::uploads::{RequestContext, md5};
 
 /// Settings of an object that come as XML.
 const OBJECT_SETTINGS: [&str; 4] = ["acl", "legal-hold", "retention", "tagging"];
 
-/// Lets in what the keyring lets in, and XML only while there is room for it.
-pub(super) struct Admission {
-    keyring: Keyring,
-    room: Arc<Semaphore>,
-}
+/// The slots for XML bodies.
+pub(super) struct XmlBodies(Arc<Semaphore>);
 
-impl Admission {
-    pub(super) fn new(keyring: Keyring) -> Self {
-        Self {
-            keyring,
-            room: Arc::new(Semaphore::new(XML_REQUESTS_MAX)),
+impl XmlBodies {
+    pub(super) fn new() -> Self {
+        Self(Arc::new(Semaphore::new(XML_REQUESTS_MAX)))
+    }
+
+    /// Waits for a slot, reads a body and verifies its checksums.
+    pub(super) async fn read(
+        &self,
+        operation: &Operation,
+        headers: &HeaderMap,
+        body: Body,
+        context: RequestContext,
+    ) -> S3Result<(Vec<u8>, OwnedSemaphorePermit)> {
+        let md5 = md5(headers)?;
+        let checksums = match operation.name {
+            // Its checksum headers describe the object.
+            "CompleteMultipartUpload" => Checksums::default(),
+            _ => Checksums::default().verifying(headers)?,
+        };
+        let mut body = UploadBody::new(Some(body.into()), headers, checksums, context)?;
+        if body.bytes_min() > XML_BODY_BYTES_MAX as u64 {
+            return Err(too_large());
         }
+        let slot = place(&self.0).await?;
+        let mut document = Vec::new();
+        if let Err(error) = body.read_to_end(&mut document).await {
+            let unknown = Fault::Broken(error.to_string());
+            return Err(body.fault().unwrap_or(&unknown).told());
+        }
+        if md5.is_some_and(|sent| sent != Md5::checksum(&document)) {
+            return Err(Fault::Checksum("Content-MD5").told());
+        }
+        Ok((document, slot))
     }
 }
 
-#[async_trait::async_trait]
-impl S3Access for Admission {
-    async fn check(&self, cx: &mut S3AccessContext<'_>) -> S3Result<()> {
-        self.keyring.check(cx).await?;
-        // To begin an upload is a POST like those with XML, but has none.
-        let is_empty = cx.s3_op().name() == "CreateMultipartUpload";
-        if is_empty || !is_xml(cx.method(), cx.uri()) {
-            return Ok(());
-        }
-        let asked = Asked::of(cx.extensions_mut())?;
-        let place = asked.tell(place(&self.room).await)?.output;
-        // What the XML says is in memory until the operation has ended, and so are the extensions of its request.
-        cx.extensions_mut().insert(Arc::new(place));
-        Ok(())
-    }
+pub(super) fn too_large() -> s3s::S3Error {
+    s3_error!(
+        MaxMessageLengthExceeded,
+        "the XML body exceeds 4 MiB; split it into several requests"
+    )
 }
 
 /// Waits for a place in `room`, but not for long.

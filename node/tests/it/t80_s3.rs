@@ -204,12 +204,16 @@ fn t81_bodies_are_what_was_signed() {
         &[("content-type", "multipart/form-data; boundary=x")],
         b"--x--",
     );
-    assert_eq!(form.refusal(), (501, "NotImplemented".to_owned()));
+    assert_eq!(form.refusal(), (400, "MalformedPOSTRequest".to_owned()));
     for (header, value, code) in [
-        ("x-amz-acl", "public-read", "AccessControlListNotSupported"),
+        (
+            "x-amz-acl",
+            "public-read-write",
+            "AccessControlListNotSupported",
+        ),
         ("x-amz-server-side-encryption", "AES256", "NotImplemented"),
         ("x-amz-storage-class", "GLACIER", "InvalidStorageClass"),
-        ("x-amz-tagging", "a=b", "NotImplemented"),
+        ("x-amz-tagging", "a=b&a=c", "InvalidTag"),
     ] {
         let refused = node.send("PUT", &key("wish"), &[(header, value)], CONTENT);
         assert_eq!(refused.refusal().1, code, "{header}");

@@ -88,5 +88,5 @@ test('what buckets and objects do not have here is said as S3 says it', async ()
   for (const [name, code] of [['GetBucketPolicy', 'NoSuchBucketPolicy'], ['GetBucketCors', 'NoSuchCORSConfiguration'], ['GetBucketTagging', 'NoSuchTagSet']]) {
     assert.deepEqual(await failure(send(name)).then(({ status, code: told }) => [status, told]), [404, code]);
   }
-  assert.equal((await failure(send('PutObjectTagging', { Key, Tagging: { TagSet: [{ Key: 'a', Value: 'b' }] } }))).status, 501);
+  assert.equal((await failure(send('PutBucketTagging', { Tagging: { TagSet: [{ Key: 'a', Value: 'b' }] } }))).status, 501);
 });

@@ -13,9 +13,7 @@ test('objects of all sizes come back byte for byte, through every node', async (
     const content = randomBytes(size);
     const Key = `${prefix}${size}`;
     const put = await send('PutObject', { Key, Body: content });
-    // Of large objects whose MD5 nobody has asked for there is none, and the form says so.
-    if (size <= 16 * MIB) assert.equal(put.ETag, `"${md5(content)}"`);
-    else assert.match(put.ETag, /^"[0-9a-f]{32}-1"$/);
+    assert.equal(put.ETag, `"${md5(content)}"`);
     for (let k = 0; k < dev.s3.length; k++) {
       const got = await send('GetObject', { Key });
       assert.equal(got.ContentLength, size);
@@ -158,4 +156,18 @@ test('who may not is told so, and why', async () => {
   assert.equal((await bytesOf(await as({ ...temporary, sessionToken: made.session_token }))).toString(), 'x');
   assert.equal((await failure(as(temporary))).code, 'InvalidToken');
   assert.equal((await failure(as({ ...temporary, sessionToken: 'another' }))).code, 'InvalidToken');
+});
+
+test('a private object is not served unsigned on the HTTP port', async () => {
+  const prefix = newPrefix();
+  await send('PutObject', { Key: `${prefix}private`, Body: 'x', ACL: 'private' });
+  const url = await getSignedUrl(client(), new s3.PutObjectCommand({ Bucket, Key: `${prefix}presigned`, ACL: 'private', Metadata: { a: 'b' } }));
+  assert.equal((await fetch(url, { method: 'PUT', body: 'x' })).status, 200);
+  assert.deepEqual((await send('HeadObject', { Key: `${prefix}presigned` })).Metadata, { a: 'b' });
+  await send('PutObject', { Key: `${prefix}plain`, Body: 'x', CacheControl: 'max-age=60' });
+  const unsigned = (name) => fetch(`${dev.http[0]}/storage/${Bucket}/${prefix}${name}`);
+  assert.equal((await unsigned('private')).status, 403);
+  assert.equal((await unsigned('presigned')).status, 403);
+  const plain = await unsigned('plain');
+  assert.deepEqual([plain.status, plain.headers.get('cache-control')], [200, 'max-age=60']);
 });

@@ -13,6 +13,7 @@ use yunbase_client::status::failed;
 use yunbase_client::storage::proof::PROOF_BYTES;
 use yunbase_files::error::{StorageError, StorageResult};
 use yunbase_files::files::{Condition, NewFile};
+use yunbase_files::metadata::{is_stored_header, is_system};
 use yunbase_files::path::FilePath;
 use yunbase_files::possession::{Claim, TICKET_BYTES, Ticket};
 use yunbase_files::record::{FileRecord, Piece};
@@ -26,6 +27,10 @@ pub(super) fn shown(record: FileRecord) -> proto::StoredFile {
         true => Bytes::new(),
         false => Bytes::copy_from_slice(blake3::hash(&record.content.pieces).as_bytes()),
     };
+    let metadata = record.user_metadata();
+    let metadata = metadata
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect();
     proto::StoredFile {
         bytes: record.bytes(),
         path: record.path,
@@ -33,7 +38,7 @@ pub(super) fn shown(record: FileRecord) -> proto::StoredFile {
         etag: record.etag,
         version: record.version,
         owner: record.owner.unwrap_or_default(),
-        metadata: record.metadata.into_iter().collect(),
+        metadata,
         modified_at_ms: record.modified_at_ms,
         content_hash,
     }
@@ -67,6 +72,12 @@ pub(super) fn new_file(
 ) -> StorageResult<NewFile> {
     let missing = || StorageError::Invalid("the request specifies no file".to_owned());
     let file = file.ok_or_else(missing)?;
+    let is_reserved = |name: &&String| is_system(name) && !is_stored_header(name);
+    if let Some(name) = file.metadata.keys().find(is_reserved) {
+        return Err(StorageError::Invalid(format!(
+            "the metadata name `{name}` is reserved; use a name that does not begin with `:`"
+        )));
+    }
     Ok(NewFile {
         path: FilePath::parse(&file.path)?,
         content_type: Some(file.content_type).filter(|text| !text.is_empty()),

@@ -184,3 +184,16 @@ async fn a_question_about_no_file_finds_none() {
         assert!(matches!(asked, Err(StorageError::NotFound(_))));
     }
 }
+
+#[tokio::test]
+async fn no_rule_opens_a_private_file_to_other_users() {
+    let mut record = file(Some("ann"));
+    let (name, value) = (crate::metadata::ACL, crate::metadata::PRIVATE);
+    record.metadata.insert(name.to_owned(), value.to_owned());
+    let open = doc! { "mode": "CUSTOM", "rule": { "read": true, "write": true } };
+    for access in [over(World::default()), under(&open)] {
+        let other = may(&access, &caller("bob"), &record).await;
+        assert_eq!(other, [false, true, false, false]);
+        assert_eq!(may(&access, &caller("ann"), &record).await, [true; 4]);
+    }
+}

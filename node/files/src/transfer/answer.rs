@@ -13,7 +13,7 @@ const RETRY_AFTER_S: &str = "1";
 pub(super) fn refusal(error: &StorageError, request_id: &str) -> Response<Body> {
     let (status, code) = shape(error);
     let mut response = xml(status, code, &error.to_string(), request_id);
-    if status == StatusCode::SERVICE_UNAVAILABLE {
+    if status == StatusCode::SERVICE_UNAVAILABLE || code == "SlowDown" {
         let headers = response.headers_mut();
         headers.insert(header::RETRY_AFTER, HeaderValue::from_static(RETRY_AFTER_S));
     }
@@ -65,7 +65,8 @@ pub(super) fn xml(
     response
 }
 
-fn escape(out: &mut String, text: &str) {
+/// Appends `text` as the content of an XML element.
+pub fn escape(out: &mut String, text: &str) {
     for c in text.chars() {
         match c {
             '&' => out.push_str("&amp;"),
@@ -103,6 +104,11 @@ fn shape(error: &StorageError) -> (StatusCode, &'static str) {
             Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable")
             }
+            Some(ErrorCode::ExceedRequestLimit) => (StatusCode::TOO_MANY_REQUESTS, "QuotaExceeded"),
+            Some(ErrorCode::ExceedRatelimit) => (StatusCode::TOO_MANY_REQUESTS, "SlowDown"),
+            Some(ErrorCode::ExceedRequestSizeLimit) => {
+                (StatusCode::PAYLOAD_TOO_LARGE, "EntityTooLarge")
+            }
             Some(ErrorCode::ResourceInsufficient) => {
                 (StatusCode::INSUFFICIENT_STORAGE, "InsufficientStorage")
             }
@@ -131,6 +137,19 @@ mod tests {
             ),
             "{text}"
         );
+    }
+
+    #[test]
+    fn quota_refusals_are_client_errors() {
+        use yunbase_base::call::{Failure, Retry};
+        for (code, status) in [
+            (ErrorCode::ExceedRequestLimit, 429),
+            (ErrorCode::ExceedRatelimit, 429),
+            (ErrorCode::ExceedRequestSizeLimit, 413),
+        ] {
+            let error = StorageError::Database(Failure::new(code, "x", Retry::Never));
+            assert_eq!(refusal(&error, "r").status().as_u16(), status);
+        }
     }
 
     #[test]

@@ -32,6 +32,8 @@ const DOWNLOAD: &str = "download";
 /// Carries a view token.
 const VIEWER: &str = "viewer";
 
+const NEEDS_SIGNATURE: &str = "the file requires a signed URL; call getTempFileURL to get one";
+
 /// What a browser may do with a file: show it, in an origin of its own, without scripts.
 const SANDBOX: &str = "sandbox";
 
@@ -48,7 +50,11 @@ pub(super) async fn serve(
         None => {
             let path = authorized(state, place, &query).await?;
             let record = state.door.files.stat(&place.scope, &path).await?;
-            record.ok_or_else(|| StorageError::NotFound(path.to_string()))?
+            let record = record.ok_or_else(|| StorageError::NotFound(path.to_string()))?;
+            if record.is_private() && query.signature.is_none() {
+                return Err(StorageError::Denied(NEEDS_SIGNATURE.to_owned()));
+            }
+            record
         }
     };
     let request_id = &place.scope.request_id;
@@ -83,7 +89,15 @@ async fn respond(
         Verdict::NotModified => status(StatusCode::NOT_MODIFIED),
         Verdict::Failed => return Err(StorageError::ConditionFailed(path.to_string())),
     };
+    let status = response.status();
     let headers = response.headers_mut();
+    // A file may be replaced at any time. With the etag it costs little to ask.
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+    if !status.is_client_error() {
+        for (name, value) in record.stored_headers() {
+            headers.insert(name, value);
+        }
+    }
     let mut set = |name: HeaderName, value: &str| {
         if let Ok(value) = HeaderValue::from_str(value) {
             headers.insert(name, value);
@@ -92,8 +106,6 @@ async fn respond(
     set(header::ETAG, &validators.etag);
     set(header::LAST_MODIFIED, &validators.last_modified());
     set(header::ACCEPT_RANGES, "bytes");
-    // A file may be replaced at any time. With the etag it costs little to ask.
-    set(header::CACHE_CONTROL, "no-cache");
     set(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     // Browsers show no PDF within a sandbox, and let it do nothing without. Of a list of types they take the last.
     if record.content_type != "application/pdf" {
@@ -172,7 +184,7 @@ async fn authorized(
         (None, None) => {
             state.check_env(scope, false).await?;
             if !state.door.access.is_public(scope).await? {
-                return denied("the file requires a signed URL; call getTempFileURL to get one");
+                return denied(NEEDS_SIGNATURE);
             }
             return FilePath::parse(place.readings.first().map_or("", String::as_str));
         }

@@ -21,7 +21,7 @@ const HEAD_BYTES_MAX: usize = 16 << 10;
 const FIELD_BYTES_MAX: usize = 16 << 10;
 
 /// A form that arrives.
-pub(super) struct Form<S> {
+pub struct Form<S> {
     pieces: S,
     /// What has arrived and was not given out yet.
     held: BytesMut,
@@ -36,7 +36,7 @@ where
     S: Stream<Item = StorageResult<Bytes>> + Unpin,
 {
     /// A form whose parts `boundary` delimits.
-    pub(super) fn new(pieces: S, boundary: &str) -> Self {
+    pub fn new(pieces: S, boundary: &str) -> Self {
         let delimiter = format!("\r\n--{boundary}");
         Self {
             pieces,
@@ -48,7 +48,7 @@ where
     }
 
     /// Skips to the next part; `None` behind the last.
-    pub(super) async fn next_part(&mut self) -> StorageResult<Option<PartHead>> {
+    pub async fn next_part(&mut self) -> StorageResult<Option<PartHead>> {
         let mut skipped = 0_usize;
         while let Some(piece) = self.piece().await? {
             skipped = skipped.saturating_add(piece.len());
@@ -82,7 +82,7 @@ where
     }
 
     /// The text of the part that was reached last.
-    pub(super) async fn text(&mut self) -> StorageResult<String> {
+    pub async fn text(&mut self) -> StorageResult<String> {
         let mut text = Vec::new();
         while let Some(piece) = self.piece().await? {
             if text.len() + piece.len() > FIELD_BYTES_MAX {

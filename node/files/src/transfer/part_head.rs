@@ -4,16 +4,18 @@ use crate::error::{StorageError, StorageResult};
 
 /// What the head of a part says.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct PartHead {
+pub struct PartHead {
     /// The name of the field.
-    pub(super) name: String,
+    pub name: String,
+    /// The name of the uploaded file.
+    pub file_name: Option<String>,
     /// The media type of the content.
-    pub(super) content_type: Option<String>,
+    pub content_type: Option<String>,
 }
 
 impl PartHead {
     /// Reads the lines of a head.
-    pub(super) fn parse(head: &[u8]) -> StorageResult<Self> {
+    pub fn parse(head: &[u8]) -> StorageResult<Self> {
         // Browsers write names of files in UTF-8; others' bytes do no harm.
         let head = String::from_utf8_lossy(head);
         let mut read = Self::default();
@@ -26,6 +28,7 @@ impl PartHead {
             match name.trim().to_ascii_lowercase().as_str() {
                 "content-disposition" => {
                     read.name = parameter(value, "name").unwrap_or_default();
+                    read.file_name = parameter(value, "filename");
                 }
                 "content-type" => read.content_type = Some(value.trim().to_owned()),
                 _ => {}
@@ -36,7 +39,7 @@ impl PartHead {
 }
 
 /// The delimiter of a form by its `Content-Type`; `None` when that is of no form.
-pub(super) fn boundary_of(content_type: &str) -> Option<String> {
+pub fn boundary_of(content_type: &str) -> Option<String> {
     /// Longest boundary that is looked at; the standard allows 70 characters.
     const BOUNDARY_BYTES_MAX: usize = 200;
     let kind = content_type.split(';').next().unwrap_or_default().trim();
@@ -91,6 +94,7 @@ mod tests {
         assert_eq!(
             PartHead::parse(head.as_bytes()).unwrap(),
             PartHead {
+                file_name: Some("a;name=\"x\".png".to_owned()),
                 name: "file".to_owned(),
                 content_type: Some("image/png".to_owned()),
             }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 /// What to send.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub enum Wanted {
     /// The whole file.
     Whole,
     /// These bytes of it, at least one.
@@ -15,7 +15,7 @@ pub(super) enum Wanted {
 
 /// Reads a `Range` header for a file of `size` bytes. What is not understood, and several ranges at once, mean the whole
 /// file, which is always a right answer.
-pub(super) fn parse(header: Option<&str>, size: u64) -> Wanted {
+pub fn parse(header: Option<&str>, size: u64) -> Wanted {
     let Some(spec) = header.and_then(|header| header.trim().strip_prefix("bytes=")) else {
         return Wanted::Whole;
     };

@@ -405,3 +405,44 @@ async fn where_everyone_may_read_no_signature_is_needed() {
     let delete = Request::delete(target("a b")).body(Body::empty()).unwrap();
     assert_eq!(send(&stage, delete).await.status, 405);
 }
+
+async fn store_with(stage: &Stage, of: &str, entries: &[(&str, &str)]) {
+    let mut new = crate::cluster_fixture::new_file(of);
+    for (name, value) in entries {
+        new.metadata.insert((*name).to_owned(), (*value).to_owned());
+    }
+    let files = &stage.door.files;
+    files.put(&Stage::scope(ENV), new, &b"x"[..]).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_private_file_needs_a_signature_under_public_rules() {
+    let stage = Stage::new().await;
+    store_with(&stage, "open", &[]).await;
+    store_with(&stage, "secret", &[(":acl", "private")]).await;
+    assert_eq!(get(&stage, &target("open"), &[]).await.status, 200);
+    for query in ["", "?sign=", "?sign=00&t=9999999999", "?viewer="] {
+        let refused = get(&stage, &(target("secret") + query), &[]).await;
+        assert_eq!(refused.code(), "AccessDenied", "{query}");
+    }
+    let read = get(&stage, &signed(&stage, "secret"), &[]).await;
+    assert_eq!((read.status, read.text().as_str()), (200, "x"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_is_served_with_its_stored_headers() {
+    let stage = Stage::new().await;
+    let stored = [
+        (":cache-control", "max-age=31536000"),
+        (":content-encoding", "gzip"),
+        (":content-disposition", "attachment"),
+    ];
+    store_with(&stage, "a", &stored).await;
+    let read = get(&stage, &target("a"), &[]).await;
+    for (entry, value) in stored {
+        assert_eq!(read.header(&entry[1..]), value);
+    }
+    let beyond = get(&stage, &target("a"), &[("range", "bytes=5-")]).await;
+    assert_eq!(beyond.header("cache-control"), "no-cache");
+    assert_eq!(beyond.header("content-encoding"), "");
+}

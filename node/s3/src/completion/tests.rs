@@ -1,6 +1,6 @@
 //! Tests of multipart uploads that are completed once, twice, or with invalid requests.
 
-use s3s::dto::{CompletedPart, ETag};
+use s3s::dto::ETag;
 use yunbase_files::record::Content;
 
 use super::*;
@@ -20,20 +20,13 @@ fn stored(number: i64, size: i64, etag: &str) -> PartRecord {
     }
 }
 
-fn wanted(parts: &[(u32, &str)]) -> Vec<(u32, String)> {
-    let part = |(number, etag): &(u32, &str)| (*number, (*etag).to_owned());
-    parts.iter().map(part).collect()
-}
-
-fn named(parts: &[(Option<i32>, Option<&str>)]) -> Option<CompletedMultipartUpload> {
+fn named(parts: &[(Option<i32>, Option<&str>)]) -> Vec<CompletedPart> {
     let part = |(number, etag): &(Option<i32>, Option<&str>)| CompletedPart {
         part_number: *number,
         e_tag: etag.map(|etag| ETag::Strong(etag.to_owned())),
         ..CompletedPart::default()
     };
-    Some(CompletedMultipartUpload {
-        parts: Some(parts.iter().map(part).collect()),
-    })
+    parts.iter().map(part).collect()
 }
 
 fn code<T>(outcome: S3Result<T>) -> String {
@@ -45,7 +38,7 @@ fn code<T>(outcome: S3Result<T>) -> String {
 
 #[test]
 fn parts_are_listed_in_order() {
-    let of = |parts: &[(Option<i32>, Option<&str>)]| code(wanted_parts(named(parts)));
+    let of = |parts: &[(Option<i32>, Option<&str>)]| code(listed_parts(named(parts)));
     assert_eq!(of(&[(Some(1), Some(A)), (Some(3), Some(B))]), "ok");
     assert_eq!(
         of(&[(Some(3), Some(A)), (Some(1), Some(B))]),
@@ -59,7 +52,6 @@ fn parts_are_listed_in_order() {
         assert_eq!(of(&bad), "MalformedXML");
     }
     assert_eq!(of(&[]), "MalformedXML");
-    assert_eq!(code(wanted_parts(None)), "MalformedXML");
 }
 
 #[test]
@@ -69,18 +61,22 @@ fn parts_must_be_there_and_large_enough() {
         stored(1, least, A),
         stored(2, least - 1, B),
         stored(5, 1, A),
-    ];
-    let of = |parts: &[(u32, &str)], size| check_parts(&wanted(parts), &there, size);
+    ]
+    .map(|part| (part, None));
+    let of = |parts: &[(i32, &str)], size| {
+        let parts = parts
+            .iter()
+            .map(|(number, etag)| (Some(*number), Some(*etag)));
+        let listed = listed_parts(named(&parts.collect::<Vec<_>>()))?;
+        let parts = check_parts(&listed, &there, size)?;
+        S3Result::Ok(parts.iter().map(|part| part.bytes).collect::<Vec<_>>())
+    };
     assert_eq!(
         of(&[(1, A), (5, A)], Some(least + 1)).ok(),
-        Some(wanted(&[(1, A), (5, A)]))
+        Some(vec![PART_BYTES_MIN, 1])
     );
-    // Some tools shout; what is completed has the etag as it was given out.
-    let shouted = A.to_uppercase();
-    assert_eq!(
-        of(&[(1, shouted.as_str())], None).ok(),
-        Some(wanted(&[(1, A)]))
-    );
+    // Some tools send etags in upper case.
+    assert_eq!(code(of(&[(1, &A.to_uppercase())], None)), "ok");
     assert_eq!(code(of(&[(1, B)], None)), "InvalidPart");
     assert_eq!(code(of(&[(3, A)], None)), "InvalidPart");
     assert_eq!(code(of(&[(1, A), (2, B)], None)), "ok");

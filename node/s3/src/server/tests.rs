@@ -1,10 +1,16 @@
 //! Tests of the port as clients use it, with real signatures.
 
+mod forms;
+mod objects;
+mod requests;
+
 use std::convert::Infallible;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use axum::body::Body;
-use axum::http::{Request, request};
+use axum::http::{HeaderMap, Request, request};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use hmac::{Hmac, Mac as _};
 use sha2::{Digest as _, Sha256};
@@ -12,7 +18,8 @@ use tower::ServiceExt as _;
 use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::testing::ENV;
-use yunbase_files::cluster_fixture::Fixture;
+use yunbase_files::FilePath;
+use yunbase_files::cluster_fixture::{Fixture, scope};
 
 use super::*;
 use crate::limits::XML_REQUESTS_MAX;
@@ -64,9 +71,21 @@ fn key_scope(time: &str) -> String {
 fn signature(canonical: &str, time: &str) -> String {
     let scope = key_scope(time);
     let digest = hex::encode(Sha256::digest(canonical));
-    let text = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}");
+    sign(
+        &format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}"),
+        time,
+    )
+}
+
+fn sign_v2(text: &str) -> String {
+    let mac = Hmac::<sha1::Sha1>::new_from_slice(SECRET.as_bytes()).expect("any key");
+    STANDARD.encode(mac.chain_update(text).finalize().into_bytes())
+}
+
+fn sign(text: &str, time: &str) -> String {
+    let scope = key_scope(time);
     let mut signature = format!("AWS4{SECRET}").into_bytes();
-    for part in scope.split('/').chain([text.as_str()]) {
+    for part in scope.split('/').chain([text]) {
         let mut mac = Hmac::<Sha256>::new_from_slice(&signature).expect("any key");
         mac.update(part.as_bytes());
         signature = mac.finalize().into_bytes().to_vec();
@@ -125,6 +144,86 @@ fn signed(method: &str, path: &str, query: &str, headers: Headers<'_>) -> reques
     all.iter().fold(request, |request, (name, value)| {
         request.header(*name, *value)
     })
+}
+
+/// The endpoint over the files of one node.
+struct Port {
+    router: Router,
+    bed: Fixture,
+}
+
+struct Reply {
+    status: u16,
+    headers: HeaderMap,
+    body: String,
+}
+
+impl Reply {
+    fn header(&self, name: &str) -> Option<&str> {
+        crate::headers::text(&self.headers, name)
+    }
+
+    /// The contents of all elements of this name.
+    fn elements(&self, name: &str) -> Vec<&str> {
+        let (open, close) = (format!("<{name}>"), format!("</{name}>"));
+        let starts = self.body.match_indices(&open);
+        let rests = starts.map(|(at, _)| &self.body[at + open.len()..]);
+        rests
+            .filter_map(|rest| Some(rest.split_once(&close)?.0))
+            .collect()
+    }
+
+    fn refusal(&self) -> (u16, &str) {
+        (self.status, self.elements("Code").pop().unwrap_or_default())
+    }
+
+    #[track_caller]
+    fn ok(self) -> Self {
+        assert!((200..300).contains(&self.status), "{}", self.body);
+        self
+    }
+}
+
+impl Port {
+    async fn new() -> Self {
+        let bed = Fixture::new(1).await;
+        let router = router_with_cors(door(&bed), &["https://app.example".to_owned()]);
+        Self { router, bed }
+    }
+
+    async fn send(&self, request: request::Builder, body: &str) -> Reply {
+        let request = request.header("content-length", body.len());
+        let request = request.body(Body::from(body.to_owned()));
+        let Ok(answer) = self
+            .router
+            .clone()
+            .oneshot(request.expect("a request"))
+            .await;
+        let (parts, body) = answer.into_parts();
+        let body = axum::body::to_bytes(body, 16 << 20).await.expect("a body");
+        Reply {
+            status: parts.status.as_u16(),
+            headers: parts.headers,
+            body: String::from_utf8_lossy(&body).into_owned(),
+        }
+    }
+
+    /// Signs and sends a request such as `GET /demo/a?acl=`, whose query is in canonical form.
+    async fn call(&self, line: &str, headers: Headers<'_>, body: &str) -> Reply {
+        let (method, target) = line.split_once(' ').expect("a method and a target");
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        self.send(signed(method, path, query, headers), body).await
+    }
+
+    async fn read(&self, key: &str) -> Reply {
+        self.call(&format!("GET /demo/{key}"), &[], "").await
+    }
+
+    async fn is_private(&self, key: &str) -> bool {
+        let (scope, path) = (scope(), FilePath::parse(key).expect("a path"));
+        let found = self.bed.nodes[0].files.stat(&scope, &path).await;
+        found.expect("read").expect("stored").is_private()
+    }
 }
 
 /// The status of an answer, and its body or the code of its error.
@@ -215,7 +314,7 @@ async fn xml_that_does_not_arrive_is_the_clients_fault() {
         idle: Duration::from_millis(50),
         whole: Duration::from_secs(60),
     };
-    let front = Front::new(service(door(&bed)), patience);
+    let front = Front::new(door(&bed), patience);
     let port = Router::new().fallback(answer).with_state(Arc::new(front));
     let told = answer_of(&port, stalled(completing(), PARTS.len())).await;
     assert_eq!(told, (400, "RequestTimeout".to_owned()));

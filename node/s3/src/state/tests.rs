@@ -3,16 +3,13 @@
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
-use axum::http::HeaderMap;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use futures::StreamExt as _;
 use md5::{Digest as _, Md5};
 use s3s::dto::{
     CompleteMultipartUploadInput, CompletedMultipartUpload, CompletedPart, CopyObjectInput,
-    CopySource, CreateMultipartUploadInput, Delete, DeleteObjectsInput, ETag, ETagCondition,
-    GetObjectInput, HeadObjectInput, ListObjectsInput, ListObjectsV2Input, Metadata,
-    MetadataDirective, ObjectIdentifier, PutObjectInput, Range, StreamingBlob, UploadPartInput,
+    CopySource, CreateMultipartUploadInput, Delete, DeleteObjectsInput, ETag, GetObjectInput,
+    HeadObjectInput, ListObjectsInput, ListObjectsV2Input, Metadata, ObjectIdentifier,
+    PutObjectInput, StreamingBlob, UploadPartInput,
 };
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::testing::ENV;
@@ -20,7 +17,7 @@ use yunbase_consensus_types::GroupId;
 use yunbase_files::cluster_fixture::{Fixture, noise};
 
 use super::*;
-use crate::limits::MD5_ETAG_BYTES_MAX;
+use crate::headers::header_map;
 use crate::uploads::RequestContext;
 
 struct Stage {
@@ -39,18 +36,17 @@ async fn stage() -> Stage {
     Stage { door, _bed: bed }
 }
 
+const REPLACE: (&str, &str) = ("x-amz-metadata-directive", "REPLACE");
+
 fn asked() -> Asked {
+    asked_with(&[])
+}
+
+fn asked_with(headers: &[(&str, &str)]) -> Asked {
     Asked {
         env: None,
         request_id: "r".to_owned(),
-    }
-}
-
-fn around() -> RequestContext {
-    RequestContext {
-        headers: HeaderMap::new(),
-        trailers: None,
-        arrival: Default::default(),
+        headers: Arc::new(header_map(headers)),
     }
 }
 
@@ -74,9 +70,22 @@ fn putting(key: &str, content: &[u8]) -> PutObjectInput {
 
 impl Stage {
     async fn put(&self, input: PutObjectInput) -> Result<String, String> {
-        let stored = self.door.put(&asked(), input, around()).await;
+        self.put_with(input, &[]).await
+    }
+
+    async fn put_with(
+        &self,
+        input: PutObjectInput,
+        headers: &[(&str, &str)],
+    ) -> Result<String, String> {
+        let asked = asked_with(headers);
+        let stored = self
+            .door
+            .put(&asked, input, RequestContext::default())
+            .await;
         let etag = stored
             .map_err(|error| error.code().as_str().to_owned())?
+            .0
             .e_tag;
         Ok(etag.expect("an etag").value().to_owned())
     }
@@ -85,12 +94,13 @@ impl Stage {
         let input = GetObjectInput {
             bucket: ENV.to_owned(),
             key: key.to_owned(),
-            range: range.map(|range| Range::parse(range).expect("a range")),
             ..GetObjectInput::default()
         };
-        let got = self.door.get(&asked(), input).await;
+        let asked = asked_with(range.map(|range| ("range", range)).as_slice());
+        let got = self.door.get(&asked, input).await;
         let mut body = got
             .map_err(|error| error.code().as_str().to_owned())?
+            .0
             .body
             .expect("a body");
         let mut content = Vec::new();
@@ -125,62 +135,47 @@ async fn objects_are_files_with_their_md5_for_an_etag() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_etag_of_a_large_object_is_its_md5_only_where_that_was_sent() {
+async fn the_etag_of_a_large_object_is_its_md5() {
     let stage = stage().await;
-    let content = vec![0; MD5_ETAG_BYTES_MAX as usize + 1];
-    let etag = stage.put(putting("a", &content)).await.expect("stored");
-    assert!(etag.ends_with("-1"), "no tool takes it for an MD5: {etag}");
-    let md5 = Md5::digest(&content);
-    let mut input = putting("b", &content);
-    input.content_md5 = Some(STANDARD.encode(md5));
-    assert_eq!(stage.put(input).await, Ok(hex::encode(md5)));
+    let content = vec![0; 17 << 20];
+    let md5 = hex::encode(Md5::digest(&content));
+    assert_eq!(stage.put(putting("a", &content)).await, Ok(md5));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_wrong_with_a_put_leaves_what_was_there() {
     let stage = stage().await;
     let old = stage.put(putting("a", b"123456789")).await.expect("stored");
-    let wrong = |change: fn(&mut PutObjectInput)| {
-        let mut input = putting("a", b"another");
-        change(&mut input);
-        stage.put(input)
-    };
-    type Change = fn(&mut PutObjectInput);
-    let changes: [(Change, &str); 8] = [
+    for (name, value, code) in [
+        ("if-none-match", "*", "PreconditionFailed"),
+        ("if-none-match", old.as_str(), "PreconditionFailed"),
+        ("if-match", "\"0\"", "PreconditionFailed"),
+        ("x-amz-checksum-crc32", "y/Q5Jg==", "BadDigest"),
+        ("x-amz-checksum-sha512", "AAAA", "BadDigest"),
+        ("content-md5", "1B2M2Y8AsgTpgAmY7PhCfg==", "BadDigest"),
+        ("content-length", "8", "IncompleteBody"),
+        ("content-length", "6", "IncompleteBody"),
+        ("x-amz-tagging", "a=b&a=c", "InvalidTag"),
+        ("x-amz-storage-class", "GLACIER", "InvalidStorageClass"),
         (
-            |input| input.if_none_match = Some(ETagCondition::Any),
-            "PreconditionFailed",
+            "x-amz-acl",
+            "public-read-write",
+            "AccessControlListNotSupported",
         ),
-        (
-            |input| {
-                let etag = ETag::Strong("0".to_owned());
-                input.if_match = Some(ETagCondition::ETag(etag));
-            },
-            "PreconditionFailed",
-        ),
-        (
-            |input| input.checksum_crc32 = Some("y/Q5Jg==".to_owned()),
-            "BadDigest",
-        ),
-        (
-            |input| input.content_md5 = Some("1B2M2Y8AsgTpgAmY7PhCfg==".to_owned()),
-            "BadDigest",
-        ),
-        (|input| input.content_length = Some(8), "IncompleteBody"),
-        (|input| input.content_length = Some(6), "IncompleteBody"),
-        (
-            |input| input.tagging = Some("a=b".to_owned()),
-            "NotImplemented",
-        ),
-        (|input| input.key = "a/../b".to_owned(), "InvalidArgument"),
-    ];
-    for (change, code) in changes {
-        assert_eq!(wrong(change).await, Err(code.to_owned()));
+        ("x-amz-grant-read", "id=x", "AccessControlListNotSupported"),
+    ] {
+        let refused = stage
+            .put_with(putting("a", b"another"), &[(name, value)])
+            .await;
+        assert_eq!(refused, Err(code.to_owned()), "{name}");
     }
+    let escaping = stage.put(putting("a/../b", b"")).await;
+    assert_eq!(escaping, Err("InvalidArgument".to_owned()));
     assert_eq!(stage.get("a", None).await, Ok(b"123456789".to_vec()));
-    let mut fitting = putting("a", b"new");
-    fitting.if_match = Some(ETagCondition::ETag(ETag::Strong(old)));
-    assert!(stage.put(fitting).await.is_ok());
+    let if_same = [("if-match", old.as_str())];
+    let missing = stage.put_with(putting("b", b"new"), &if_same).await;
+    assert_eq!(missing, Err("NoSuchKey".to_owned()));
+    assert!(stage.put_with(putting("a", b"new"), &if_same).await.is_ok());
     assert_eq!(stage.get("a", None).await, Ok(b"new".to_vec()));
 }
 
@@ -251,16 +246,14 @@ async fn both_listings_tell_everything_once_whatever_the_size_of_pages() {
 async fn copies_and_deletes() {
     let stage = stage().await;
     let mut input = putting("from", b"content");
-    input.content_type = Some("a/b".to_owned());
     input.metadata = Some(Metadata::from([("k".to_owned(), "v".to_owned())]));
-    let etag = stage.put(input).await.expect("stored");
-    let copying = |key: &str, directive: Option<&'static str>| CopyObjectInput {
-        metadata_directive: directive.map(MetadataDirective::from_static),
-        ..copy_of(key)
-    };
+    let etag = stage
+        .put_with(input, &[("content-type", "a/b")])
+        .await
+        .expect("stored");
     let copied = stage
         .door
-        .copy(&asked(), copying("to", None))
+        .copy(&asked(), copy_of("to"))
         .await
         .expect("copied");
     let told = copied.copy_object_result.and_then(|result| result.e_tag);
@@ -271,19 +264,16 @@ async fn copies_and_deletes() {
         key: key.to_owned(),
         ..HeadObjectInput::default()
     };
-    let to = stage.door.head(&asked(), head("to")).await.expect("there");
+    let (to, _) = stage.door.head(&asked(), head("to")).await.expect("there");
     assert_eq!(to.content_type.as_deref(), Some("a/b"));
     assert_eq!(to.metadata.map(|metadata| metadata.len()), Some(1));
-    assert!(
-        stage
-            .door
-            .copy(&asked(), copying("from", None))
-            .await
-            .is_err()
-    );
-    let replaced = copying("from", Some(MetadataDirective::REPLACE));
-    stage.door.copy(&asked(), replaced).await.expect("copied");
-    let from = stage
+    assert!(stage.door.copy(&asked(), copy_of("from")).await.is_err());
+    stage
+        .door
+        .copy(&asked_with(&[REPLACE]), copy_of("from"))
+        .await
+        .expect("copied");
+    let (from, _) = stage
         .door
         .head(&asked(), head("from"))
         .await
@@ -346,13 +336,10 @@ async fn new_metadata_leaves_the_newest_content() {
         // One copy at least is under way when the content changes.
         let describe = async {
             while !is_stored.get() {
-                let replacing = CopyObjectInput {
-                    metadata_directive: Some(MetadataDirective::from_static(
-                        MetadataDirective::REPLACE,
-                    )),
-                    ..copy_of("from")
-                };
-                let copied = stage.door.copy(&asked(), replacing).await;
+                let copied = stage
+                    .door
+                    .copy(&asked_with(&[REPLACE]), copy_of("from"))
+                    .await;
                 copied.expect("copied");
                 tokio::task::yield_now().await;
             }
@@ -388,11 +375,11 @@ async fn parts_become_an_object_once() {
         };
         let stored = stage
             .door
-            .part(&asked(), input, around())
+            .part(&asked(), input, RequestContext::default())
             .await
             .expect("stored");
         parts.push(CompletedPart {
-            e_tag: stored.e_tag,
+            e_tag: stored.0.e_tag,
             part_number: Some(number),
             ..CompletedPart::default()
         });
@@ -415,20 +402,16 @@ async fn parts_become_an_object_once() {
         Some("NoSuchUpload")
     );
     // A client that has timed out retries, either while the first request is still running or after it has finished.
-    let if_absent = || CompleteMultipartUploadInput {
-        if_none_match: Some(ETagCondition::Any),
-        ..complete("big")
-    };
-    let asker = asked();
+    let asker = asked_with(&[("if-none-match", "*")]);
     let (first, second) = tokio::join!(
-        stage.door.complete(&asker, if_absent()),
-        stage.door.complete(&asker, if_absent()),
+        stage.door.complete(&asker, complete("big")),
+        stage.door.complete(&asker, complete("big")),
     );
     let first = first.expect("completed");
     assert_eq!(first.e_tag, second.expect("told too").e_tag);
     let again = stage
         .door
-        .complete(&asked(), if_absent())
+        .complete(&asker, complete("big"))
         .await
         .expect("told again");
     assert_eq!(first.e_tag, again.e_tag);

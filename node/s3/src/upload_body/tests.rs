@@ -4,42 +4,34 @@ use futures::stream;
 use tokio::io::AsyncReadExt as _;
 
 use super::*;
+use crate::headers::header_map;
 
-fn body(pieces: &[&'static str], announced: i64, sent: Checksum) -> UploadBody {
+fn body(pieces: &[&'static str], announced: i64, crc32: &str) -> UploadBody {
     let pieces: Vec<_> = pieces
         .iter()
         .map(|piece| Ok::<_, io::Error>(Bytes::from_static(piece.as_bytes())))
         .collect();
     let stream = StreamingBlob::wrap(stream::iter(pieces));
-    let checksums = Checksums::new(sent, None, &HeaderMap::new());
-    UploadBody::new(
-        Some(stream),
-        Some(announced),
-        checksums,
-        None,
-        Arrival::default(),
-    )
-    .expect("a length")
+    let length = announced.to_string();
+    let headers = header_map(&[("content-length", &length), ("x-amz-checksum-crc32", crc32)]);
+    let checksums = Checksums::default().verifying(&headers).expect("supported");
+    UploadBody::new(Some(stream), &headers, checksums, RequestContext::default()).expect("a length")
 }
 
-fn crc32(value: &str) -> Checksum {
-    Checksum {
-        checksum_crc32: Some(value.to_owned()),
-        ..Checksum::default()
-    }
+fn unchecked(stream: Option<StreamingBlob>, headers: &[(&str, &str)]) -> S3Result<UploadBody> {
+    let context = RequestContext::default();
+    UploadBody::new(stream, &header_map(headers), Checksums::default(), context)
 }
 
 #[tokio::test]
 async fn a_content_arrives_whole() {
-    let mut body = body(&["1234", "", "56789"], 9, crc32("y/Q5Jg=="));
+    let mut body = body(&["1234", "", "56789"], 9, "y/Q5Jg==");
     let mut content = String::new();
     body.read_to_string(&mut content).await.expect("good");
     assert_eq!((content.as_str(), body.fault()), ("123456789", None));
     // Its end stays its end.
     assert_eq!(body.read(&mut [0; 8]).await.expect("good"), 0);
-    assert_eq!(body.announced(), 9);
-    let told = body.into_checksums();
-    assert_eq!(told.checksum_crc32.as_deref(), Some("y/Q5Jg=="));
+    assert_eq!(body.sum(), Sum::parse("CRC32:y/Q5Jg=="));
 }
 
 #[tokio::test]
@@ -65,11 +57,6 @@ async fn what_is_wrong_is_an_error_before_the_end() {
             },
         ),
     ] {
-        let sent = if sent.is_empty() {
-            Checksum::default()
-        } else {
-            crc32(sent)
-        };
         let mut body = body(&pieces, announced, sent);
         let mut content = Vec::new();
         assert!(body.read_to_end(&mut content).await.is_err());
@@ -93,10 +80,8 @@ async fn errors_of_the_stream_are_told_apart() {
         ("AwsChunkedStreamError: FormatError", "InvalidRequest"),
     ] {
         let failing = stream::iter([Err::<Bytes, _>(io::Error::other(text))]);
-        let checksums = Checksums::new(Checksum::default(), None, &HeaderMap::new());
         let stream = Some(StreamingBlob::wrap(failing));
-        let mut body = UploadBody::new(stream, Some(1), checksums, None, Arrival::default())
-            .expect("a length");
+        let mut body = unchecked(stream, &[("content-length", "1")]).expect("a length");
         assert!(body.read(&mut [0; 8]).await.is_err());
         let told = body.fault().expect("a fault").told();
         assert_eq!(told.code().as_str(), code);
@@ -109,11 +94,10 @@ async fn errors_of_the_stream_are_told_apart() {
 
 #[test]
 fn a_length_is_needed() {
-    let checksums = || Checksums::new(Checksum::default(), None, &HeaderMap::new());
     let unknown = StreamingBlob::wrap(stream::iter(Vec::<Result<Bytes, io::Error>>::new()));
-    let refused = UploadBody::new(Some(unknown), None, checksums(), None, Arrival::default());
+    let refused = unchecked(Some(unknown), &[]);
     let code = refused.err().map(|error| error.code().as_str().to_owned());
     assert_eq!(code.as_deref(), Some("MissingContentLength"));
-    let empty = UploadBody::new(None, None, checksums(), None, Arrival::default());
-    assert_eq!(empty.map(|body| body.announced()).ok(), Some(0));
+    let empty = unchecked(None, &[]);
+    assert_eq!(empty.map(|body| body.bytes_min()).ok(), Some(0));
 }

@@ -106,7 +106,7 @@ fn holders_of_keys(client: &S3Client, rng: &mut StdRng) {
         ),
         ("x-amz-copy-source", "%ff/%00"),
         ("if-match", "\"unfinished"),
-        ("expires", "tomorrow"),
+        ("x-amz-unknown-option", "1"),
         ("x-amz-checksum-crc32", "AAAAAA=="),
     ] {
         let answer = client.send("PUT", "/demo/garbage", &[(name, value)], b"x");

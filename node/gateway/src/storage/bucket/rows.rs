@@ -88,9 +88,8 @@ pub(super) fn id(calls: &FileCalls<'_>, record: &FileRecord) -> StorageResult<St
 
 /// What users say about a file.
 fn said(record: &FileRecord) -> BTreeMap<&str, &str> {
-    let metadata = record.metadata.iter();
-    metadata
-        .filter(|(name, _)| !name.starts_with(':'))
+    record
+        .user_metadata()
         .map(|(name, value)| (name.as_str(), value.as_str()))
         .collect()
 }
