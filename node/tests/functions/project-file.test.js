@@ -52,6 +52,24 @@ test('the plan is shown, applied once, and drops nothing', async () => {
   assert.deepEqual((await collections(yunbase)).map(({ name, indexes }) => [name, indexes.length]), [['posts', 2], ['todos', 1]]);
 });
 
+test('the preset and the policy are applied once, and other overrides stay', async () => {
+  const yunbase = await newEnvironment();
+  const settings = async (...names) => {
+    const { value } = await yunbase.ok('policy', 'show');
+    return names.map((name) => value.find(({ setting }) => setting === name)?.value);
+  };
+  await yunbase.ok('policy', 'set', 'sign_up=true');
+  const folder = write({ ...hello, 'yunbase.json': { preset: 'production', policy: { 'invoke.hello': true, 'user.file_bytes': '1MiB' } } });
+  const planned = await yunbase.ok('deploy', folder, '--dry-run');
+  assert.deepEqual(changes(planned.value), ['policy production: changed', 'function hello: new']);
+  assert.match(planned.stderr, /sign_in\.anonymous = false[^]*invoke\.hello = true/);
+  assert.deepEqual(await settings('sign_in.anonymous', 'invoke.hello'), ['true', undefined]);
+
+  await yunbase.ok('deploy', folder);
+  assert.deepEqual(await settings('sign_in.anonymous', 'invoke.hello', 'user.file_bytes', 'sign_up'), ['false', 'true', '1048576', 'true']);
+  assert.deepEqual(changes((await yunbase.ok('deploy', folder)).value), ['policy production: unchanged', 'function hello: unchanged']);
+});
+
 test('nothing changes when a part of the deploy is known to fail', async () => {
   const yunbase = await newEnvironment();
   const app = { 'project.config.json': {}, 'utils/index.js': '' };
@@ -80,6 +98,8 @@ test('a mistake in the file is named with its member', async () => {
   for (const [file, message] of [
     [{ colections: {} }, /unknown field `colections`/],
     [{ httpPaths: 'short' }, /`httpPaths`: .*`full` or `relative`/],
+    [{ preset: 'closed' }, /`preset`: .*`open` or `production`/],
+    [{ policy: { signup: true } }, /`policy`: unknown policy setting `signup`/],
     [{ aliases: ['Not A Name'] }, /`aliases\[0\]`/],
     [{ files: { rules: 'PUBLIC' } }, /`files.rules`: expected READONLY/],
     [{ collections: { '_sys.users': {} } }, /`collections._sys.users`: .*reserved/],

@@ -4,6 +4,7 @@
 
 const fs = require('node:fs');
 const http = require('node:http');
+const https = require('node:https');
 const { createRequire } = require('node:module');
 const os = require('node:os');
 const path = require('node:path');
@@ -132,7 +133,7 @@ function createWx({ appid = 'touristappid', storage = new Map(), loginCode = () 
     const progress = (/** @type {number} */ done, /** @type {number} */ total) => Math.floor((100 * done) / total);
     try {
       return await new Promise((resolve, reject) => {
-        const request = http.request(options.url, { method, headers, agent: false }, (response) => {
+        const request = (options.url.startsWith('https:') ? https : http).request(options.url, { method, headers, agent: false }, (response) => {
           emit('headers', { header: response.headers });
           const total = Number(response.headers['content-length']);
           /** @type {Buffer[]} */

@@ -1,0 +1,118 @@
+'use strict';
+// A cluster of `yunbase serve` nodes, configured as for production.
+
+const assert = require('node:assert/strict');
+const { randomBytes } = require('node:crypto');
+const path = require('node:path');
+const { until } = require('../mini-program/client-phone');
+const { run, scratch, start, succeed, write } = require('./programs');
+
+const BINARY = process.env.YUNBASE_BIN || 'yunbase';
+const ENV = 'prod';
+
+/** @typedef {{http: number, peer: number, s3: number, config: string, server: ReturnType<typeof start>}} Node */
+
+class Cluster {
+  env = ENV;
+  secretId = `AKID${randomBytes(16).toString('hex')}`;
+  secretKey = randomBytes(16).toString('hex');
+  metricsToken = randomBytes(16).toString('hex');
+  /** @type {Node[]} */
+  nodes = [];
+  /** The authority that the command line is given. @type {string | undefined} */
+  caFile;
+
+  /**
+   * @param {number} port Node K uses three ports from `port + 10 * K`.
+   * @param {string} url The address at which clients reach the cluster.
+   * @param {Record<string, unknown>} [settings] More configuration keys for all nodes.
+   */
+  constructor(port, url, settings) {
+    this.port = port;
+    this.url = url;
+    this.settings = {
+      groups: 1,
+      chunk_reserve_mib: 16,
+      master_key_file: write('master.key', randomBytes(32).toString('hex')),
+      metrics_token_file: write('metrics.token', this.metricsToken),
+      ...settings,
+    };
+  }
+
+  /** Starts the first node, which creates the cluster. */
+  bootstrap() {
+    return this.#add({
+      bootstrap: true,
+      bootstrap_env: ENV,
+      bootstrap_preset: 'production',
+      bootstrap_secret_id: this.secretId,
+      bootstrap_secret_key_file: write('secret.key', this.secretKey),
+    });
+  }
+
+  /** Adds two nodes, and waits until each group has three voters. */
+  async grow() {
+    const token = write('join.token', await this.cli('cluster', 'token', '--expires', '1h'));
+    const settings = { join: [`127.0.0.1:${this.nodes[0].peer}`], join_token_file: token };
+    await this.#add(settings);
+    await this.#add(settings);
+    await until(async () => {
+      const { groups } = JSON.parse(await this.cli('status', '--check', '-o', 'json'));
+      for (const { replicas } of groups) assert.deepEqual(replicas.map((/** @type {any} */ { voter }) => voter), [true, true, true]);
+    });
+  }
+
+  /** @param {Record<string, unknown>} own */
+  async #add(own) {
+    const number = this.nodes.length + 1;
+    const [http, peer, s3] = [0, 1, 2].map((offset) => this.port + 10 * number + offset);
+    const addresses = { http_address: `127.0.0.1:${http}`, peer_address: `127.0.0.1:${peer}`, s3_address: `127.0.0.1:${s3}` };
+    const settings = { data_dir: path.join(scratch, `node${number}`), ...addresses, ...this.settings, ...own };
+    const config = write(`node${number}.toml`, Object.entries(settings).map(([key, value]) => `${key} = ${JSON.stringify(value)}\n`).join(''));
+    const node = { http, peer, s3, config, server: start(BINARY, ['serve', '--config', config]) };
+    this.nodes.push(node);
+    await ready(node);
+    return node;
+  }
+
+  /** Starts a node again after it was killed. @param {Node} node */
+  async restart(node) {
+    node.server = start(BINARY, ['serve', '--config', node.config]);
+    await ready(node);
+  }
+
+  get #variables() {
+    return { YUNBASE_TARGET: this.url, YUNBASE_ENV: ENV, YUNBASE_SECRET_ID: this.secretId, YUNBASE_SECRET_KEY: this.secretKey };
+  }
+
+  /**
+   * Runs the command line without `--ca-file`, whatever its outcome.
+   * @param {string[]} words
+   * @param {NodeJS.ProcessEnv} [env]
+   */
+  attempt(words, env) {
+    return run(BINARY, words, { env: { ...this.#variables, ...env } });
+  }
+
+  /** Runs a command that must succeed, and returns its output. @param {string[]} words */
+  cli(...words) {
+    return succeed(BINARY, this.caFile ? [...words, '--ca-file', this.caFile] : words, { env: this.#variables });
+  }
+
+  /** @param {Record<string, {source: string, triggers?: object[]}>} functions */
+  async deploy(functions) {
+    for (const [name, { source, triggers = [] }] of Object.entries(functions)) {
+      write(`functions/${name}/index.js`, source);
+      write(`functions/${name}/config.json`, JSON.stringify({ timeout: 60, triggers }));
+    }
+    await this.cli('deploy', path.join(scratch, 'functions'));
+  }
+}
+
+/** @param {Node} node */
+async function ready({ http, server }) {
+  await until(async () => server.child.exitCode !== null || (await fetch(`http://127.0.0.1:${http}/readyz`)).ok);
+  assert.equal(server.child.exitCode, null, server.log);
+}
+
+module.exports = { Cluster };

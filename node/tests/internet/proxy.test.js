@@ -1,0 +1,79 @@
+'use strict';
+// The nginx recipe in deploy/proxy, in front of three nodes.
+
+const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const path = require('node:path');
+const { before, test } = require('node:test');
+const { until } = require('../mini-program/client-phone');
+const { nodeSdk, prepare, rounds } = require('./clients');
+const { Cluster } = require('./cluster');
+const { createCertificate, scratch, start, write } = require('./programs');
+
+const PORT = 19100;
+const S3_PORT = PORT + 1;
+const url = `https://localhost:${PORT}`;
+const cluster = new Cluster(PORT, url, { public_url: url });
+
+/** The recipe with this test's addresses and certificate, inside a minimal main configuration. */
+function nginxConfig({ cert, key }) {
+  const recipe = fs.readFileSync(path.join(__dirname, '../../../deploy/proxy/nginx.conf'), 'utf8')
+    .replace(/10\.0\.0\.(\d):760(\d)/g, (_, node, offset) => `127.0.0.1:${PORT + 10 * node + Number(offset)}`)
+    .replaceAll('listen 443', `listen 127.0.0.1:${PORT}`)
+    .replaceAll('listen 7443', `listen 127.0.0.1:${S3_PORT}`)
+    .replaceAll('api.example.com', 'localhost')
+    .replaceAll('/etc/ssl/yunbase/fullchain.pem', cert)
+    .replaceAll('/etc/ssl/yunbase/privkey.pem', key);
+  const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${scratch}/${kind};`);
+  return `daemon off; master_process off; pid ${scratch}/nginx.pid; error_log stderr warn; events {}
+    http { access_log off; ${folders.join(' ')}\n${recipe} }`;
+}
+
+let nginx;
+before(async () => {
+  const certificate = createCertificate('nginx');
+  const { http } = await cluster.bootstrap();
+  cluster.url = `http://127.0.0.1:${http}`;
+  await cluster.grow();
+  Object.assign(cluster, { url, caFile: certificate.ca });
+  nginx = start('nginx', ['-e', 'stderr', '-c', write('nginx.conf', nginxConfig(certificate))]);
+  await until(async () => nginx.child.exitCode !== null || (await fetch(`${url}/readyz`)).ok);
+  assert.equal(nginx.child.exitCode, null, nginx.log);
+  await prepare(cluster);
+});
+
+for (const [client, round] of Object.entries(rounds)) test(`${client} works through nginx`, () => round(cluster, `https://localhost:${S3_PORT}`));
+
+test('no body was buffered on disk', () => assert.doesNotMatch(nginx.log, /buffered to a temporary file/));
+
+test('the JSON API shares its paths with gRPC', async () => {
+  const response = await fetch(`${url}/yunbase.v1.Data/Execute`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', authorization: `Bearer ${cluster.secretId}.${cluster.secretKey}`, origin: url },
+    body: JSON.stringify({ env: cluster.env, find: { collection: 'notes', filter: { text: '你好' } } }),
+  });
+  assert.match(await response.text(), /你好/);
+  assert.equal(response.status, 200);
+});
+
+test('the console names no address of a node', async () => {
+  const response = await fetch(`${url}/console/`);
+  assert.equal(response.status, 200);
+  assert.match(response.headers.get('content-security-policy'), /connect-src/);
+  assert.doesNotMatch(`${[...response.headers].join('\n')}\n${await response.text()}`, /127\.0\.0\.1/);
+});
+
+test('/metrics is not exposed, even with the token', async () => {
+  const response = await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${cluster.metricsToken}` } });
+  assert.equal(response.status, 404);
+});
+
+test('doctor finds nothing', async () => {
+  await until(async () => assert.equal(await cluster.cli('doctor'), ''));
+});
+
+test('requests go to the other nodes when one is killed', async () => {
+  await cluster.nodes[2].server.kill();
+  const notes = nodeSdk(cluster).database().collection('notes');
+  for (let request = 0; request < 2 * cluster.nodes.length; request++) assert.equal((await notes.where({ text: '你好' }).count()).total, 1);
+});
