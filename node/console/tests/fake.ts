@@ -2,6 +2,7 @@
 import type { Page, Route } from '@playwright/test';
 import type { Methods, SignInResponse, StatusResponse, StreamMethods } from '../src/api/types.ts';
 import { series } from './figures.ts';
+import { policy } from './policy.ts';
 
 type Unary = { [M in keyof Methods]?: (request: Methods[M]['request']) => Methods[M]['answer'] | Failure };
 type Streams = { [M in keyof StreamMethods]?: (request: StreamMethods[M]['request']) => StreamMethods[M]['answer'][] };
@@ -51,6 +52,10 @@ const node = (id: number): StatusResponse['nodes'][number] => ({
 
 const defaults: Answers = {
   'Aliases/ListAliases': () => ({ aliases: [] }),
+  'Doctor/Diagnose': () => ({ findings: [] }),
+  'JoinTokens/ListJoinTokens': () => ({ tokens: [{ id: 'permanent', createdAtMs: 0, expiresAtMs: 0 }] }),
+  'Policies/GetPolicy': () => policy('open'),
+  'Policies/UpdatePolicy': ({ preset }) => policy(preset || 'open'),
   'Operators/FirstRun': () => ({ waiting: false }),
   'Operators/SignIn': () => signedIn(),
   'Operators/Refresh': () => signedIn(),

@@ -29,6 +29,7 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Cluster/Digest',
   'Cluster/RecentDenials',
   'Cluster/Status',
+  'Doctor/Diagnose',
   'Functions/Source',
   'Insight/Events',
   'Insight/FunctionFigures',
@@ -38,6 +39,7 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Operators/WhoAmI',
   // Answered once more for some seconds, because the answer may have been lost.
   'Operators/Refresh',
+  'Policies/GetPolicy',
   'Rules/Try',
   'Storage/Link',
   'Storage/Parameters',

@@ -205,6 +205,16 @@ export interface CreateIndex {
   expireAfterSeconds?: number | undefined;
 }
 
+export interface CreateJoinTokenRequest {
+  /** From 1 second to 365 days. */
+  lifetimeS?: number | undefined;
+}
+
+export interface CreateJoinTokenResponse {
+  token: string;
+  info?: JoinTokenInfo | undefined;
+}
+
 export interface CreateKeyRequest {
   /** The environment that the key is authorized for; empty = all. */
   env?: string | undefined;
@@ -451,6 +461,13 @@ export interface Described {
   documents: BsonDocument[];
 }
 
+export type DiagnoseRequest = Record<string, never>;
+
+export interface DiagnoseResponse {
+  /** Empty if nothing is wrong. */
+  findings: Finding[];
+}
+
 export interface DigestRequest {
   group?: number | undefined;
 }
@@ -578,6 +595,21 @@ export interface Find {
   limit?: number | undefined;
   /** `Found.next` of the previous page. */
   after?: string | undefined;
+}
+
+export interface Finding {
+  /** The stable name of the check, such as `anonymous_sign_in`. */
+  check: string;
+  /** The node that the finding concerns; 0 if none. */
+  node: number;
+  /** The environment that the finding concerns; empty if none. */
+  env: string;
+  /** The key, collection, setting or path that the finding concerns; empty if none. */
+  subject: string;
+  /** What is wrong, in English. */
+  problem: string;
+  /** What to do about it, in English. */
+  fix: string;
 }
 
 export type FirstRunRequest = Record<string, never>;
@@ -772,6 +804,10 @@ export interface GetFileResponse {
   content: string;
 }
 
+export interface GetPolicyRequest {
+  env?: string | undefined;
+}
+
 export interface GroupStatus {
   id: number;
   /** 0 while there is no leader. */
@@ -818,6 +854,14 @@ export interface InvokeFunctionResponse {
   result?: unknown | undefined;
   /** The call's log entry, without the result. */
   entry?: FunctionLogEntry | undefined;
+}
+
+export interface JoinTokenInfo {
+  id: string;
+  /** Milliseconds since 1970; 0 for a permanent token that has never been replaced. */
+  createdAtMs: number;
+  /** Milliseconds since 1970; 0 for the permanent token. */
+  expiresAtMs: number;
 }
 
 export type JoinTokenRequest = Record<string, never>;
@@ -913,6 +957,12 @@ export interface ListFunctionsResponse {
  */
 export interface ListIndexes {
   collection?: string | undefined;
+}
+
+export type ListJoinTokensRequest = Record<string, never>;
+
+export interface ListJoinTokensResponse {
+  tokens: JoinTokenInfo[];
 }
 
 export type ListKeysRequest = Record<string, never>;
@@ -1145,6 +1195,31 @@ export interface PayNotice {
   nextAttemptAtMs: number;
   /** Why the last delivery was not accepted. */
   lastError: string;
+}
+
+export interface Policy {
+  preset: string;
+  /** All fixed settings, followed by the `invoke.FUNCTION` rules. */
+  settings: PolicySetting[];
+}
+
+export interface PolicyOverride {
+  name?: string | undefined;
+  value?: string | undefined;
+}
+
+export interface PolicySetting {
+  name: string;
+  /**
+   * `switch` (`true` or `false`), `rule` (an expression of the rule language), or `bytes` or `count` (a number, or
+   * `unlimited`).
+   */
+  kind: string;
+  /** The value in effect. */
+  value: string;
+  /** The value under the preset; empty for the rule of a single function. */
+  presetValue: string;
+  overridden: boolean;
 }
 
 export interface ProtectionStatus {
@@ -1409,6 +1484,12 @@ export interface RetryPayNoticeResponse {
   /** False if no undelivered notice has that id. */
   found: boolean;
 }
+
+export interface RevokeJoinTokenRequest {
+  id?: string | undefined;
+}
+
+export type RevokeJoinTokenResponse = Record<string, never>;
 
 export interface RevokeOperatorSessionsRequest {
   name?: string | undefined;
@@ -1923,6 +2004,18 @@ export interface Update {
   sort?: BsonDocument | undefined;
 }
 
+export interface UpdatePolicyRequest {
+  env?: string | undefined;
+  /** `open` or `production`; empty keeps the current preset. Overrides outlast a change of preset. */
+  preset?: string | undefined;
+  /** Settings that override the preset. */
+  set?: PolicyOverride[] | undefined;
+  /** Names of settings that return to the value of the preset. */
+  unset?: string[] | undefined;
+  /** Checks the request and returns its result without storing it. */
+  dryRun?: boolean | undefined;
+}
+
 export interface Updated {
   matched: number;
   modified: number;
@@ -2101,6 +2194,8 @@ export interface Methods {
   'Cluster/RecentDenials': { request: RecentDenialsRequest; answer: RecentDenialsResponse };
   /** Sends a single request. For callers that make few requests. */
   'Data/Execute': { request: Request; answer: Response };
+  /** Lists what is unsafe or misconfigured, in the cluster and in the environments that the caller may see. */
+  'Doctor/Diagnose': { request: DiagnoseRequest; answer: DiagnoseResponse };
   /** Atomically makes new versions of several functions live. Returns when they are ready on every node that can run them. */
   'Functions/Deploy': { request: DeployFunctionsRequest; answer: DeployFunctionsResponse };
   'Functions/List': { request: ListFunctionsRequest; answer: ListFunctionsResponse };
@@ -2127,6 +2222,12 @@ export interface Methods {
   'Insight/FunctionFigures': { request: FunctionFiguresRequest; answer: FunctionFiguresResponse };
   /** Returns elections, membership changes, resource shortages and deploys, newest first. */
   'Insight/Events': { request: EventsRequest; answer: EventsResponse };
+  /** Creates a join token that expires. The token is returned only once. */
+  'JoinTokens/CreateJoinToken': { request: CreateJoinTokenRequest; answer: CreateJoinTokenResponse };
+  /** Lists the valid join tokens, without their secrets. */
+  'JoinTokens/ListJoinTokens': { request: ListJoinTokensRequest; answer: ListJoinTokensResponse };
+  /** Revokes a join token. Revoking `permanent` replaces the token that `Cluster.JoinToken` returns. Members are not affected. */
+  'JoinTokens/RevokeJoinToken': { request: RevokeJoinTokenRequest; answer: RevokeJoinTokenResponse };
   /** Authenticates an operator by password. Attempts are rate-limited by name and by address. */
   'Operators/SignIn': { request: SignInRequest; answer: SignInResponse };
   /** Exchanges a refresh token for a new token pair. A refresh token is single-use; reusing it later revokes its session. */
@@ -2170,6 +2271,10 @@ export interface Methods {
   'Operators/ListOperatorSessions': { request: ListOperatorSessionsRequest; answer: ListOperatorSessionsResponse };
   /** Revokes one or all of an operator's sessions. */
   'Operators/RevokeOperatorSessions': { request: RevokeOperatorSessionsRequest; answer: RevokeOperatorSessionsResponse };
+  /** Returns the policy of an environment. */
+  'Policies/GetPolicy': { request: GetPolicyRequest; answer: Policy };
+  /** Changes the policy atomically, and returns the result. An invalid setting changes nothing. */
+  'Policies/UpdatePolicy': { request: UpdatePolicyRequest; answer: Policy };
   /**
    * Evaluates the rules for a request, and returns the decision and the value of each subexpression. Nothing is written.
    * `get()` in rules reads the environment's documents.

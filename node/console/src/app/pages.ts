@@ -5,12 +5,14 @@ import {
   Files,
   Globe,
   House,
+  LockKeyhole,
   type LucideIcon,
   MessageCircle,
   Network,
   ScrollText,
   ShieldCheck,
   SlidersHorizontal,
+  Stethoscope,
   Users,
   Zap,
 } from 'lucide-react';
@@ -33,7 +35,20 @@ export interface PageEntry {
 }
 
 export type PageId =
-  'home' | 'data' | 'files' | 'functions' | 'site' | 'users' | 'wechat' | 'logs' | 'metrics' | 'cluster' | 'access' | 'settings';
+  | 'home'
+  | 'data'
+  | 'files'
+  | 'functions'
+  | 'site'
+  | 'users'
+  | 'wechat'
+  | 'policy'
+  | 'logs'
+  | 'metrics'
+  | 'cluster'
+  | 'doctor'
+  | 'access'
+  | 'settings';
 
 type Loading = Promise<{ default: ComponentType }>;
 
@@ -48,6 +63,7 @@ const listed: Omit<PageEntry, 'Component'>[] = [
   { id: 'site', icon: Globe, key: 'i', needs: 'schema.view', load: withWords(() => import('@/pages/site')) },
   { id: 'users', icon: Users, key: 'u', needs: 'user.view', load: withWords(() => import('@/pages/users')) },
   { id: 'wechat', icon: MessageCircle, key: 'w', needs: 'user.view', load: withWords(() => import('@/pages/wechat')) },
+  { id: 'policy', icon: LockKeyhole, key: 'p', needs: 'schema.view', load: withWords(() => import('@/pages/policy')) },
   { id: 'logs', icon: ScrollText, key: 'l', needs: 'cluster.view', load: withWords(() => import('@/pages/logs')) },
   { id: 'metrics', icon: ChartLine, key: 'm', needs: 'cluster.view', load: withWords(() => import('@/pages/metrics')) },
   {
@@ -57,6 +73,14 @@ const listed: Omit<PageEntry, 'Component'>[] = [
     isOfCluster: true,
     needs: 'cluster.view',
     load: withWords(() => import('@/pages/cluster')),
+  },
+  {
+    id: 'doctor',
+    icon: Stethoscope,
+    key: 'o',
+    isOfCluster: true,
+    needs: 'cluster.view',
+    load: withWords(() => import('@/pages/doctor')),
   },
   {
     id: 'access',

@@ -11,12 +11,14 @@ declare module 'i18next' {
       common: typeof import('./en/common.json');
       data: typeof import('./en/data.json');
       dataTools: typeof import('./en/dataTools.json');
+      doctor: typeof import('./en/doctor.json');
       enter: typeof import('./en/enter.json');
       files: typeof import('./en/files.json');
       functions: typeof import('./en/functions.json');
       home: typeof import('./en/home.json');
       logs: typeof import('./en/logs.json');
       metrics: typeof import('./en/metrics.json');
+      policy: typeof import('./en/policy.json');
       settings: typeof import('./en/settings.json');
       shell: typeof import('./en/shell.json');
       site: typeof import('./en/site.json');

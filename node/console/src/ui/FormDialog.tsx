@@ -16,12 +16,15 @@ export interface FormDialogProps {
   onSubmit: () => Promise<unknown>;
   /** Why it cannot be done with these values. */
   whyNot?: string | undefined;
+  /** Whether the caller shows this error at a field, so that the dialog does not repeat it. */
+  isShownAtField?: (error: unknown) => boolean;
   isDanger?: boolean;
   width?: 'narrow' | 'medium';
 }
 
 /** Asks for some values and does something with them. Render it only while it is open: what was typed goes with it. */
-export function FormDialog({ title, onClose, children, action, onSubmit, whyNot, isDanger, width = 'narrow' }: FormDialogProps) {
+export function FormDialog(props: FormDialogProps) {
+  const { title, onClose, children, action, onSubmit, whyNot, isShownAtField, isDanger, width = 'narrow' } = props;
   const { t } = useTranslation('ui');
   const [isPending, setPending] = useState(false);
   const [error, setError] = useState<unknown>();
@@ -35,7 +38,7 @@ export function FormDialog({ title, onClose, children, action, onSubmit, whyNot,
       await onSubmit();
       onClose();
     } catch (cause) {
-      setError(cause);
+      if (!isShownAtField?.(cause)) setError(cause);
     } finally {
       setPending(false);
     }

@@ -76,6 +76,7 @@ test('新环境带有示例数据和代码', async ({ page }) => {
   const call = await apiOf();
   const { found } = await call('Data/Execute', { env: name, find: { collection: 'todos' } });
   expect(found?.documents).toHaveLength(4);
+  expect((await call('Policies/GetPolicy', { env: name })).preset).toBe('production');
   await page.getByRole('button', { name: '进入控制台' }).click();
   await expect(page).toHaveURL(new RegExp(`/console/${name}/home$`));
 });

@@ -420,6 +420,7 @@ test('a viewer sees what calls functions, and changes nothing', async ({ page })
   await expectAccessible(page);
   await page.getByRole('tab', { name: 'Settings' }).click();
   await expect(page.getByText('You do not have permission to view variables.')).toBeVisible();
+  await expect(page.getByText('Default invoke rule')).toBeVisible();
   await expect(page.getByText('not for viewers')).toHaveCount(0);
   await expect(page.getByRole('button', { name: 'Delete function' })).toHaveAttribute('aria-disabled', 'true');
   await page.getByRole('tab', { name: 'Code' }).click();

@@ -34,8 +34,11 @@ test('the first code reads the sample with the client that the page offers', asy
 
 test('the commands move an existing project', async ({ page }) => {
   const name = newName('moved');
+  // The commands apply the production preset, which other tests must not meet.
+  const call = await apiOf();
+  await call('Cluster/CreateEnvironment', { name });
   await signIn(page);
-  await page.goto(`${env}/settings/connect/${env}`);
+  await page.goto(`${name}/settings/connect/${name}`);
   const project = {
     'project.config.json': JSON.stringify({ miniprogramRoot: 'app/', cloudfunctionRoot: 'functions/' }),
     'app/app.json': JSON.stringify({ pages: [] }),
@@ -47,6 +50,7 @@ wx.cloud.callFunction({ name: '${name}' }).then(({ result }) => console.log(resu
   await runCommands(folder, project, await shown(page, 'yunbase migrate'));
   const read = (file: string) => readFile(`${folder}/app/${file}`, 'utf8');
   expect(await runInMiniProgram(await read('wx-cloud.js'), await read('app.js'))).toBe('moved');
+  expect((await call('Policies/GetPolicy', { env: name })).preset).toBe('production');
 });
 
 test('an exported pipeline runs in a Mini Program', async ({ page }) => {

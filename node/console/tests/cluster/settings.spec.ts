@@ -18,6 +18,9 @@ test('a new environment is made and connected', async ({ page }) => {
   await form.getByRole('button', { name: 'Create' }).click();
   const panel = page.getByRole('complementary', { name: `Connect an app to ${name}` });
   await expect(panel).toContainText(`wx.cloud.init({ env: '${name}' })`);
+  expect((await call('Policies/GetPolicy', { env: name })).preset).toBe('production');
+  await panel.getByRole('tab', { name: 'Web' }).click();
+  await expect(panel).toContainText('signs in anonymously, which is turned off');
   await panel.getByRole('tab', { name: 'Node.js' }).click();
   await expect(panel).toContainText(`yunbase key create --env ${name}`);
   await expectAccessible(page);

@@ -69,7 +69,10 @@ test('a new node gets its command, and is welcomed', async ({ page }) => {
   await fake(page, {
     'Cluster/Status': () => status({ nodes }),
     'Insight/Events': () => ({ events: [] }),
-    'Cluster/JoinToken': () => ({ token: 'yb1.c.s.00' }),
+    'JoinTokens/CreateJoinToken': () => ({
+      token: 'yb1.c.s.00',
+      info: { id: '5ec2e7c0ffee', createdAtMs: Date.now(), expiresAtMs: Date.now() + 3_600_000 },
+    }),
   });
   await asOperator(page);
   await page.setViewportSize({ width: 360, height: 740 });

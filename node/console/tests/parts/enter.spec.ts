@@ -1,5 +1,6 @@
 import { expect, expectAccessible, expectFits, prefer, test } from '../console.ts';
 import { asOperator, Failure, fake, signedIn } from '../fake.ts';
+import { policy } from '../policy.ts';
 
 test('signs in by name and password, and is where one wanted to be', async ({ page, allowed }) => {
   allowed.push(/401/);
@@ -75,6 +76,10 @@ test('a new cluster gets an operator, an environment and sample data', async ({ 
       done.push(`environment ${name}`);
       return { created: true, group: 1 };
     },
+    'Policies/UpdatePolicy': ({ env, preset = '' }) => {
+      done.push(`${preset} in ${env}`);
+      return policy(preset);
+    },
     'Data/Execute': (request) => {
       const answer = { id: 0, leader: '' };
       if (request.listCollections) return { ...answer, described: { documents: [] } };
@@ -93,7 +98,14 @@ test('a new cluster gets an operator, an environment and sample data', async ({ 
   await page.getByRole('button', { name: 'Continue' }).click();
   await expect(page.getByText("wx.cloud.init({ env: 'shop' })")).toBeVisible();
   await expectAccessible(page);
-  expect(done).toEqual(['operator ann by abc-def', 'environment shop', 'createCollection 1', 'setAccess 2', 'insert 3']);
+  expect(done).toEqual([
+    'operator ann by abc-def',
+    'environment shop',
+    'production in shop',
+    'createCollection 1',
+    'setAccess 2',
+    'insert 3',
+  ]);
   await page.getByRole('tab', { name: 'Node.js' }).click();
   await expect(page.getByText('npm install @cloudbase/node-sdk')).toBeVisible();
 });

@@ -4,7 +4,10 @@ import { makeHigh, type View } from './index.ts';
 const answers = {
   'Cluster/Status': () => status(),
   'Insight/Events': () => ({ events: history() }),
-  'Cluster/JoinToken': () => ({ token: `yb1.c0ffee5f.${'5ec2e7'.repeat(5)}.${'2d2d2d'.repeat(40)}` }),
+  'JoinTokens/CreateJoinToken': () => ({
+    token: `yb1.c0ffee5f.${'5ec2e7'.repeat(5)}.${'2d2d2d'.repeat(40)}`,
+    info: { id: '5ec2e7c0ffee', createdAtMs: Date.now(), expiresAtMs: Date.now() + 3_600_000 },
+  }),
 };
 
 export const views: View[] = [

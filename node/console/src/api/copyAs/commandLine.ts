@@ -26,6 +26,7 @@ const PLAIN: Record<string, string> = {
   'Cluster/Status': 'status',
   'Operators/ListOperators': 'operator list',
   'Operators/WhoAmI': 'whoami',
+  'Policies/GetPolicy': 'policy show',
   'Storage/Usage': 'storage usage',
 };
 

@@ -6,7 +6,8 @@ import type { StatusResponse } from '@/api/types';
 import { Button } from '@/ui/Button';
 import { CodeBlock } from '@/ui/Copy';
 import { Dialog } from '@/ui/Dialog';
-import { TextField } from '@/ui/fields';
+import { Select, TextField } from '@/ui/fields';
+import { useFormat } from '@/ui/format';
 import { ErrorNote, Note } from '@/ui/notes';
 import { Progress } from '@/ui/Progress';
 import styles from './cluster.module.css';
@@ -16,14 +17,21 @@ import { judgeAddition } from './verdicts';
 
 /** The command holds a secret, so it does not stay on a screen that somebody has left. */
 const SHOWN_MS = 5 * 60_000;
+const LIFETIMES_S = { hour: 3600, day: 24 * 3600, week: 7 * 24 * 3600 };
+type Lifetime = keyof typeof LIFETIMES_S;
 
 /** Makes the command with which another machine joins, and waits with whoever runs it until the node is there. */
 export function AddNode({ status, onClose }: { status: StatusResponse; onClose: () => void }) {
   const { t } = useTranslation('cluster');
+  const format = useFormat();
+  const [lifetime, setLifetime] = useState<Lifetime>('hour');
   const [host, setHost] = useState('');
   const [zone, setZone] = useState('');
   const [before] = useState(() => new Set(status.nodes.map(({ id }) => id)));
-  const ask = useChange(() => call('Cluster/JoinToken', {}), { quiet: true });
+  const ask = useChange(() => call('JoinTokens/CreateJoinToken', { lifetimeS: LIFETIMES_S[lifetime] }), {
+    refreshes: ['JoinTokens/ListJoinTokens'],
+    quiet: true,
+  });
   const { data, reset } = ask;
   const token = data?.token;
   // Nodes of one machine, as `yunbase dev` has them, cannot be reached by others.
@@ -66,6 +74,13 @@ export function AddNode({ status, onClose }: { status: StatusResponse; onClose: 
         <div className={styles.fields}>
           <TextField label={t('add.host')} hint={t('add.hostHint')} code autoFocus value={host} onChange={setHost} />
           <TextField label={t('add.zone')} hint={t('add.zoneHint')} code value={zone} onChange={setZone} />
+          <Select
+            label={t('add.lifetime')}
+            isDisabled={Boolean(token)}
+            options={(Object.keys(LIFETIMES_S) as Lifetime[]).map((id) => ({ id, label: t(`add.lifetimes.${id}`) }))}
+            value={lifetime}
+            onChange={setLifetime}
+          />
         </div>
         {isLocal && <Note tone="warn">{t('add.local')}</Note>}
         {ask.error && <ErrorNote error={ask.error} />}
@@ -75,7 +90,7 @@ export function AddNode({ status, onClose }: { status: StatusResponse; onClose: 
             <CodeBlock label={t('add.copy')}>
               {joinCommand({ token, host: host.trim(), zone: zone.trim() }, status.nodes)}
             </CodeBlock>
-            <Note tone="warn">{t('add.secret')}</Note>
+            <Note tone="warn">{t('add.secret', { time: format.dateTime(data.info?.expiresAtMs ?? 0) })}</Note>
             <Progress label={t('add.waiting')} />
           </>
         )}

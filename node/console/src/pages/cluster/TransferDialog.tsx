@@ -22,14 +22,13 @@ export interface TransferDialogProps {
 export function TransferDialog({ status, group, onClose }: TransferDialogProps) {
   const { t } = useTranslation('cluster');
   const text = useVerdictText();
-  const transfer = useChange(
-    (node: number) => {
-      // Only who leads can hand over.
-      const leader = status.nodes.find(({ id }) => id === group.leader);
-      return call('Cluster/TransferLeader', { group: group.id, node }, { node: leader && originOf(leader.httpAddress) });
-    },
-    { quiet: true, refreshes: ['Cluster/Status'] },
-  );
+  // Only who leads can hand over. Behind a proxy or a public name, the page cannot address it.
+  const leader = status.nodes.find(({ id }) => id === group.leader);
+  const origin = leader && originOf(leader.httpAddress);
+  const transfer = useChange((node: number) => call('Cluster/TransferLeader', { group: group.id, node }, { node: origin }), {
+    quiet: true,
+    refreshes: ['Cluster/Status'],
+  });
   const start = (node: number) =>
     transfer.mutate(node, {
       onSuccess: () => {
@@ -64,6 +63,7 @@ export function TransferDialog({ status, group, onClose }: TransferDialogProps) 
           })}
         </ul>
         <p className={styles.hint}>{t('transfer.hint')}</p>
+        {leader && !origin && <p className={styles.hint}>{t('transfer.indirect')}</p>}
         {transfer.error && <ErrorNote error={transfer.error} />}
       </div>
     </Dialog>

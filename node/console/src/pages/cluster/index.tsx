@@ -12,6 +12,7 @@ import { ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { AddNode } from './AddNode';
 import { Events } from './Events';
+import { JoinTokens } from './JoinTokens';
 import { NodeCards } from './NodeCards';
 import { NodePanel } from './NodePanel';
 import { Overview } from './Overview';
@@ -70,6 +71,7 @@ function Content({ status, openId }: { status: StatusResponse; openId: string | 
       <Section title={t('sandbox.title')}>
         <SandboxTable nodes={status.nodes} />
       </Section>
+      <JoinTokens />
       <Events />
       {id !== undefined && <NodePanel key={id} status={status} id={id} />}
       {group && <TransferDialog status={status} group={group} onClose={() => setTransferred(undefined)} />}

@@ -1,6 +1,9 @@
 import { type ReactNode, useState } from 'react';
 import { useTranslation } from 'react-i18next';
+import { useIsEnabled } from '@/api/policy';
+import { Link } from '@/app/Link';
 import { CodeBlock } from '@/ui/Copy';
+import { Note } from '@/ui/notes';
 import { Tabs } from '@/ui/Tabs';
 import styles from './Frame.module.css';
 import { MiniProgramGuide } from './MiniProgramGuide';
@@ -20,9 +23,24 @@ export function AppSnippets({ env, nodeNote }: { env: string; nodeNote?: ReactNo
         <div className={styles.form}>
           <CodeBlock>{sdks[platform].install}</CodeBlock>
           <CodeBlock>{sdks[platform].code}</CodeBlock>
+          {platform === 'web' && <AnonymousNote env={env} />}
           {platform === 'node' && nodeNote}
         </div>
       )}
     </Tabs>
+  );
+}
+
+/** Warns that the sample code for the web cannot sign in. */
+function AnonymousNote({ env }: { env: string }) {
+  const { t } = useTranslation('enter');
+  if (useIsEnabled(env, 'sign_in.anonymous') !== false) return null;
+  return (
+    <Note tone="warn">
+      {t('noAnonymous')}{' '}
+      <Link to={['policy']} env={env}>
+        {t('openPolicy')}
+      </Link>
+    </Note>
   );
 }

@@ -2,6 +2,7 @@ import { type FormEvent, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
 import { useCall } from '@/api/hooks';
+import { PRESETS, updatePolicy } from '@/api/policy';
 import { adopt, useSession } from '@/api/session';
 import { post } from '@/api/transport';
 import { useAccess } from '@/app/access';
@@ -13,6 +14,7 @@ import { ErrorNote, Note } from '@/ui/notes';
 import { AppSnippets } from './AppSnippets';
 import { Frame } from './Frame';
 import styles from './Frame.module.css';
+import { type PresetChoice, PresetField } from './PresetField';
 import { addSample, SAMPLE_COLLECTION } from './sample';
 import { useFirstRun } from './useFirstRun';
 
@@ -120,9 +122,13 @@ function FirstEnvironment() {
   const [typed, setTyped] = useState<string>();
   const [hasSample, setSample] = useState(true);
   const name = typed ?? present ?? 'demo';
+  const isThere = data?.environments.some((environment) => environment.name === name);
+  const [chosen, setPreset] = useState<PresetChoice>('production');
+  const preset = chosen === 'keep' && !isThere ? 'production' : chosen;
   const isWrong = !/^[A-Za-z0-9-][\w-]*$/.test(name);
   const form = useSubmit(async () => {
     await call('Cluster/CreateEnvironment', { name }, { repeatable: true });
+    if (preset !== 'keep') await updatePolicy(name, { preset });
     if (hasSample) await addSample(name);
     setProgress({ env: name });
   });
@@ -135,9 +141,10 @@ function FirstEnvironment() {
         isRequired
         value={name}
         onChange={setTyped}
-        hint={name === present ? t('environmentThere') : t('environmentHint')}
+        hint={isThere ? t('environmentThere') : t('environmentHint')}
         error={isWrong ? t('environmentHint') : undefined}
       />
+      <PresetField<PresetChoice> choices={isThere ? [...PRESETS, 'keep'] : PRESETS} value={preset} onChange={setPreset} />
       <Checkbox isSelected={hasSample} onChange={setSample}>
         {t('sample', { collection: SAMPLE_COLLECTION })}
       </Checkbox>

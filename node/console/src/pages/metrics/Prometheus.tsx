@@ -14,6 +14,7 @@ export function Prometheus() {
     <Section title={t('prometheus')}>
       <p className={styles.lead}>{t('prometheusText')}</p>
       {addresses.length > 0 && <CodeBlock>{scrapeConfig(addresses, location.protocol.slice(0, -1))}</CodeBlock>}
+      <p className={styles.lead}>{t('prometheusAccess')}</p>
     </Section>
   );
 }

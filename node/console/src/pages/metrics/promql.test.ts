@@ -3,11 +3,15 @@ import { expect, test } from 'vitest';
 import type { SeriesName } from '@/api/series';
 import { promql, scrapeConfig } from './promql';
 
-const source = ['src/metrics.rs', 'faas/src/metrics.rs', 'realtime/src/metrics.rs']
+const source = ['src/metrics.rs', 'faas/src/metrics.rs', 'insight/src/meters.rs', 'realtime/src/metrics.rs']
   .map((file) => readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8'))
   .join('');
 
 const KNOWN: SeriesName[] = [
+  'requests',
+  'errors',
+  'latency_p50',
+  'latency_p99',
   'function_calls',
   'function_errors',
   'function_cold_starts',
@@ -23,7 +27,7 @@ test.each(KNOWN)('nodes have what the query for %s asks for', (name) => {
   expect(metrics.length).toBeGreaterThan(0);
   for (const metric of metrics) {
     // What the library adds: the prefix, units, and endings of counters and histograms.
-    const registered = metric.replace(/^yunbase_/, '').replace(/_total$|_bucket$/, '');
+    const registered = metric.replace(/^yunbase_/, '').replace(/_total$|_bucket$|_count$/, '');
     expect(source).toContain(`"${registered.replace(/_(seconds|bytes)$/, '')}"`);
   }
 });
@@ -31,7 +35,8 @@ test.each(KNOWN)('nodes have what the query for %s asks for', (name) => {
 test('an environment is a label', () => {
   expect(promql('function_errors', 'demo')).toBe('sum(rate(yunbase_function_calls_total{env="demo",outcome!="ok"}[5m]))');
   expect(promql('function_calls', '')).toBe('sum(rate(yunbase_function_calls_total[5m]))');
-  expect(promql('requests', 'demo')).toBeUndefined();
+  expect(promql('requests', 'demo')).toBe('sum(rate(yunbase_request_duration_seconds_count{env="demo"}[5m]))');
+  expect(promql('reads', 'demo')).toBeUndefined();
 });
 
 test('Prometheus is told of all nodes', () => {

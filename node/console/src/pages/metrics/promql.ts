@@ -2,9 +2,11 @@
 import type { SeriesName } from '@/api/series';
 
 const CALLS = 'yunbase_function_calls_total';
-const DURATIONS = 'yunbase_function_duration_seconds_bucket';
+const CALL_DURATIONS = 'yunbase_function_duration_seconds';
+const REQUEST_DURATIONS = 'yunbase_request_duration_seconds';
 
-const quantile = (share: number, labels: string) => `histogram_quantile(${share}, sum by (le) (rate(${DURATIONS}${labels}[5m])))`;
+const quantile = (histogram: string, share: number, labels: string) =>
+  `histogram_quantile(${share}, sum by (le) (rate(${histogram}_bucket${labels}[5m])))`;
 
 /** A query for a figure of an environment, or of all; undefined where Prometheus knows nothing of it. */
 export function promql(name: SeriesName, env: string): string | undefined {
@@ -14,6 +16,14 @@ export function promql(name: SeriesName, env: string): string | undefined {
     return all.length ? `{${all.join(',')}}` : '';
   };
   switch (name) {
+    case 'requests':
+      return `sum(rate(${REQUEST_DURATIONS}_count${labels()}[5m]))`;
+    case 'errors':
+      return `sum(rate(yunbase_request_errors_total${labels()}[5m]))`;
+    case 'latency_p50':
+      return quantile(REQUEST_DURATIONS, 0.5, labels());
+    case 'latency_p99':
+      return quantile(REQUEST_DURATIONS, 0.99, labels());
     case 'function_calls':
       return `sum(rate(${CALLS}${labels()}[5m]))`;
     case 'function_errors':
@@ -21,9 +31,9 @@ export function promql(name: SeriesName, env: string): string | undefined {
     case 'function_cold_starts':
       return `sum(rate(yunbase_function_cold_starts_total${labels()}[5m]))`;
     case 'function_p50':
-      return quantile(0.5, labels());
+      return quantile(CALL_DURATIONS, 0.5, labels());
     case 'function_p99':
-      return quantile(0.99, labels());
+      return quantile(CALL_DURATIONS, 0.99, labels());
     case 'resident_bytes':
       return 'sum(yunbase_resident_memory_bytes)';
     case 'watches':

@@ -8,7 +8,7 @@ export const CLUSTER_ACTS = {
   operator: ['add', 'role', 'password', 'remove', 'sign_in', 'sign_out', 'session_end', 'scan_confirm', 'scan_refuse', 'refused'],
   key: ['create', 'delete'],
   env: ['create'],
-  cluster: ['join_token', 'join', 'remove', 'transfer_leader'],
+  cluster: ['join_token', 'revoke_join_token', 'join', 'remove', 'transfer_leader'],
 } as const;
 
 /** Acts in the log of an environment. */
@@ -18,6 +18,7 @@ export const ENVIRONMENT_ACTS = {
   collection: ['create', 'rename', 'validator', 'drop'],
   index: ['create', 'drop'],
   rules: ['set'],
+  policy: ['update'],
   data: ['import', 'export', 'update_many', 'remove_many', 'delete'],
   function: ['deploy', 'configure', 'rollback', 'delete'],
   site: ['deploy', 'rollback', 'delete'],

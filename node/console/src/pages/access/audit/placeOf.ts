@@ -21,6 +21,8 @@ export function placeOf({ action, target }: Pick<AuditEntry, 'action' | 'target'
       return target.includes(',') ? undefined : ['functions', target];
     case 'key':
       return ['access', 'keys'];
+    case 'policy':
+      return ['policy'];
     case 'site':
       return ['site'];
     default:

@@ -16,6 +16,7 @@ import { Text } from '@/ui/Text';
 import { keepDraft } from '../code/drafts';
 import { limitsPart } from '../config/parts';
 import { useConfig } from '../config/useConfig';
+import { InvokeRule } from './InvokeRule';
 import { LimitsForm } from './LimitsForm';
 import { Variables } from './Variables';
 
@@ -72,6 +73,7 @@ export function SettingsTab({ env, info, versions }: SettingsTabProps) {
           />
         )}
       </Section>
+      <InvokeRule env={env} info={info} />
       <Variables env={env} info={info} refusal={refusal} />
       <Section title={t('settings.end')}>
         <div>

@@ -12,19 +12,18 @@ export function SignInMethods() {
   const { t } = useTranslation('users');
   const { env } = usePlace();
   const url = new URL(location.origin);
-  const always = { text: t('signIn.always'), isReady: true };
   return (
     <div className={styles.methods}>
       <Wechat />
       <Method
         title={t('signIn.password.title')}
-        state={always}
+        setting="sign_in.password"
         text={t('signIn.password.text')}
         code={[{ title: t('signIn.inApp'), text: passwordCode(env, url) }]}
       />
       <Method
         title={t('signIn.anonymous.title')}
-        state={always}
+        setting="sign_in.anonymous"
         text={t('signIn.anonymous.text')}
         code={[{ title: t('signIn.inApp'), text: anonymousCode(env, url) }]}
       />

@@ -34,6 +34,7 @@ export function TicketKeys() {
   const refusal = whyNot('login.change');
   return (
     <Method
+      setting="sign_in.custom"
       title={t('signIn.ticket.title')}
       text={t('signIn.ticket.text')}
       {...(data ? { state: { text: t('signIn.ticket.keys', { count: keys.length }), isReady: keys.length > 0 } } : {})}

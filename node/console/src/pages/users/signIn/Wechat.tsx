@@ -37,6 +37,7 @@ export function Wechat() {
   });
   return (
     <Method
+      setting="sign_in.wechat"
       title={t('signIn.wechat.title')}
       text={t('signIn.wechat.text')}
       actions={

@@ -1,0 +1,54 @@
+// What the page knows about the checks of `node/api/src/doctor.rs`, besides their words.
+import type { Finding } from '@/api/types';
+import type { Target } from '@/app/place';
+
+/** The collection whose rules are those of files. */
+const FILE_RULES = '_sys.files';
+
+/** The page on which a finding is corrected; undefined if that takes a change of configuration. */
+export function placeOfFix({ check, subject }: Finding): Target | undefined {
+  switch (check) {
+    case 'anonymous_sign_in':
+    case 'open_sign_up':
+    case 'open_functions':
+    case 'open_triggered_functions':
+    case 'unsigned_file_urls':
+    case 'no_user_quota':
+      return ['policy'];
+    case 'writable_collection':
+      return subject === FILE_RULES ? ['files'] : ['data', subject, 'rules'];
+    case 'weak_key':
+      return ['access', 'keys'];
+    case 'cluster_degraded':
+    case 'functions_unavailable':
+    case 'sandbox_open':
+    case 'stale_join_token':
+      return ['cluster'];
+    default:
+      return undefined;
+  }
+}
+
+/** The server's own words, where they have figures or reasons that the translation lacks. */
+export function detailsOf({ check, problem, fix }: Finding): string | undefined {
+  if (check === 'open_files_low') return `${problem}; ${fix}`;
+  return ['cluster_degraded', 'functions_unavailable', 'config_mistake', 'data_dir_open'].includes(check) ? problem : undefined;
+}
+
+export interface Scope {
+  env: string;
+  node: number;
+  findings: Finding[];
+}
+
+/** The findings of the cluster, then of each node, then of each environment. */
+export function byScope(findings: readonly Finding[]): Scope[] {
+  const scopes = new Map<string, Scope>();
+  for (const finding of findings) {
+    const { env, node } = finding;
+    const scope = scopes.get(`${node} ${env}`) ?? { env, node, findings: [] };
+    scope.findings.push(finding);
+    scopes.set(`${node} ${env}`, scope);
+  }
+  return [...scopes.values()].sort((a, b) => a.env.localeCompare(b.env) || a.node - b.node);
+}

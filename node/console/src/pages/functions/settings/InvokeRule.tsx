@@ -1,0 +1,35 @@
+import { useTranslation } from 'react-i18next';
+import { usePolicy } from '@/api/policy';
+import type { FunctionInfo } from '@/api/types';
+import { Link } from '@/app/Link';
+import { Section } from '@/app/Page';
+import { invokeRule } from '@/pages/policy/settings';
+import { useSettingWords } from '@/pages/policy/words';
+import { Facts } from '@/ui/Facts';
+import { ErrorNote } from '@/ui/notes';
+import { Skeleton } from '@/ui/Progress';
+import { Text } from '@/ui/Text';
+
+/** The rule of the policy that decides which clients may call the function. */
+export function InvokeRule({ env, info }: { env: string; info: FunctionInfo }) {
+  const { t } = useTranslation('policy');
+  const words = useSettingWords();
+  const { data, error, refetch } = usePolicy(env);
+  const { timers = [], changes = [], httpPaths = [] } = info.version?.config ?? {};
+  const rule = data && invokeRule(data, info.name, timers.length + changes.length > 0);
+  return (
+    <Section title={t('function.title')} actions={<Link to={['policy']}>{t('function.change')}</Link>}>
+      {error && <ErrorNote error={error} onRetry={refetch} />}
+      {!data && !error && <Skeleton lines={2} />}
+      {rule && (
+        <Facts
+          facts={[
+            { label: t('rule.label'), value: <Text code>{rule.value}</Text> },
+            { label: t('function.source'), value: words(rule.name).title },
+            { label: t('function.http'), value: httpPaths.length > 0 && rule.value !== 'true' && t('function.httpClosed') },
+          ]}
+        />
+      )}
+    </Section>
+  );
+}

@@ -1,0 +1,47 @@
+// The names and values of policy settings, as `node/base/src/policy.rs` defines them.
+import type { Policy, PolicySetting } from '@/api/types';
+
+export const INVOKE_PREFIX = 'invoke.';
+export const UNLIMITED = 'unlimited';
+
+export const GROUPS = ['signIn', 'files', 'invoke', 'user', 'env', 'other'] as const;
+export type Group = (typeof GROUPS)[number];
+
+/** The section of the page. Settings that only a newer node knows may be in `other`. */
+export function groupOf(name: string): Group {
+  if (name.startsWith('sign_')) return 'signIn';
+  if (name === 'unsigned_file_urls') return 'files';
+  if (name.startsWith('invoke')) return 'invoke';
+  if (name.startsWith('user.')) return 'user';
+  return name.startsWith('env.') ? 'env' : 'other';
+}
+
+/** The function whose own rule this setting is. */
+export const functionOf = (name: string): string | undefined =>
+  name.startsWith(INVOKE_PREFIX) ? name.slice(INVOKE_PREFIX.length) : undefined;
+
+/** The setting that decides who may call a function. `hasTriggers`: it has a timer or a change trigger. */
+export function invokeRule({ settings }: Policy, name: string, hasTriggers: boolean): PolicySetting | undefined {
+  const find = (wanted: string) => settings.find((setting) => setting.name === wanted);
+  const triggered = find('invoke_triggered');
+  return find(INVOKE_PREFIX + name) ?? (hasTriggers && triggered?.value !== 'true' ? triggered : find('invoke_default'));
+}
+
+/** The settings of `after` that have another value in `before`. */
+export function changesBetween(before: Policy, after: Policy): { before: PolicySetting; after: PolicySetting }[] {
+  return after.settings.flatMap((setting) => {
+    const old = before.settings.find(({ name }) => name === setting.name);
+    return old && old.value !== setting.value ? [{ before: old, after: setting }] : [];
+  });
+}
+
+export const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
+export type Unit = (typeof UNITS)[number];
+
+/** A number of bytes in the largest unit that represents it exactly. */
+export function inLargestUnit(bytes: string): { amount: string; unit: Unit } {
+  let amount = BigInt(bytes);
+  let at = 0;
+  for (; amount > 0n && amount % 1024n === 0n && at < UNITS.length - 1; at += 1) amount /= 1024n;
+  return { amount: String(amount), unit: UNITS[at] ?? 'B' };
+}

@@ -1,0 +1,28 @@
+// A policy as a node describes it, with settings of every kind.
+import type { Policy } from '../src/api/types.ts';
+
+const SETTINGS = [
+  ['sign_in.anonymous', 'switch', 'false'],
+  ['sign_in.password', 'switch', 'true'],
+  ['sign_in.custom', 'switch', 'true'],
+  ['sign_in.wechat', 'switch', 'true'],
+  ['sign_up', 'switch', 'false'],
+  ['unsigned_file_urls', 'switch', 'false'],
+  ['invoke_default', 'rule', "auth.loginType != 'ANONYMOUS'"],
+  ['invoke_triggered', 'rule', 'false'],
+  ['user.file_bytes', 'bytes', '104857600'],
+  ['user.calls_per_day', 'count', '20000'],
+  ['env.stored_bytes', 'bytes', 'unlimited'],
+] as const;
+
+export function policy(preset: string, overrides: Record<string, string> = {}): Policy {
+  const fixed = SETTINGS.map(([name, kind, production]) => {
+    const open = kind === 'switch' || kind === 'rule' ? 'true' : 'unlimited';
+    const presetValue = preset === 'production' ? production : open;
+    return { name, kind, value: overrides[name] ?? presetValue, presetValue, overridden: name in overrides };
+  });
+  const own = Object.entries(overrides)
+    .filter(([name]) => name.startsWith('invoke.'))
+    .map(([name, value]) => ({ name, kind: 'rule', value, presetValue: '', overridden: true }));
+  return { preset, settings: [...fixed, ...own] };
+}
