@@ -72,7 +72,7 @@ impl ClientBuilder {
         self
     }
 
-    /// Trusts this authority for `https` endpoints.
+    /// Trusts this authority for `https` endpoints, instead of the authorities of the system.
     pub fn ca_certificate_pem(mut self, pem: impl Into<String>) -> Self {
         self.ca_certificate_pem = Some(pem.into());
         self

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint as TonicEndpoint};
+use tonic::transport::{Channel, Endpoint as TonicEndpoint};
 
 use crate::auth::Credentials;
 use crate::error::{Error, Result};
@@ -16,6 +16,7 @@ use crate::limits::{
     FILE_STREAM_WINDOW_BYTES, Options, RECONNECT_MAX, RECONNECT_MIN, WINDOW_BYTES,
 };
 use crate::link::{Link, LinkError};
+use crate::tls::{self, causes};
 
 /// One address.
 pub(crate) struct Endpoint {
@@ -35,6 +36,8 @@ struct State {
     link: Option<Arc<Link>>,
     failures: u32,
     rest_until: Option<Instant>,
+    /// Why the last attempt failed.
+    reason: String,
 }
 
 impl Endpoint {
@@ -64,11 +67,10 @@ impl Endpoint {
             .keep_alive_timeout(options.keep_alive_timeout)
             .keep_alive_while_idle(true);
         if uri.starts_with("https://") {
-            let mut tls = ClientTlsConfig::new();
-            if let Some(pem) = ca_certificate_pem {
-                tls = tls.ca_certificate(Certificate::from_pem(pem));
-            }
-            transport = transport.tls_config(tls).map_err(refuse)?;
+            let configured = transport.tls_config(tls::config(ca_certificate_pem));
+            transport = configured.map_err(|error| {
+                Error::invalid(format!("cannot set up TLS for {uri}: {}", causes(&error)))
+            })?;
         }
         Ok(Self {
             uri,
@@ -129,8 +131,9 @@ impl Endpoint {
             .is_some_and(|until| until > Instant::now())
         {
             return Err(LinkError::Broken(format!(
-                "{} was unreachable on a recent attempt",
-                self.uri
+                "{} was unreachable on a recent attempt: {}",
+                self.uri,
+                self.state().reason
             )));
         }
         let opened = tokio::time::timeout(self.connect_timeout, async {
@@ -149,8 +152,7 @@ impl Endpoint {
                 let link = Arc::new(link);
                 *state = State {
                     link: Some(link.clone()),
-                    failures: 0,
-                    rest_until: None,
+                    ..State::default()
                 };
                 Ok(link)
             }
@@ -161,6 +163,8 @@ impl Endpoint {
                     .min(RECONNECT_MAX);
                 state.failures = state.failures.saturating_add(1);
                 state.rest_until = Some(Instant::now() + pause);
+                let (LinkError::Broken(text) | LinkError::Unauthenticated(text)) = &reason;
+                state.reason.clone_from(text);
                 Err(match reason {
                     LinkError::Broken(text) => LinkError::Broken(format!("{}: {text}", self.uri)),
                     LinkError::Unauthenticated(text) => LinkError::Unauthenticated(text),
@@ -168,17 +172,6 @@ impl Endpoint {
             }
         }
     }
-}
-
-/// tonic's errors say "transport error" and hide the reason behind `source`.
-fn causes(error: &tonic::transport::Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = std::error::Error::source(error);
-    while let Some(inner) = cause {
-        text = format!("{text}: {inner}");
-        cause = inner.source();
-    }
-    text
 }
 
 /// All endpoints of a client and the one it prefers now.

@@ -85,6 +85,7 @@ pub mod status;
 pub mod storage;
 #[doc(hidden)]
 pub mod testing;
+pub mod tls;
 pub mod update;
 mod wire;
 

@@ -68,6 +68,11 @@ pub(crate) fn told(status: &Status) -> Option<Told<'_>> {
     })
 }
 
+/// Whether anything in the cluster needs attention: a node is down, a group has no leader, or files lack copies.
+pub fn is_degraded(status: &crate::proto::StatusResponse) -> bool {
+    !status.sentence.starts_with("healthy")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

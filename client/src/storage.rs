@@ -64,6 +64,9 @@ pub use file::{
 pub use inspect::{FileDetail, FileUsage, VerifyReport};
 pub use split::Fingerprint;
 
+/// The response metadata of `Storage.Link` that holds the cluster's `public_url`, if it has one.
+pub const PUBLIC_URL: &str = "yunbase-public-url";
+
 pub(crate) use split::Parameters;
 
 /// Name of the service in the protocol.
@@ -265,16 +268,21 @@ impl Storage {
             path: path.to_owned(),
             life_s: life.map_or(0, |life| life.as_secs().max(1)),
         };
-        let told = self
+        let (told, public_url) = self
             .call(
                 self.repeatable("Link"),
                 message,
-                |mut client, request| async move { client.link(request).await },
+                |mut client, request| async move {
+                    let response = client.link(request).await?;
+                    let url = response.metadata().get(PUBLIC_URL);
+                    let url = url.and_then(|url| url.to_str().ok()).map(str::to_owned);
+                    Ok(response.map(|link| (link, url)))
+                },
             )
             .await?;
         // Any node checks what any node gave out, so any of our addresses will do.
         let endpoints = &self.client.core().endpoints;
-        let origin = &endpoints.get(endpoints.pick()).uri;
+        let origin = public_url.unwrap_or_else(|| endpoints.get(endpoints.pick()).uri.clone());
         Ok(FileLink {
             url: format!("{origin}{}", told.path_and_query),
             until_s: told.until_s,

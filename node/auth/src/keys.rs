@@ -5,18 +5,22 @@
 
 use std::time::Duration;
 
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::{Act, CLUSTER_AUDIT, Origin};
 use yunbase_base::call::{Failure, Retry};
-use yunbase_base::cluster::records::{KEYS, KeyRecord, TEMPORARY_KEY_LIFE_MAX};
+use yunbase_base::cluster::records::{
+    KEYS, KeyRecord, REVOKED_KEYS, RevokedKey, TEMPORARY_KEY_LIFE_MAX,
+};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
+use yunbase_base::master_key::MasterKey;
 use yunbase_base::system_store::{Changes, Kept};
 
-use crate::audit::Audit;
+use crate::audit::{Audit, OK};
 
 /// How often a revocation is tried again that another change came in between of.
 const ROUNDS_MAX: usize = 4;
+const DELETE_ACTION: &str = "key.delete";
 
 /// Makes a key that opens `env` (`None` = all environments), for good or for `life`; in one commit with its entry in the
 /// audit log.
@@ -27,6 +31,18 @@ pub async fn create(
     env: Option<String>,
     life: Option<Duration>,
     now_ms: i64,
+) -> Result<KeyRecord, Failure> {
+    create_encrypted(store, audit, origin, (env, life), now_ms, None).await
+}
+
+/// Like [`create`], and stores the secrets encrypted with `master_key` if there is one.
+pub async fn create_encrypted(
+    store: &ClusterStore,
+    audit: &Audit,
+    origin: &Origin,
+    (env, life): (Option<String>, Option<Duration>),
+    now_ms: i64,
+    master_key: Option<&MasterKey>,
 ) -> Result<KeyRecord, Failure> {
     let record = new_record(env, life, now_ms)?;
     if record.expires_at_ms.is_some() {
@@ -40,7 +56,7 @@ pub async fn create(
     let temporary = record.expires_at_ms.map_or("", |_| ", temporary");
     let act = Act::new("key.create", &record.id).with(opens + temporary);
     let mut changes = Changes::default();
-    changes.add(KEYS, &record.id, &record)?;
+    changes.add(KEYS, &record.id, &record.clone().encrypted(master_key))?;
     changes.tell(audit.entry(origin, &act)?);
     if store.commit(changes).await? {
         return Ok(record);
@@ -67,7 +83,10 @@ pub async fn delete(
         let mut changes = Changes::default();
         changes.expect(KEYS, &known)?;
         changes.remove(KEYS, id);
-        changes.tell(audit.entry(origin, &Act::new("key.delete", id))?);
+        if known.record.expires_at_ms.is_none() {
+            changes.put(REVOKED_KEYS, id, &RevokedKey { id: id.to_owned() })?;
+        }
+        changes.tell(audit.entry(origin, &Act::new(DELETE_ACTION, id))?);
         if store.commit(changes).await? {
             return Ok(true);
         }
@@ -77,6 +96,21 @@ pub async fn delete(
         "the key is being modified concurrently; retry",
         Retry::Safe,
     ))
+}
+
+/// Whether a key with this id has ever been revoked.
+pub async fn was_revoked(store: &ClusterStore, id: &str) -> Result<bool, Failure> {
+    if store
+        .kept_one::<RevokedKey>(REVOKED_KEYS, id)
+        .await?
+        .is_some()
+    {
+        return Ok(true);
+    }
+    // Release 0.1.0 recorded a revocation only in the audit log.
+    let entry = bson::doc! { "action": DELETE_ACTION, "target": id, "outcome": OK };
+    let entries = store.kept::<bson::Document>(CLUSTER_AUDIT, entry).await?;
+    Ok(!entries.is_empty())
 }
 
 fn new_record(

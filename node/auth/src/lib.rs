@@ -184,5 +184,7 @@ impl Auth {
 mod attempts_test;
 #[cfg(test)]
 mod flows_test;
+#[cfg(test)]
+mod policy_test;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

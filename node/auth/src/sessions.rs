@@ -10,6 +10,7 @@ use hmac::{Hmac, Mac};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq as _;
+use yunbase_base::call::login_type_of;
 use yunbase_base::call::{EndUser, LoginType};
 use yunbase_base::collections::SESSIONS;
 
@@ -166,6 +167,7 @@ impl Auth {
         for _ in 0..2 {
             let session = self.live_session(scope, &token.session).await?;
             let session = session.ok_or_else(invalid_grant)?;
+            self.require_method(scope, login_type_of(&session.login_type))?;
             let user = match self.user_in_force(scope, &session).await {
                 Ok(user) => user,
                 Err(error) => {

@@ -5,6 +5,7 @@
 use std::net::IpAddr;
 
 use yunbase_base::call::LoginType;
+use yunbase_base::policy::names;
 
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::records::{Profile, UserRecord};
@@ -31,6 +32,28 @@ pub struct NewUser {
 }
 
 impl Auth {
+    /// Refuses a sign-in method, or sign-up, that the environment's policy has switched off.
+    pub(super) fn require_enabled(&self, scope: &Scope, setting: &str) -> AuthResult<()> {
+        if self.map.allows(&scope.env, setting) {
+            return Ok(());
+        }
+        let message = format!(
+            "`{setting}` is disabled in this environment; an administrator can enable it with `yunbase policy set {setting}=true`"
+        );
+        Err(AuthError::new(Reason::ProviderNotEnabled, message))
+    }
+
+    /// The same for the method by which a session began.
+    pub(super) fn require_method(&self, scope: &Scope, method: LoginType) -> AuthResult<()> {
+        let setting = match method {
+            LoginType::Anonymous => names::ANONYMOUS,
+            LoginType::Username | LoginType::Email | LoginType::Phone => names::PASSWORD,
+            LoginType::Custom => names::CUSTOM,
+            LoginType::Wechat => names::WECHAT,
+        };
+        self.require_enabled(scope, setting)
+    }
+
     /// Signs in without any proof. The same device gets the same user, until that user has proved to be somebody.
     pub async fn sign_in_anonymously(
         &self,
@@ -38,6 +61,7 @@ impl Auth {
         device_id: Option<&str>,
         rotates: bool,
     ) -> AuthResult<Credentials> {
+        self.require_method(scope, LoginType::Anonymous)?;
         let secret = self.secret(scope).await?;
         let device = device_id.filter(|id| DEVICE_ID_BYTES.contains(&id.len()));
         // Without a usable id the user cannot come back, which is what such a device asks for.
@@ -57,6 +81,7 @@ impl Auth {
         scope: &Scope,
         provider_token: &str,
     ) -> AuthResult<Credentials> {
+        self.require_method(scope, LoginType::Anonymous)?;
         let grant = self.take_grant(scope, provider_token).await?;
         let identity = Identity::AnonymousOpenid {
             appid: grant.appid,
@@ -94,6 +119,7 @@ impl Auth {
         password: &str,
         rotates: bool,
     ) -> AuthResult<Credentials> {
+        self.require_method(scope, LoginType::Username)?;
         let wrong = || {
             AuthError::new(
                 Reason::InvalidUsernameOrPassword,
@@ -163,6 +189,8 @@ impl Auth {
         new: NewUser,
         rotates: bool,
     ) -> AuthResult<Credentials> {
+        self.require_enabled(scope, names::SIGN_UP)?;
+        self.require_method(scope, LoginType::Username)?;
         if new.password.is_none() {
             return Err(AuthError::argument(
                 "sign-up requires `username` and `password`",
@@ -216,6 +244,8 @@ impl Auth {
         access_token: &str,
         new: NewUser,
     ) -> AuthResult<Credentials> {
+        self.require_enabled(scope, names::SIGN_UP)?;
+        self.require_method(scope, LoginType::Username)?;
         let password = new.password.as_deref().unwrap_or_default();
         passwords::check_new(password, &self.limits)?;
         let caller = self.end_user(scope, access_token).await?;
@@ -261,6 +291,7 @@ impl Auth {
         by_union: bool,
         rotates: bool,
     ) -> AuthResult<Credentials> {
+        self.require_method(scope, LoginType::Wechat)?;
         let own = Identity::Openid {
             appid: appid.clone(),
             openid: openid.clone(),

@@ -9,13 +9,14 @@ use std::sync::Arc;
 use bson::doc;
 use moka::sync::Cache;
 use yunbase_base::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, PublishedKey};
+use yunbase_base::master_key::is_encrypted;
 use yunbase_docdb_core::op::{Op, OpReply, UpdateOp};
 
 use crate::Auth;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::jws::SigningKey;
 use crate::records::{KEYS, SigningKeyRecord};
-use crate::store::{Scope, Search, raw, unexpected};
+use crate::store::{PAGE_MAX, Scope, Search, raw, unexpected};
 
 /// Nodes that make the first key at the same time draw the same number; one of them wins each round.
 const ROUNDS_MAX: usize = 8;
@@ -128,7 +129,7 @@ impl Auth {
             let record = SigningKeyRecord {
                 kid: format!("k{number}"),
                 number,
-                private_key,
+                private_key: self.stored_form(&scope.env, private_key),
                 public_key,
                 active_from_ms,
             };
@@ -219,10 +220,62 @@ impl Auth {
                     "the signing key is being rotated; try again",
                 )
             })?;
-        let key = Arc::new(SigningKey::new(kid, &record.private_key));
+        let private_key = match encrypted_text(&record.private_key) {
+            Some(stored) => {
+                let plain = self.map.decrypt(&place(&scope.env), stored);
+                hex::decode(plain.map_err(AuthError::internal)?).map_err(AuthError::internal)?
+            }
+            None => record.private_key,
+        };
+        let key = Arc::new(SigningKey::new(kid, &private_key));
         self.signing.0.insert(name, key.clone());
         Ok(key)
     }
+
+    /// A private key as it is stored: encrypted if the cluster uses a master key.
+    fn stored_form(&self, env: &str, private_key: Vec<u8>) -> Vec<u8> {
+        match self.map.active_master_key() {
+            Some(key) => key.encrypt(&place(env), &hex::encode(private_key)).into(),
+            None => private_key,
+        }
+    }
+
+    /// Encrypts the keys that were stored before the cluster had a master key.
+    pub(crate) async fn encrypt_signing_keys(&self, scope: &Scope) -> AuthResult<()> {
+        if self.map.active_master_key().is_none() {
+            return Ok(());
+        }
+        let search = Search {
+            limit: PAGE_MAX,
+            ..Search::default()
+        };
+        let keys: Vec<SigningKeyRecord> = self.store.find(scope, KEYS, search).await?;
+        for key in keys {
+            if encrypted_text(&key.private_key).is_some() {
+                continue;
+            }
+            let stored = bson::Binary {
+                subtype: bson::spec::BinarySubtype::Generic,
+                bytes: self.stored_form(&scope.env, key.private_key),
+            };
+            let update = doc! { "$set": { "private_key": stored } };
+            self.store
+                .update::<SigningKeyRecord>(scope, KEYS, doc! { "_id": key.kid }, update)
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+fn place(env: &str) -> String {
+    format!("signing-key:{env}")
+}
+
+/// The stored key as text, if a master key has encrypted it.
+fn encrypted_text(stored: &[u8]) -> Option<&str> {
+    str::from_utf8(stored)
+        .ok()
+        .filter(|text| is_encrypted(text))
 }
 
 /// The newest key that signs already.

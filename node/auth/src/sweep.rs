@@ -63,6 +63,7 @@ impl Auth {
         let forgotten = scope.now_ms - self.limits.throttle_memory_ms;
         let old = doc! { "last_ms": { "$lt": forgotten } };
         self.store.remove(scope, THROTTLE, old, true).await?;
+        self.encrypt_signing_keys(scope).await?;
         self.encrypt_app_secrets(scope).await
     }
 }

@@ -50,6 +50,7 @@ impl Auth {
         ticket: &str,
         rotates: bool,
     ) -> AuthResult<Credentials> {
+        self.require_method(scope, LoginType::Custom)?;
         let ticket = self.check_ticket(scope, ticket).await?;
         let identity = Identity::Custom(ticket.uid.clone());
         let user = self

@@ -4,6 +4,7 @@
 //! This crate must never depend on RocksDB, Raft or the network, and never holds a request handler. Keep it small: an
 //! edit here rebuilds the whole server.
 
+pub mod admission;
 pub mod audit;
 pub mod call;
 pub mod clock;
@@ -20,7 +21,9 @@ pub mod ids;
 pub mod joins;
 pub mod leadership;
 pub mod lenient_json;
+pub mod master_key;
 pub mod mutant;
+pub mod policy;
 pub mod priority;
 pub mod roles;
 pub mod scan_threads;

@@ -28,10 +28,9 @@ impl SecretBox {
         Self(TokenSigner::fixed(key))
     }
 
-    fn key(&self, env: &str) -> Result<LessSafeKey, Failure> {
+    fn key(&self, env: &str) -> Result<Cipher, Failure> {
         let key = self.0.key(Kind::FunctionSecret, env, b"");
-        let key = key.and_then(|key| UnboundKey::new(&CHACHA20_POLY1305, &key).ok());
-        key.map(LessSafeKey::new).ok_or_else(|| {
+        key.and_then(|key| cipher(&key)).ok_or_else(|| {
             let message = "this node has not loaded the cluster configuration yet; retry later";
             Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
         })
@@ -39,39 +38,44 @@ impl SecretBox {
 
     /// Encrypts `value`.
     pub fn encrypt(&self, env: &str, place: &str, value: &str) -> Result<String, Failure> {
-        // Random: 96 bits do not repeat for the few secrets that one key encrypts.
-        let nonce: [u8; NONCE_LEN] = rand::random();
-        let mut sealed = value.as_bytes().to_vec();
-        self.key(env)?
-            .seal_in_place_append_tag(
-                Nonce::assume_unique_for_key(nonce),
-                Aad::from(place.as_bytes()),
-                &mut sealed,
-            )
-            .map_err(|_| {
-                let message = format!("failed to encrypt the secret `{place}`");
-                Failure::new(ErrorCode::SysErr, message, Retry::Never)
-            })?;
-        Ok(STANDARD_NO_PAD.encode([&nonce[..], &sealed].concat()))
+        Ok(encrypt_with(&self.key(env)?, place, value))
     }
 
     /// Decrypts what [`Self::encrypt`] returned. Fails with `SYS_ERR` if another cluster or place encrypted it.
     pub fn decrypt(&self, env: &str, place: &str, encrypted: &str) -> Result<String, Failure> {
-        let key = self.key(env)?;
-        let decrypted = || {
-            let bytes = STANDARD_NO_PAD.decode(encrypted).ok()?;
-            let (nonce, sealed) = bytes.split_first_chunk::<NONCE_LEN>()?;
-            let (nonce, mut sealed) = (Nonce::assume_unique_for_key(*nonce), sealed.to_vec());
-            let plain = key.open_in_place(nonce, Aad::from(place.as_bytes()), &mut sealed);
-            String::from_utf8(plain.ok()?.to_vec()).ok()
-        };
-        decrypted().ok_or_else(|| {
+        decrypt_with(&self.key(env)?, place, encrypted).ok_or_else(|| {
             let message = format!(
                 "the secret `{place}` cannot be decrypted because another cluster encrypted it; set it again"
             );
             Failure::new(ErrorCode::SysErr, message, Retry::Never)
         })
     }
+}
+
+pub(crate) type Cipher = LessSafeKey;
+
+pub(crate) fn cipher(key: &[u8; 32]) -> Option<Cipher> {
+    let key = UnboundKey::new(&CHACHA20_POLY1305, key).ok()?;
+    Some(LessSafeKey::new(key))
+}
+
+pub(crate) fn encrypt_with(cipher: &Cipher, place: &str, value: &str) -> String {
+    // Random: 96 bits do not repeat for the few secrets that one key encrypts.
+    let nonce: [u8; NONCE_LEN] = rand::random();
+    let mut sealed = value.as_bytes().to_vec();
+    let aad = Aad::from(place.as_bytes());
+    cipher
+        .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), aad, &mut sealed)
+        .expect("the cipher refuses only inputs of more than 256 GiB");
+    STANDARD_NO_PAD.encode([&nonce[..], &sealed].concat())
+}
+
+pub(crate) fn decrypt_with(cipher: &Cipher, place: &str, encrypted: &str) -> Option<String> {
+    let bytes = STANDARD_NO_PAD.decode(encrypted).ok()?;
+    let (nonce, sealed) = bytes.split_first_chunk::<NONCE_LEN>()?;
+    let (nonce, mut sealed) = (Nonce::assume_unique_for_key(*nonce), sealed.to_vec());
+    let plain = cipher.open_in_place(nonce, Aad::from(place.as_bytes()), &mut sealed);
+    String::from_utf8(plain.ok()?.to_vec()).ok()
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ use crate::clock::Clock;
 use crate::cluster::map::SharedMap;
 use crate::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, EnvRecord, KEYS, NODES, SETTINGS};
 use crate::cluster::refresh;
+use crate::policy::{POLICIES, Policy, Preset};
 
 pub const ENV: &str = "demo";
 pub const OTHER_ENV: &str = "other";
@@ -46,10 +47,14 @@ impl Execute for Fixture {
 
 impl Fixture {
     pub fn new() -> Arc<Self> {
+        Self::with_map(SharedMap::default())
+    }
+
+    pub fn with_map(map: SharedMap) -> Arc<Self> {
         let database = Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap();
         let bed = Arc::new(Self {
             database,
-            map: SharedMap::default(),
+            map,
             log_index: AtomicU64::new(0),
             writing: Mutex::new(()),
             now_ms: AtomicI64::new(START_MS),
@@ -81,6 +86,31 @@ impl Fixture {
     /// What every node knows of the cluster.
     pub fn map(&self) -> SharedMap {
         self.map.clone()
+    }
+
+    /// Sets the policy of [`ENV`].
+    pub fn set_policy(&self, preset: Preset, overrides: &[(&str, &str)]) {
+        let mut policy = Policy::default();
+        policy.preset = preset;
+        for (name, value) in overrides {
+            policy.set(name, value).unwrap();
+        }
+        let collection = || POLICIES.to_owned();
+        let record = bson::serialize_to_raw_document_buf(&policy.record(ENV)).unwrap();
+        if self.map.policy(ENV).is_some() {
+            let collection = collection();
+            self.run(CLUSTER_ENV, Op::DropCollection { collection });
+        }
+        let (collection, documents) = (collection(), vec![record]);
+        let create = Op::CreateCollection {
+            collection: collection.clone(),
+        };
+        self.run(CLUSTER_ENV, create);
+        let insert = Op::Insert {
+            collection,
+            documents,
+        };
+        self.run(CLUSTER_ENV, insert);
     }
 
     pub fn database(&self) -> &Database {
@@ -154,9 +184,7 @@ impl Fixture {
             }
         };
         if call.env == CLUSTER_ENV {
-            let (map, aliases) = refresh::load(&self.database).unwrap();
-            self.map.set_aliases(aliases);
-            self.map.set(map);
+            self.map.install(refresh::load(&self.database).unwrap());
         }
         Ok(reply)
     }

@@ -1,9 +1,10 @@
 //! Dispatches function calls from any endpoint to a worker: on this node, or on another if this one cannot run functions.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
+use yunbase_base::admission::Admission;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
@@ -43,6 +44,7 @@ pub(crate) struct Parts {
     pub(crate) others: Arc<PeerClient>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) node: u64,
+    pub(crate) admission: OnceLock<Arc<dyn Admission>>,
 }
 
 impl Calls {
@@ -69,6 +71,11 @@ impl Calls {
         let qualifier = call.qualifier.as_deref();
         let found = self.0.registry.find(&scope, &call.function, qualifier);
         let runnable = found.await?;
+        if let Some(admission) = self.0.admission.get() {
+            let config = &runnable.version.config;
+            let has_triggers = !config.timers.is_empty() || !config.changes.is_empty();
+            admission.admit_call(&call, has_triggers).await?;
+        }
         if !call.once {
             return self.run(&call, &runnable).await;
         }

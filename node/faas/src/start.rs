@@ -1,6 +1,6 @@
 //! Assembles the function subsystem of a node, and starts and stops its background tasks.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use yunbase_auth::Auth;
 use yunbase_auth::grpc::Authenticator;
+use yunbase_base::admission::Admission;
 use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
@@ -140,6 +141,7 @@ impl NodeFunctions {
             others: others.clone(),
             clock,
             node,
+            admission: OnceLock::new(),
         });
         let cluster_clock = ClusterClock::new(Arc::new(Earliest(steps)), others.clone());
         let background = Arc::new(Background {
@@ -176,6 +178,11 @@ impl NodeFunctions {
             background,
             cluster_clock,
         })
+    }
+
+    /// Subjects all calls to the invoke rules and quotas of `admission`. Only the first call has an effect.
+    pub fn admit_with(&self, admission: Arc<dyn Admission>) {
+        self.calls.parts().admission.get_or_init(|| admission);
     }
 
     /// Starts the background tasks.

@@ -100,6 +100,7 @@ impl Kit {
             others: others.clone(),
             clock: documents.clone(),
             node: 1,
+            admission: std::sync::OnceLock::new(),
         });
         let deployer = Deployer::new(deploy::Parts {
             registry,

@@ -1,16 +1,19 @@
 //! The file operations that all protocols call. This module is independent of protocols, tokens and rules; handlers
 //! check `access` first.
 
+mod metered;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::Stream;
 use tokio::io::AsyncRead;
 use tokio::sync::Semaphore;
+use yunbase_base::admission::{Admission, UploadMeter};
 use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
@@ -19,13 +22,12 @@ use yunbase_base::signed_token::TokenSigner;
 use yunbase_base::system_store::{Changes, Scope, SystemStore};
 use yunbase_chunkstore::{ChunkHash, UploadId};
 
+use self::metered::Metered;
 use crate::blobs::collect::Collector;
 use crate::blobs::replica_check::{Auditor, VerifyReport};
 use crate::blobs::{Blobs, WriteOptions};
 use crate::error::{StorageError, StorageResult};
-use crate::limits::{
-    CONTENT_TYPE_BYTES_MAX, METADATA_BYTES_MAX, PROOF_READ_BYTES_MAX, StorageLimits,
-};
+use crate::limits::{CONTENT_TYPE_BYTES_MAX, PROOF_READ_BYTES_MAX, StorageLimits};
 use crate::manifests::Manifests;
 use crate::path::FilePath;
 use crate::record::{Content, DELETED_FILES, DeletedRecord, FileRecord};
@@ -83,8 +85,10 @@ pub(super) struct Inner {
     pub(super) clock: Arc<dyn Clock>,
     pub(super) limits: StorageLimits,
     pub(super) seal: TokenSigner,
+    pub(super) map: SharedMap,
     /// Bytes of chunks that may be read at once to check proofs.
     pub(super) proof_reads: Arc<Semaphore>,
+    admission: OnceLock<Arc<dyn Admission>>,
 }
 
 /// Attempts at a change that others keep changing things for.
@@ -111,7 +115,7 @@ impl Files {
         let manifests = Manifests::new(store.clone());
         let auditor = Arc::new(Auditor::new(blobs.clone(), manifests.clone(), map.clone()));
         let seal = TokenSigner::of_cluster(map.clone());
-        let collector = Collector::new(blobs.clone(), manifests, map, clock.clone(), grace);
+        let collector = Collector::new(blobs.clone(), manifests, map.clone(), clock.clone(), grace);
         let collector = Arc::new(collector);
         Self {
             inner: Arc::new(Inner {
@@ -122,13 +126,33 @@ impl Files {
                 clock,
                 limits,
                 seal,
+                map,
                 proof_reads: Arc::new(Semaphore::new(PROOF_READ_BYTES_MAX)),
+                admission: OnceLock::new(),
             }),
         }
     }
 
     pub(super) fn inner(&self) -> &Inner {
         &self.inner
+    }
+
+    /// Subjects all new files to the quotas of `admission`. Only the first call has an effect.
+    pub fn admit_with(&self, admission: Arc<dyn Admission>) {
+        self.inner.admission.get_or_init(|| admission);
+    }
+
+    async fn meter(&self, scope: &Scope, owner: Option<&str>) -> StorageResult<UploadMeter> {
+        Ok(match self.inner.admission.get() {
+            Some(admission) => admission.admit_upload(&scope.env, owner).await?,
+            None => Box::new(|_| Ok(())),
+        })
+    }
+
+    /// Applies the quotas to a file whose content is already stored.
+    async fn admit(&self, scope: &Scope, record: &FileRecord) -> StorageResult<()> {
+        let mut meter = self.meter(scope, record.owner.as_deref()).await?;
+        Ok(meter(record.bytes())?)
     }
 
     /// Its bounds.
@@ -158,24 +182,41 @@ impl Files {
         new: NewFile,
         body: impl AsyncRead + Send + Unpin,
     ) -> StorageResult<FileRecord> {
+        self.put_described(scope, new, body, |_, _| {}).await
+    }
+
+    /// Like [`Self::put`]. After the body has been read, `describe` adds the metadata that depends on it, such as a checksum.
+    pub async fn put_described<B: AsyncRead + Send + Unpin>(
+        &self,
+        scope: &Scope,
+        mut new: NewFile,
+        mut body: B,
+        describe: impl FnOnce(&B, &mut BTreeMap<String, String>) + Send,
+    ) -> StorageResult<FileRecord> {
         check(&new)?;
+        // Counted as they arrive: the chunks of an upload that never ends take space too.
+        let metered = Metered {
+            meter: self.meter(scope, new.owner.as_deref()).await?,
+            body: &mut body,
+        };
         let options = WriteOptions {
             bytes_max: new.bytes_max.min(self.inner.limits.file_bytes_max),
             md5: new.md5_etag || new.md5.is_some(),
         };
-        let written = self.inner.blobs.write(body, options).await?;
+        let written = self.inner.blobs.write(metered, options).await?;
         if new.md5.is_some() && new.md5 != written.md5 {
             return Err(StorageError::BadContent(
                 "the MD5 of the content does not match the declared MD5; send the content again"
                     .to_owned(),
             ));
         }
+        describe(&body, &mut new.metadata);
         let etag = match written.md5 {
             Some(md5) if new.md5_etag => hex::encode(md5),
             _ => written.digest,
         };
         let record = self.record(&new, written.bytes, etag, written.content)?;
-        self.commit(scope, &record, &new.condition).await?;
+        self.commit_admitted(scope, &record, &new.condition).await?;
         Ok(record)
     }
 
@@ -324,6 +365,16 @@ impl Files {
         record: &FileRecord,
         condition: &Condition,
     ) -> StorageResult<()> {
+        self.admit(scope, record).await?;
+        self.commit_admitted(scope, record, condition).await
+    }
+
+    async fn commit_admitted(
+        &self,
+        scope: &Scope,
+        record: &FileRecord,
+        condition: &Condition,
+    ) -> StorageResult<()> {
         let (store, path) = (&self.inner.store, record.path.as_str());
         let failed = || Err(StorageError::ConditionFailed(path.to_owned()));
         let filter = match condition {
@@ -368,6 +419,7 @@ impl Files {
                 _ => return Err(StorageError::ConditionFailed(path.to_owned())),
             }
         }
+        self.admit(scope, record).await?;
         changes.put(FILES, path, record)?;
         Ok(())
     }
@@ -391,16 +443,7 @@ pub fn busy(path: &FilePath) -> StorageError {
 
 /// Refuses what no manifest may say.
 pub(super) fn check(new: &NewFile) -> StorageResult<()> {
-    let bytes: usize = new
-        .metadata
-        .iter()
-        .map(|(name, value)| name.len() + value.len())
-        .sum();
-    if bytes > METADATA_BYTES_MAX {
-        return Err(StorageError::Invalid(format!(
-            "the file metadata is {bytes} bytes; the limit is {METADATA_BYTES_MAX}"
-        )));
-    }
+    crate::metadata::check(&new.metadata)?;
     let is_text = |byte: u8| byte.is_ascii_graphic() || byte == b' ';
     match &new.content_type {
         Some(kind)

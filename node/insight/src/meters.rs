@@ -1,4 +1,4 @@
-//! Lock-free counters that record requests, operations and calls on the thread where they finish. The recorder collects
+//! Counters that record requests, operations and calls on the thread where they finish. The recorder collects
 //! the counts periodically.
 
 use std::sync::Arc;
@@ -6,8 +6,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::histogram::Histogram;
+use prometheus_client::registry::{Registry, Unit};
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_net::peer_proto::Figures;
+use yunbase_net::port_metrics::latency_histogram;
 
 use crate::limits::ENVIRONMENTS_MAX;
 use crate::times::Times;
@@ -23,6 +28,8 @@ pub struct Meter {
     function_cold_starts: AtomicU64,
     request_times: Times,
     function_times: Times,
+    /// `None` for a meter that Prometheus does not see.
+    totals: Option<(Histogram, Counter)>,
 }
 
 fn one_more(count: &AtomicU64) {
@@ -35,6 +42,10 @@ impl Meter {
         self.request_times.count(took);
         if is_error {
             one_more(&self.errors);
+        }
+        if let Some((durations, errors)) = &self.totals {
+            durations.observe(took.as_secs_f64());
+            errors.inc_by(is_error.into());
         }
     }
 
@@ -76,15 +87,55 @@ impl Meter {
 }
 
 /// The counts of all environments.
-#[derive(Default)]
 pub(crate) struct Meters {
     /// So few that looking through them takes less than a hash would.
     measured: ArcSwap<Vec<(String, Arc<Meter>)>>,
     /// Of all others, and of requests that name none.
     others: Arc<Meter>,
+    totals: Totals,
+}
+
+/// Requests since the start of the process, by environment.
+struct Totals {
+    durations: Family<[(&'static str, String); 1], Histogram>,
+    errors: Family<[(&'static str, String); 1], Counter>,
+}
+
+impl Totals {
+    fn meter(&self, env: &str) -> Arc<Meter> {
+        let label = [("env", env.to_owned())];
+        let durations = self.durations.get_or_create_owned(&label);
+        Arc::new(Meter {
+            totals: Some((durations, self.errors.get_or_create_owned(&label))),
+            ..Meter::default()
+        })
+    }
+}
+
+impl Default for Meters {
+    fn default() -> Self {
+        let totals = Totals {
+            durations: Family::new_with_constructor(latency_histogram),
+            errors: Family::default(),
+        };
+        Self {
+            measured: ArcSwap::default(),
+            others: totals.meter(""),
+            totals,
+        }
+    }
 }
 
 impl Meters {
+    /// Adds the totals of requests to a metrics page.
+    pub(crate) fn register(&self, page: &mut Registry) {
+        let Totals { durations, errors } = &self.totals;
+        let help = "Duration of requests of the CloudBase protocol and of the data service";
+        page.register_with_unit("request_duration", help, Unit::Seconds, durations.clone());
+        let help = "Requests of those protocols that were answered with an error";
+        page.register("request_errors", help, errors.clone());
+    }
+
     /// Where to count what concerns an environment.
     pub(crate) fn of(&self, env: &str) -> Arc<Meter> {
         let measured = self.measured.load();
@@ -98,7 +149,8 @@ impl Meters {
         let known = |env: &str| measured.iter().find(|(name, _)| name == env);
         let next = environments.into_iter().map(|env| {
             let meter = known(&env).map(|(_, meter)| meter.clone());
-            (env, meter.unwrap_or_default())
+            let meter = meter.unwrap_or_else(|| self.totals.meter(&env));
+            (env, meter)
         });
         self.measured.store(Arc::new(next.collect()));
     }

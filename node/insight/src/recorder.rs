@@ -68,6 +68,11 @@ impl Recorder {
         self.meters.of(env)
     }
 
+    /// Adds the totals of requests to a metrics page.
+    pub fn register_metrics(&self, page: &mut prometheus_client::registry::Registry) {
+        self.meters.register(page);
+    }
+
     /// Counts an operation on documents, but for the system's own.
     pub fn operation_began(&self, env: &str, op: &Op) {
         if !is_housekeeping(env, op) {

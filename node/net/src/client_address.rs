@@ -3,7 +3,7 @@
 //! `X-Forwarded-For` is accepted only from configured proxies. It is read from the right, one hop per proxy; entries
 //! further left are untrusted.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -40,7 +40,8 @@ impl TrustedProxies {
             .map(|networks| Self(networks.into()))
     }
 
-    fn trusts(&self, address: IpAddr) -> bool {
+    /// Whether `address` is one of the proxies.
+    pub(crate) fn trusts(&self, address: IpAddr) -> bool {
         self.0.iter().any(|network| network.contains(&address))
     }
 
@@ -57,7 +58,7 @@ impl TrustedProxies {
             .flat_map(|value| value.split(','))
             .collect();
         for _ in 0..HOPS_MAX {
-            let Some(hop) = hops.pop().and_then(|hop| hop.trim().parse::<IpAddr>().ok()) else {
+            let Some(hop) = hops.pop().and_then(|hop| address_of(hop.trim())) else {
                 break;
             };
             client = hop.to_canonical();
@@ -67,6 +68,13 @@ impl TrustedProxies {
         }
         ClientAddress(client)
     }
+}
+
+/// Some proxies append the client's port, or put brackets around an IPv6 address.
+fn address_of(hop: &str) -> Option<IpAddr> {
+    let with_port = hop.parse::<SocketAddr>().map(|address| address.ip());
+    let bare = || hop.trim_start_matches('[').trim_end_matches(']').parse();
+    with_port.or_else(|_| bare()).ok()
 }
 
 #[cfg(test)]
@@ -94,6 +102,10 @@ mod tests {
             "1.2.3.4",
             "what the client itself wrote is further left"
         );
+        assert_eq!(client(&lan, "10.0.0.9", "203.0.113.9:5555"), "203.0.113.9");
+        for hop in ["[2001:db8::1]:5555", "[2001:db8::1]", "2001:db8::1"] {
+            assert_eq!(client(&lan, "10.0.0.9", hop), "2001:db8::1");
+        }
         assert_eq!(client(&lan, "10.0.0.9", "nonsense"), "10.0.0.9");
         assert!(TrustedProxies::parse(&["proxy".to_owned()]).is_err());
     }

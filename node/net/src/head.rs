@@ -36,6 +36,10 @@ pub fn env_of_host(parts: &Parts) -> Option<&str> {
 #[derive(Debug, Clone)]
 pub struct PublicUrl(pub std::sync::Arc<str>);
 
+/// A request extension: the request arrived over TLS that this node terminates.
+#[derive(Debug, Clone, Copy)]
+pub struct Secure;
+
 /// Where apps reach the cluster: [`PublicUrl`] if it is configured, else the origin that the caller used.
 pub fn origin(parts: &Parts) -> Option<(bool, &str)> {
     let Some(PublicUrl(url)) = parts.extensions.get() else {
@@ -62,7 +66,7 @@ fn caller_origin(parts: &Parts) -> Option<(bool, &str)> {
     let secure = ["https", "wss"]
         .iter()
         .any(|scheme| first.eq_ignore_ascii_case(scheme));
-    Some((secure, host))
+    Some((secure || parts.extensions.get::<Secure>().is_some(), host))
 }
 
 /// A header's text; absent and not plain ASCII are the same.

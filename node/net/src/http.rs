@@ -3,6 +3,9 @@
 //! Every resource that an unauthenticated client can consume is limited here: connections, header bytes, the time to
 //! send headers, and streams per connection. Bodies and requests in progress are limited where they are read.
 
+mod connection;
+
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,15 +14,18 @@ use futures::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
-use hyper_util::server::graceful::GracefulShutdown;
 use hyper_util::service::TowerToHyperService;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 use tower::ServiceExt as _;
 
+use self::connection::Server;
 use crate::client_address::TrustedProxies;
+use crate::connections::Connections;
 use crate::inside::PublicHost;
+use crate::port_metrics::{PortCounters, PortMetrics};
 
 /// Bounds of the HTTP port.
 #[derive(Debug, Clone, Copy)]
@@ -57,68 +63,103 @@ const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause after a failed accept (out of file descriptors): trying at once would only burn the processor.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
+/// A client connection, with or without TLS.
+pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
+
+/// Terminates TLS.
+pub trait Tls: Send + Sync + 'static {
+    /// Performs the handshake. `None` if the connection has served its purpose with that.
+    fn accept(&self, socket: Box<dyn Socket>)
+    -> BoxFuture<'_, io::Result<Option<Box<dyn Socket>>>>;
+}
+
+/// The settings of one public port.
+pub struct Port {
+    /// The limits of this port.
+    pub limits: HttpLimits,
+    /// The proxies whose `X-Forwarded-For` is trusted. They have no limit per address, and may use plain HTTP beside TLS.
+    pub proxies: TrustedProxies,
+    /// The limits that all ports share.
+    pub connections: Arc<Connections>,
+    /// `None` = plain HTTP only.
+    pub tls: Option<Arc<dyn Tls>>,
+    /// Where responses are counted.
+    pub counters: PortCounters,
+}
+
 /// Serves `router` on `listener` until `stop` says so, then lets requests in progress finish.
 pub fn serve(
     listener: TcpListener,
     router: Router,
     limits: HttpLimits,
     proxies: TrustedProxies,
+    stop: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    let port = Port {
+        limits,
+        proxies,
+        connections: Connections::new(usize::MAX, 0),
+        tls: None,
+        counters: PortMetrics::default().port("http"),
+    };
+    serve_port(listener, router, port, stop)
+}
+
+/// Like [`serve`], with all settings of a port.
+pub fn serve_port(
+    listener: TcpListener,
+    router: Router,
+    port: Port,
     mut stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let connections = Arc::new(Semaphore::new(limits.connections_max));
+        let limits = port.limits;
+        let slots = Arc::new(Semaphore::new(limits.connections_max));
+        let server = Arc::new(Server { router, port });
+        let Port { connections, .. } = &server.port;
         // They end with this future, whichever way it ends: what they hold must be free before the process ends.
         let mut serving = JoinSet::new();
-        let graceful = GracefulShutdown::new();
-        let builder = builder(limits);
         loop {
-            let permit = tokio::select! {
-                permit = connections.clone().acquire_owned() => permit,
-                Some(_) = serving.join_next() => continue,
-                () = stopped(&mut stop) => break,
+            let next = async {
+                let slot = slots.clone().acquire_owned().await.ok()?;
+                let reserved = connections.reserve().await?;
+                Some((slot, reserved, listener.accept().await))
             };
-            let Ok(permit) = permit else { break };
-            let (stream, peer) = tokio::select! {
+            let next = tokio::select! {
+                next = next => next,
                 Some(_) = serving.join_next() => continue,
-                accepted = listener.accept() => match accepted {
-                    Ok(accepted) => accepted,
-                    Err(error) => {
-                        tracing::warn!(%error, "failed to accept a client connection");
-                        tokio::time::sleep(ACCEPT_PAUSE).await;
-                        continue;
-                    }
-                },
-                () = stopped(&mut stop) => break,
+                () = stopped(&mut stop) => None,
             };
-            if let Err(error) = stream.set_nodelay(true) {
-                tracing::debug!(%error, "failed to set TCP_NODELAY");
-            }
-            let proxies = proxies.clone();
-            let service =
-                router
-                    .clone()
-                    .map_request(move |mut request: http::Request<Incoming>| {
-                        let client = proxies.client_of(peer.ip(), request.headers());
-                        request.extensions_mut().insert(client);
-                        request
-                    });
-            let service = TowerToHyperService::new(service);
-            let connection = builder
-                .serve_connection_with_upgrades(TokioIo::new(stream), service)
-                .into_owned();
-            let watched = graceful.watch(connection);
+            let Some((slot, reserved, accepted)) = next else {
+                break;
+            };
+            let (stream, peer) = match accepted {
+                Ok((stream, peer)) => (stream, peer.ip().to_canonical()),
+                Err(error) => {
+                    tracing::warn!(%error, "failed to accept a client connection");
+                    tokio::time::sleep(ACCEPT_PAUSE).await;
+                    continue;
+                }
+            };
+            let limited = Some(peer).filter(|peer| !server.port.proxies.trusts(*peer));
+            let Some(socket) = connections.admit(stream, limited, reserved) else {
+                tracing::debug!(%peer, "too many connections from one address");
+                server.port.counters.refused.inc();
+                continue;
+            };
+            let (server, stop) = (server.clone(), stop.clone());
             serving.spawn(async move {
-                if let Err(error) = watched.await {
+                if let Err(error) = server.serve(socket, peer, stop).await {
                     tracing::debug!(%error, "client connection ended");
                 }
-                drop(permit);
+                drop(slot);
             });
         }
         drop(listener);
-        if tokio::time::timeout(limits.drain_timeout, graceful.shutdown())
-            .await
-            .is_err()
-        {
+        let drained = async { while serving.join_next().await.is_some() {} };
+        if (tokio::time::timeout(limits.drain_timeout, drained).await).is_err() {
             tracing::info!("some clients kept their connections open past the drain time");
         }
     })

@@ -7,6 +7,7 @@
 pub mod aside;
 pub mod body;
 pub mod client_address;
+pub mod connections;
 pub mod cors;
 pub mod head;
 pub mod health;
@@ -19,5 +20,6 @@ pub mod member_origins;
 pub mod multiplex;
 pub mod peer_proto;
 pub mod peers;
+pub mod port_metrics;
 pub mod status;
 pub mod tls;

@@ -24,6 +24,7 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
         ) => Code::PermissionDenied,
         Some(
             ErrorCode::ExceedRequestLimit
+            | ErrorCode::ExceedRatelimit
             | ErrorCode::ExceedRequestSizeLimit
             | ErrorCode::ExceedConcurrentRequestLimit
             | ErrorCode::ResourceInsufficient,

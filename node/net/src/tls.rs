@@ -239,6 +239,11 @@ pub fn public_client_config() -> Result<rustls::ClientConfig, rustls::Error> {
     }
     let mut roots = rustls::RootCertStore::empty();
     roots.add_parsable_certificates(found.certs);
+    client_config(roots)
+}
+
+/// TLS settings for servers that are verified against `roots`.
+pub fn client_config(roots: rustls::RootCertStore) -> Result<rustls::ClientConfig, rustls::Error> {
     let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
     let builder = rustls::ClientConfig::builder_with_provider(provider);
     Ok(builder

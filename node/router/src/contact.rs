@@ -79,8 +79,8 @@ impl Contact {
                 let is_lost = !probing.await;
                 if is_lost != was_lost {
                     match is_lost {
-                        true => tracing::warn!(%group, "lost contact with the majority"),
-                        false => tracing::info!(%group, "regained contact with the majority"),
+                        true => tracing::debug!(%group, "lost contact with the majority"),
+                        false => tracing::debug!(%group, "regained contact with the majority"),
                     }
                     finding.send_replace(is_lost);
                     was_lost = is_lost;

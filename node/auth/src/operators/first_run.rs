@@ -151,7 +151,7 @@ impl Operators {
 }
 
 /// Looks after the set-up code on one node: draws it should nobody have, keeps it in `file`, and takes it away once there is an
-/// operator. Ends then, when another node holds the code, or when `stop` says so. `http_address` is where this node is found.
+/// operator. Ends then, when another node holds the code, or when `stop` says so. `http_address` is this node's address or URL.
 pub fn run(
     operators: Arc<Operators>,
     file: PathBuf,
@@ -159,6 +159,10 @@ pub fn run(
     mut stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
+        let origin = match http_address.contains("://") {
+            true => http_address,
+            false => format!("http://{http_address}"),
+        };
         let mut is_told = false;
         loop {
             match operators.setup_code(&file).await {
@@ -167,7 +171,7 @@ pub fn run(
                     // The one secret that is meant to be seen in a log: it makes the first operator and nothing else, and a browser
                     // does not send what stands behind the `#`.
                     tracing::info!(
-                        "no operator exists yet; set up this cluster at http://{http_address}/console/setup#{code}"
+                        "no operator exists yet; set up this cluster at {origin}/console/setup#{code}"
                     );
                     is_told = true;
                 }

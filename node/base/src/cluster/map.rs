@@ -4,8 +4,8 @@
 //! leader of group 0 by the replication delay. A request based on a stale entry is answered by a node with newer state.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use bson::RawDocumentBuf;
@@ -18,7 +18,10 @@ use super::placement::{Candidate, Placement, place};
 use super::records::{
     CLUSTER_ENV, EnvRecord, KeyRecord, NodeRecord, PublishedKey, RemovedNode, SettingsRecord,
 };
+use super::refresh::Loaded;
 use crate::call::{KeyDirectory, SecretKey};
+use crate::master_key::{self, AUTHORITY_PLACE, JOIN_PLACE, MasterKey, MasterKeyError, key_place};
+use crate::policy::Policy;
 
 /// One state of the cluster's metadata.
 #[derive(Default)]
@@ -183,8 +186,18 @@ pub(super) fn records<T: DeserializeOwned>(documents: &[RawDocumentBuf]) -> Resu
 pub struct SharedMap {
     current: Arc<ArcSwap<ClusterMap>>,
     aliases: Arc<ArcSwap<Aliases>>,
+    policies: Arc<ArcSwap<HashMap<String, Arc<Policy>>>>,
+    encryption: Arc<Encryption>,
     changes: watch::Sender<u64>,
     refreshes: Arc<Refreshes>,
+}
+
+/// This node's master key, and whether the cluster uses one.
+#[derive(Default)]
+struct Encryption {
+    key: OnceLock<MasterKey>,
+    is_active: AtomicBool,
+    error: watch::Sender<Option<MasterKeyError>>,
 }
 
 /// Readings of the map: one at a time, so that an older one never replaces a newer one.
@@ -199,6 +212,8 @@ impl Default for SharedMap {
         Self {
             current: Arc::new(ArcSwap::default()),
             aliases: Arc::default(),
+            policies: Arc::default(),
+            encryption: Arc::default(),
             changes: watch::Sender::new(0),
             refreshes: Arc::default(),
         }
@@ -217,9 +232,85 @@ impl SharedMap {
         self.changes.send_modify(|version| *version += 1);
     }
 
-    /// Replaces the aliases of environments.
-    pub fn set_aliases(&self, aliases: Aliases) {
+    /// Replaces everything with what was read from group 0. Keeps the old map if this node cannot decrypt the new one.
+    pub(crate) fn install(&self, loaded: Loaded) {
+        let Loaded {
+            mut map,
+            aliases,
+            policies,
+        } = loaded;
+        let settings = map.settings.as_ref();
+        let is_active = settings.is_some_and(|s| master_key::is_encrypted(&s.authority_key));
+        if let Err(error) = self.decrypt_secrets(&mut map) {
+            self.encryption.error.send_replace(Some(error));
+            return;
+        }
+        (self.encryption.is_active).store(is_active, Ordering::Release);
         self.aliases.store(Arc::new(aliases));
+        self.policies.store(Arc::new(policies));
+        self.set(map);
+    }
+
+    fn decrypt_secrets(&self, map: &mut ClusterMap) -> Result<(), MasterKeyError> {
+        if let Some(settings) = &mut map.settings {
+            settings.authority_key = self.decrypt(AUTHORITY_PLACE, &settings.authority_key)?;
+            settings.join_secret = self.decrypt(JOIN_PLACE, &settings.join_secret)?;
+        }
+        for key in map.keys.values_mut() {
+            let place = key_place(&key.id);
+            for secret in [&mut key.secret].into_iter().chain(&mut key.session_token) {
+                *secret = self.decrypt(&place, secret)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The policy of `env`; `None` if it has never had one, which means the open preset.
+    pub fn policy(&self, env: &str) -> Option<Arc<Policy>> {
+        self.policies.load().get(env).cloned()
+    }
+
+    /// Whether the policy of `env` has the switch `name` on.
+    pub fn allows(&self, env: &str, name: &str) -> bool {
+        self.policy(env).is_none_or(|policy| policy.allows(name))
+    }
+
+    /// An empty map that decrypts with `key`.
+    pub fn with_master_key(key: Option<MasterKey>) -> Self {
+        let map = Self::default();
+        if let Some(key) = key {
+            map.encryption.key.get_or_init(|| key);
+        }
+        map
+    }
+
+    /// This node's master key.
+    pub fn master_key(&self) -> Option<&MasterKey> {
+        self.encryption.key.get()
+    }
+
+    /// The master key, if the cluster encrypts with it. That begins only when every member has the key.
+    pub fn active_master_key(&self) -> Option<&MasterKey> {
+        let is_active = self.encryption.is_active.load(Ordering::Acquire);
+        self.master_key().filter(|_| is_active)
+    }
+
+    /// The form in which to store the secret `value`: encrypted if the cluster uses a master key.
+    pub fn encrypt(&self, place: &str, value: &str) -> String {
+        match self.active_master_key() {
+            Some(key) => key.encrypt(place, value),
+            None => value.to_owned(),
+        }
+    }
+
+    /// The plain form of a stored secret.
+    pub fn decrypt(&self, place: &str, stored: &str) -> Result<String, MasterKeyError> {
+        master_key::decrypt(self.master_key(), place, stored)
+    }
+
+    /// Becomes `Some` when this node finds that it cannot decrypt the cluster's secrets.
+    pub fn watch_master_key_error(&self) -> watch::Receiver<Option<MasterKeyError>> {
+        self.encryption.error.subscribe()
     }
 
     /// Waits until the map may be refreshed. Returns `None` if a refresh that began after this call has completed meanwhile.

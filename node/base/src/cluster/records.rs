@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::master_key::{AUTHORITY_PLACE, JOIN_PLACE, MasterKey, is_encrypted, key_place};
+
 /// The environment that holds the cluster's own documents.
 pub const CLUSTER_ENV: &str = "_cluster";
 /// Nodes: [`NodeRecord`].
@@ -12,6 +14,8 @@ pub const REMOVED_NODES: &str = "removed_nodes";
 pub const ENVIRONMENTS: &str = "environments";
 /// Secret keys: [`KeyRecord`].
 pub const KEYS: &str = "keys";
+/// Keys that were revoked: [`RevokedKey`].
+pub const REVOKED_KEYS: &str = "revoked_keys";
 /// One document, [`SettingsRecord`].
 pub const SETTINGS: &str = "settings";
 /// `_id` of the settings document.
@@ -87,7 +91,7 @@ pub struct PublishedKey {
     pub active_from_ms: i64,
 }
 
-/// A secret key. Kept in the clear because request signatures are keyed with it.
+/// A secret key. It is not hashed, because request signatures are keyed with it. A master key encrypts the stored secrets.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyRecord {
     /// The public half.
@@ -105,6 +109,30 @@ pub struct KeyRecord {
     /// Of a temporary key: its end, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at_ms: Option<i64>,
+}
+
+impl KeyRecord {
+    /// The record with its secrets encrypted by `key`, if there is one and they are not encrypted yet.
+    pub fn encrypted(mut self, key: Option<&MasterKey>) -> Self {
+        let place = key_place(&self.id);
+        for secret in [&mut self.secret]
+            .into_iter()
+            .chain(&mut self.session_token)
+        {
+            if let Some(key) = key.filter(|_| !is_encrypted(secret)) {
+                *secret = key.encrypt(&place, secret);
+            }
+        }
+        self
+    }
+}
+
+/// The id of a permanent key that was revoked. No configuration can create it again.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RevokedKey {
+    /// The public half.
+    #[serde(rename = "_id")]
+    pub id: String,
 }
 
 /// What concerns the whole cluster.
@@ -127,6 +155,17 @@ pub struct SettingsRecord {
     pub authority_certificate: String,
     /// PEM key of the cluster's authority.
     pub authority_key: String,
+}
+
+impl SettingsRecord {
+    /// The record, whose secrets must not be encrypted yet, with its secrets encrypted by `key`, if there is one.
+    pub fn encrypted(mut self, key: Option<&MasterKey>) -> Self {
+        if let Some(key) = key {
+            self.join_secret = key.encrypt(JOIN_PLACE, &self.join_secret);
+            self.authority_key = key.encrypt(AUTHORITY_PLACE, &self.authority_key);
+        }
+        self
+    }
 }
 
 /// Longest life of a temporary key: a week. What must live longer deserves a permanent one.

@@ -1,6 +1,7 @@
 //! Rebuilds the cluster map from this node's replica of group 0. This happens whenever the group applies a change, and
 //! when a caller must see a write that another node has just acknowledged.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -11,6 +12,14 @@ use yunbase_docdb_core::{Budget, Database, ErrorCode};
 use super::aliases::{ALIASES, Aliases};
 use super::map::{ClusterMap, SharedMap, records};
 use super::records::{CLUSTER_ENV, ENVIRONMENTS, KEYS, NODES, REMOVED_NODES, SETTINGS};
+use crate::policy::{POLICIES, Policy, PolicyRecord};
+
+/// Everything that a node keeps in memory of group 0, with secrets as they are stored.
+pub(crate) struct Loaded {
+    pub(crate) map: ClusterMap,
+    pub(crate) aliases: Aliases,
+    pub(crate) policies: HashMap<String, Arc<Policy>>,
+}
 
 /// Runs until `stop` says so or group 0 has closed.
 pub fn run(
@@ -37,17 +46,14 @@ pub async fn refresh(database: &Arc<Database>, map: &SharedMap) {
     };
     let database = database.clone();
     match tokio::task::spawn_blocking(move || load(&database)).await {
-        Ok(Ok((loaded, aliases))) => {
-            map.set_aliases(aliases);
-            map.set(loaded);
-        }
+        Ok(Ok(loaded)) => map.install(loaded),
         Ok(Err(reason)) => tracing::warn!(reason, "failed to read the cluster map"),
         Err(error) => tracing::warn!(%error, "failed to read the cluster map"),
     }
 }
 
 /// Reads the map from a replica of group 0.
-pub(crate) fn load(database: &Database) -> Result<(ClusterMap, Aliases), String> {
+pub(crate) fn load(database: &Database) -> Result<Loaded, String> {
     let all = |collection: &str| {
         let mut documents = Vec::new();
         let mut after = Vec::new();
@@ -86,5 +92,11 @@ pub(crate) fn load(database: &Database) -> Result<(ClusterMap, Aliases), String>
         &all(KEYS)?,
         &all(SETTINGS)?,
     )?;
-    Ok((map, Aliases::new(records(&all(ALIASES)?)?)))
+    let policies = records::<PolicyRecord>(&all(POLICIES)?)?.into_iter();
+    let policies = policies.map(|record| (record.env.clone(), Arc::new(record.into())));
+    Ok(Loaded {
+        map,
+        aliases: Aliases::new(records(&all(ALIASES)?)?),
+        policies: policies.collect(),
+    })
 }

@@ -224,6 +224,7 @@ pub(super) fn status_of(failure: Failure, request_id: &str) -> Status {
         Some(
             ErrorCode::ExceedRequestSizeLimit
             | ErrorCode::ExceedRequestLimit
+            | ErrorCode::ExceedRatelimit
             | ErrorCode::ExceedConcurrentRequestLimit
             | ErrorCode::FunctionExceedResourceLimit
             | ErrorCode::ResourceInsufficient,

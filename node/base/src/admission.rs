@@ -1,0 +1,26 @@
+//! The interface through which files and functions ask whether an environment's policy admits a request.
+
+use futures::future::BoxFuture;
+
+use crate::call::Failure;
+use crate::functions::call::FunctionCall;
+
+/// Applies invoke rules and quotas. `yunbase-policy` implements it.
+pub trait Admission: Send + Sync + 'static {
+    /// Admits and counts a call of a function. `has_triggers`: the function has a timer or a change trigger.
+    fn admit_call<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+        has_triggers: bool,
+    ) -> BoxFuture<'a, Result<(), Failure>>;
+
+    /// Admits a new file in `env`. `owner` is the openid of the user that it will belong to.
+    fn admit_upload<'a>(
+        &'a self,
+        env: &'a str,
+        owner: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<UploadMeter, Failure>>;
+}
+
+/// Counts the bytes of one file as they arrive, and fails once they exceed a limit.
+pub type UploadMeter = Box<dyn FnMut(u64) -> Result<(), Failure> + Send>;

@@ -1,0 +1,317 @@
+//! The policy of an environment: who may sign in, who may call functions, and the quotas.
+//!
+//! A policy is a preset and the settings that override it. Settings are text, as in the API and on the command line. They are
+//! stored in group 0, so every node reads them from its cluster map. `yunbase-policy` enforces them.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// Policies, in environment `_cluster`: [`PolicyRecord`].
+pub const POLICIES: &str = "policies";
+
+/// Followed by a function's name, this is the setting for that function's invoke rule.
+pub const INVOKE_PREFIX: &str = "invoke.";
+/// The invoke rule of functions that have none of their own.
+pub const INVOKE_DEFAULT: &str = "invoke_default";
+/// The same for functions with a timer or a change trigger.
+pub const INVOKE_TRIGGERED: &str = "invoke_triggered";
+/// The value of a quota that has no limit.
+pub const UNLIMITED: &str = "unlimited";
+
+/// Most overrides of one environment. Every node holds all policies in memory.
+const OVERRIDES_MAX: usize = 512;
+const VALUE_BYTES_MAX: usize = 1024;
+const FUNCTION_NAME_BYTES_MAX: usize = 64;
+
+/// The settings that a policy starts from.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Preset {
+    /// Everything is allowed and nothing is limited, as in release 0.1.0.
+    #[default]
+    Open,
+    /// Strangers can neither sign in nor call functions, and users have quotas.
+    Production,
+}
+
+impl Preset {
+    /// Its name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Open => "open",
+            Self::Production => "production",
+        }
+    }
+
+    /// The preset of this name.
+    pub fn parse(name: &str) -> Result<Self, String> {
+        let known = [Self::Open, Self::Production];
+        let found = known.into_iter().find(|preset| preset.as_str() == name);
+        found.ok_or_else(|| format!("unknown preset `{name}`; use `open` or `production`"))
+    }
+}
+
+/// The form of a setting's value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// `true` or `false`.
+    Switch,
+    /// An expression of the rule language.
+    Rule,
+    /// A number of bytes, or [`UNLIMITED`].
+    Bytes,
+    /// A number, or [`UNLIMITED`].
+    Count,
+}
+
+/// A setting that every environment has.
+#[derive(Debug)]
+pub struct Setting {
+    /// Its name.
+    pub name: &'static str,
+    /// The form of its value.
+    pub kind: Kind,
+    production: &'static str,
+}
+
+impl Setting {
+    /// Its value under `preset`.
+    pub fn value(&self, preset: Preset) -> &'static str {
+        match (preset, self.kind) {
+            (Preset::Production, _) => self.production,
+            (Preset::Open, Kind::Switch | Kind::Rule) => "true",
+            (Preset::Open, Kind::Bytes | Kind::Count) => UNLIMITED,
+        }
+    }
+}
+
+macro_rules! settings {
+    ($($constant:ident = $name:expr, $kind:ident, $production:expr;)*) => {
+        /// The names of the settings.
+        pub mod names {
+            $(#[allow(missing_docs, reason = "docs/policies.md describes each")] pub const $constant: &str = $name;)*
+        }
+
+        /// All settings but the invoke rules of single functions.
+        pub const SETTINGS: &[Setting] = &[$(Setting { name: names::$constant, kind: Kind::$kind, production: $production },)*];
+    };
+}
+
+// The production quotas are far above what a person does in an app, and far below what fills a disk in a day.
+settings! {
+    ANONYMOUS = "sign_in.anonymous", Switch, "false";
+    PASSWORD = "sign_in.password", Switch, "true";
+    CUSTOM = "sign_in.custom", Switch, "true";
+    WECHAT = "sign_in.wechat", Switch, "true";
+    SIGN_UP = "sign_up", Switch, "false";
+    UNSIGNED_URLS = "unsigned_file_urls", Switch, "false";
+    DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";
+    TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "false";
+    USER_FILE_BYTES = "user.file_bytes", Bytes, "104857600";
+    USER_BYTES = "user.bytes_per_day", Bytes, "524288000";
+    USER_DOCUMENTS = "user.documents_per_day", Count, "10000";
+    USER_REQUESTS = "user.requests_per_minute", Count, "3000";
+    USER_CALLS = "user.calls_per_day", Count, "20000";
+    ENV_FILE_BYTES = "env.file_bytes", Bytes, UNLIMITED;
+    ENV_BYTES = "env.stored_bytes", Bytes, UNLIMITED;
+    ENV_DOCUMENTS = "env.documents", Count, UNLIMITED;
+    ENV_REQUESTS = "env.requests_per_minute", Count, UNLIMITED;
+    ENV_CALLS = "env.calls_per_day", Count, UNLIMITED;
+}
+
+/// The policy of one environment, as it is stored.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PolicyRecord {
+    /// The environment.
+    #[serde(rename = "_id")]
+    pub env: String,
+    /// The preset.
+    pub preset: Preset,
+    /// Names and values. A list, because the names contain dots.
+    pub overrides: Vec<(String, String)>,
+}
+
+/// The policy of one environment.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Policy {
+    /// The preset.
+    pub preset: Preset,
+    overrides: BTreeMap<String, String>,
+}
+
+impl From<PolicyRecord> for Policy {
+    fn from(record: PolicyRecord) -> Self {
+        Self {
+            preset: record.preset,
+            overrides: record.overrides.into_iter().collect(),
+        }
+    }
+}
+
+impl Policy {
+    /// The stored form.
+    pub fn record(&self, env: &str) -> PolicyRecord {
+        PolicyRecord {
+            env: env.to_owned(),
+            preset: self.preset,
+            overrides: self.overrides.clone().into_iter().collect(),
+        }
+    }
+
+    /// The settings that override the preset.
+    pub fn overrides(&self) -> &BTreeMap<String, String> {
+        &self.overrides
+    }
+
+    /// The value of one of [`SETTINGS`].
+    pub fn value(&self, name: &str) -> &str {
+        match self.overrides.get(name) {
+            Some(value) => value,
+            None => setting(name).map_or("", |setting| setting.value(self.preset)),
+        }
+    }
+
+    /// Whether a switch is on.
+    pub fn allows(&self, name: &str) -> bool {
+        self.value(name) == "true"
+    }
+
+    /// The limit of a quota, if it has one.
+    pub fn limit(&self, name: &str) -> Option<u64> {
+        self.value(name).parse().ok()
+    }
+
+    /// The setting that decides who may call `function`, and its rule.
+    pub fn invoke_rule(&self, function: &str, has_triggers: bool) -> (&str, &str) {
+        let own = self
+            .overrides
+            .get_key_value(&format!("{INVOKE_PREFIX}{function}"));
+        if let Some((name, rule)) = own {
+            return (name, rule);
+        }
+        // An open rule for triggered functions must not exempt them from the rule for all functions.
+        let name = match has_triggers && !self.allows(INVOKE_TRIGGERED) {
+            true => INVOKE_TRIGGERED,
+            false => INVOKE_DEFAULT,
+        };
+        (name, self.value(name))
+    }
+
+    /// Overrides a setting. The caller must check the syntax of a rule.
+    pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
+        let value = normalized(kind_of(name)?, value.trim())
+            .map_err(|expected| format!("`{name}` is `{value}`; expected {expected}"))?;
+        if self.overrides.len() >= OVERRIDES_MAX && !self.overrides.contains_key(name) {
+            return Err(format!(
+                "the policy already has {OVERRIDES_MAX} overrides, which is the limit; unset one first"
+            ));
+        }
+        self.overrides.insert(name.to_owned(), value);
+        Ok(())
+    }
+
+    /// Returns a setting to the value of the preset.
+    pub fn unset(&mut self, name: &str) -> Result<(), String> {
+        kind_of(name)?;
+        self.overrides.remove(name);
+        Ok(())
+    }
+}
+
+fn setting(name: &str) -> Option<&'static Setting> {
+    SETTINGS.iter().find(|setting| setting.name == name)
+}
+
+/// The form of the setting `name`; an error if there is no such setting.
+pub fn kind_of(name: &str) -> Result<Kind, String> {
+    let is_function = |name: &str| {
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+        (1..=FUNCTION_NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_plain)
+    };
+    if name.strip_prefix(INVOKE_PREFIX).is_some_and(is_function) {
+        return Ok(Kind::Rule);
+    }
+    setting(name).map(|setting| setting.kind).ok_or_else(|| {
+        let names: Vec<&str> = SETTINGS.iter().map(|setting| setting.name).collect();
+        let names = names.join(", ");
+        format!("unknown policy setting `{name}`; use {INVOKE_PREFIX}FUNCTION or one of {names}")
+    })
+}
+
+/// The stored form of `value`, or a description of the expected form.
+fn normalized(kind: Kind, value: &str) -> Result<String, String> {
+    let number = |digits: &str, shift: u32| {
+        let number = digits.trim_end().parse::<u64>().ok()?;
+        Some(number.checked_mul(1 << shift)?.to_string())
+    };
+    let bytes = || {
+        let units = [("KiB", 10), ("MiB", 20), ("GiB", 30), ("TiB", 40), ("", 0)];
+        let mut units = units.into_iter();
+        units.find_map(|(unit, shift)| number(value.strip_suffix(unit)?, shift))
+    };
+    match kind {
+        Kind::Switch if matches!(value, "true" | "false") => Ok(value.to_owned()),
+        Kind::Switch => Err("true or false".to_owned()),
+        Kind::Rule if (1..=VALUE_BYTES_MAX).contains(&value.len()) => Ok(value.to_owned()),
+        Kind::Rule => Err(format!("a rule of 1 to {VALUE_BYTES_MAX} bytes")),
+        Kind::Bytes | Kind::Count if value == UNLIMITED => Ok(value.to_owned()),
+        Kind::Bytes => bytes().ok_or(format!("a size such as 500MiB or 2GiB, or {UNLIMITED}")),
+        Kind::Count => number(value, 0).ok_or(format!("a whole number, or {UNLIMITED}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::names::*;
+    use super::*;
+
+    #[test]
+    fn the_open_preset_allows_everything_and_overrides_outlast_a_change_of_preset() {
+        let mut policy = Policy::default();
+        for setting in SETTINGS {
+            assert!(policy.allows(setting.name) || policy.value(setting.name) == UNLIMITED);
+            let production = setting.value(Preset::Production);
+            assert_eq!(normalized(setting.kind, production).unwrap(), production);
+        }
+        policy.set(SIGN_UP, "true").unwrap();
+        policy.preset = Preset::Production;
+        assert!(policy.allows(SIGN_UP) && !policy.allows(ANONYMOUS));
+        assert_eq!(Policy::from(policy.record("demo")), policy);
+        policy.unset(SIGN_UP).unwrap();
+        assert!(!policy.allows(SIGN_UP));
+    }
+
+    #[test]
+    fn values_are_checked_and_sizes_take_units() {
+        let mut policy = Policy::default();
+        policy.set(USER_BYTES, "2 GiB").unwrap();
+        assert_eq!(policy.limit(USER_BYTES), Some(2 << 30));
+        let before = policy.clone();
+        for (name, value) in [
+            (USER_BYTES, "2GB"),
+            (USER_BYTES, "-1"),
+            (USER_BYTES, "99999999999TiB"),
+            (USER_CALLS, "1MiB"),
+            (SIGN_UP, "no"),
+            ("invoke.", "true"),
+            ("invoke.a", ""),
+            ("signup", "false"),
+        ] {
+            let error = policy.set(name, value).unwrap_err();
+            assert!(error.contains(&format!("`{name}`")), "{error}");
+        }
+        assert_eq!(policy, before);
+    }
+
+    #[test]
+    fn the_most_specific_invoke_rule_applies() {
+        let mut policy = Policy::default();
+        policy.set(INVOKE_DEFAULT, "false").unwrap();
+        assert_eq!(policy.invoke_rule("a", true), (INVOKE_DEFAULT, "false"));
+        policy.preset = Preset::Production;
+        assert_eq!(policy.invoke_rule("a", true), (INVOKE_TRIGGERED, "false"));
+        policy.set("invoke.a", "true").unwrap();
+        assert_eq!(policy.invoke_rule("a", true), ("invoke.a", "true"));
+    }
+}

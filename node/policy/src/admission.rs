@@ -1,0 +1,71 @@
+//! Applies invoke rules and quotas to function calls and uploads.
+
+use futures::future::BoxFuture;
+use yunbase_base::admission::{Admission, UploadMeter};
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::policy::names;
+
+use crate::Enforcer;
+use crate::requests::{BYTES, REQUESTS, user_of};
+use crate::tallies::take_all;
+
+const CALLS: [&str; 2] = [names::USER_CALLS, names::ENV_CALLS];
+
+impl Admission for Enforcer {
+    fn admit_call<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+        has_triggers: bool,
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(async move {
+            // Timers, changes and payment notices must not be lost because clients have used up a quota.
+            let is_own = call.caller == Caller::System && call.source != Source::Http;
+            let Some(policy) = self.map.policy(&call.env).filter(|_| !is_own) else {
+                return Ok(());
+            };
+            let who = (call.env.as_str(), user_of(&call.caller));
+            self.count(&policy, who, REQUESTS).await?;
+            self.invoke_rules.check(&policy, call, has_triggers).await?;
+            self.count(&policy, who, CALLS).await
+        })
+    }
+
+    fn admit_upload<'a>(
+        &'a self,
+        env: &'a str,
+        owner: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<UploadMeter, Failure>> {
+        Box::pin(async move {
+            let Some(policy) = self.map.policy(env) else {
+                return Ok(Box::new(|_| Ok(())) as UploadMeter);
+            };
+            self.count(&policy, (env, owner), REQUESTS).await?;
+            let allowances = self
+                .tallies
+                .allowances(&policy, (env, owner), BYTES)
+                .await?;
+            let settings = [
+                owner.map(|_| names::USER_FILE_BYTES),
+                Some(names::ENV_FILE_BYTES),
+            ];
+            let limits = settings.into_iter().flatten();
+            let lowest = limits
+                .filter_map(|name| Some((policy.limit(name)?, name)))
+                .min();
+            let mut size = 0_u64;
+            Ok(Box::new(move |bytes| {
+                size = size.saturating_add(bytes);
+                if let Some((limit, setting)) = lowest.filter(|(limit, _)| size > *limit) {
+                    let message = format!(
+                        "the file exceeds the limit `{setting}` of {limit} bytes; upload a smaller file"
+                    );
+                    let code = ErrorCode::ExceedRequestSizeLimit;
+                    return Err(Failure::new(code, message, Retry::Never));
+                }
+                take_all(&allowances, bytes)
+            }))
+        })
+    }
+}

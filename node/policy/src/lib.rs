@@ -1,0 +1,82 @@
+//! Enforces the [policy](yunbase_base::policy) of each environment: invoke rules, quotas, and a fair share of the node.
+//! `yunbase-auth` applies the sign-in switches.
+//!
+//! Quotas are checked in memory before a request runs, so they cost no round trip, and they are approximate: see `tallies`.
+//! This crate must never limit the node's own requests, and never limits a deletion by a storage quota.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `invoke` | who may call a function |
+//! | `tallies`, `usage` | usage in memory; what is stored, and the daily usage that nodes share |
+//! | `requests`, `admission` | the quotas of database operations; of function calls and uploads |
+//! | `shares` | turns of environments that are busy at the same time |
+//! | `service` | the gRPC service `Policies` |
+
+mod admission;
+mod invoke;
+mod requests;
+mod service;
+mod shares;
+mod tallies;
+mod usage;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use tokio::sync::watch;
+use yunbase_base::call::Execute;
+use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::system_store::{Layout, SystemStore};
+
+pub use self::requests::Enforced;
+pub use self::service::PolicyService;
+
+/// How often a node adds its daily usage to that of the cluster. Each active user costs up to three writes in this time.
+const SAVE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The policies of all environments, as one node enforces them.
+pub struct Enforcer {
+    map: SharedMap,
+    invoke_rules: invoke::InvokeRules,
+    tallies: tallies::Tallies,
+    shares: shares::Shares,
+}
+
+impl Enforcer {
+    /// Enforces the policies in `map`. Its own requests go to `execute` and wait at most `timeout`.
+    pub fn new(
+        map: SharedMap,
+        execute: Arc<dyn Execute>,
+        clock: Arc<dyn Clock>,
+        timeout: Duration,
+    ) -> Arc<Self> {
+        let store = SystemStore::new(execute, timeout, Arc::new(|_| Layout::default()));
+        Arc::new(Self {
+            map,
+            invoke_rules: invoke::InvokeRules::new(store.clone(), clock.clone()),
+            tallies: tallies::Tallies::new(store, clock),
+            shares: shares::Shares::new(),
+        })
+    }
+
+    /// Shares this node's daily usage with the other nodes until `stop` is set.
+    pub fn run(self: Arc<Self>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let saving = async {
+                loop {
+                    tokio::time::sleep(SAVE_INTERVAL).await;
+                    self.tallies.save().await;
+                }
+            };
+            tokio::select! {
+                () = saving => {}
+                _ = stop.wait_for(|stopping| *stopping) => {}
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,170 @@
+//! The gRPC service `Policies`.
+
+use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::{
+    INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, kind_of,
+};
+use yunbase_base::roles::Action;
+use yunbase_base::system_store::Changes;
+use yunbase_client::proto::policies_server::{Policies, PoliciesServer};
+use yunbase_client::proto::{self, GetPolicyRequest, PolicySetting, UpdatePolicyRequest};
+use yunbase_net::status::status_of;
+
+use crate::invoke;
+
+/// Largest request: all overrides of an environment at their largest.
+const MESSAGE_BYTES_MAX: usize = 1 << 20;
+/// Attempts at a change while others change the same policy.
+const ATTEMPTS_MAX: usize = 4;
+
+/// The service.
+pub struct PolicyService {
+    store: ClusterStore,
+    authenticator: Authenticator,
+}
+
+impl PolicyService {
+    /// A service over the cluster's documents.
+    pub fn new(store: ClusterStore, authenticator: Authenticator) -> Self {
+        Self {
+            store,
+            authenticator,
+        }
+    }
+
+    /// The service as tonic mounts it.
+    pub fn into_server(self) -> PoliciesServer<Self> {
+        PoliciesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
+    }
+
+    async fn authorize<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> Result<Origin, Status> {
+        let method = format!("/yunbase.v1.Policies/{method}");
+        let authorized =
+            (self.authenticator).authorize_in(request, &method, action, env, status_of);
+        Ok(authorized.await?.1)
+    }
+
+    /// Returns the new policy, and whether it was stored.
+    async fn update(&self, request: &UpdatePolicyRequest) -> Result<(Policy, bool), Failure> {
+        let env = &request.env;
+        for _ in 0..ATTEMPTS_MAX {
+            let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await?;
+            let mut changes = Changes::default();
+            match &kept {
+                Some(kept) => changes.expect_id(POLICIES, env, kept),
+                None => changes.expect_none(POLICIES, env),
+            }
+            let before: Policy = kept.map(|kept| kept.record).unwrap_or_default().into();
+            let after = changed(before.clone(), request)
+                .map_err(|message| Failure::new(ErrorCode::InvalidParam, message, Retry::Never))?;
+            if request.dry_run || after == before {
+                return Ok((after, false));
+            }
+            changes.put(POLICIES, env, &after.record(env))?;
+            if self.store.commit(changes).await? {
+                return Ok((after, true));
+            }
+        }
+        let message = "the policy is being modified concurrently; retry";
+        Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe))
+    }
+}
+
+fn changed(mut policy: Policy, request: &UpdatePolicyRequest) -> Result<Policy, String> {
+    if !request.preset.is_empty() {
+        policy.preset = Preset::parse(&request.preset)?;
+    }
+    for name in &request.unset {
+        policy.unset(name)?;
+    }
+    for proto::PolicyOverride { name, value } in &request.set {
+        policy.set(name, value)?;
+        if kind_of(name)? == Kind::Rule {
+            invoke::compile(value).map_err(|reason| format!("rule `{name}`: {reason}"))?;
+        }
+    }
+    Ok(policy)
+}
+
+/// The request in words, for the audit log.
+fn summary(request: &UpdatePolicyRequest) -> String {
+    let preset = Some(&request.preset).filter(|preset| !preset.is_empty());
+    let preset = preset.map(|preset| format!("preset {preset}"));
+    let set = request.set.iter();
+    let set = set.map(|one| format!("{}={}", one.name, one.value));
+    let unset = request.unset.iter().map(|name| format!("unset {name}"));
+    let parts: Vec<String> = preset.into_iter().chain(set).chain(unset).collect();
+    parts.join(", ")
+}
+
+fn described(policy: &Policy) -> proto::Policy {
+    let describe = |name: &str, kind, preset_value: &str| PolicySetting {
+        name: name.to_owned(),
+        kind: match kind {
+            Kind::Switch => "switch",
+            Kind::Rule => "rule",
+            Kind::Bytes => "bytes",
+            Kind::Count => "count",
+        }
+        .to_owned(),
+        value: policy.value(name).to_owned(),
+        preset_value: preset_value.to_owned(),
+        overridden: policy.overrides().contains_key(name),
+    };
+    let fixed = SETTINGS.iter();
+    let fixed = fixed.map(|one| describe(one.name, one.kind, one.value(policy.preset)));
+    let functions = policy.overrides().keys();
+    let functions = functions.filter(|name| name.starts_with(INVOKE_PREFIX));
+    let functions = functions.map(|name| describe(name, Kind::Rule, ""));
+    proto::Policy {
+        preset: policy.preset.as_str().to_owned(),
+        settings: fixed.chain(functions).collect(),
+    }
+}
+
+#[tonic::async_trait]
+impl Policies for PolicyService {
+    async fn get_policy(
+        &self,
+        request: Request<GetPolicyRequest>,
+    ) -> Result<Response<proto::Policy>, Status> {
+        let env = &request.get_ref().env;
+        let origin = self
+            .authorize(&request, "GetPolicy", Action::SchemaView, env)
+            .await?;
+        let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await;
+        let kept = kept.map_err(|failure| status_of(failure, &origin.request_id))?;
+        let policy = kept.map(|kept| kept.record).unwrap_or_default().into();
+        Ok(Response::new(described(&policy)))
+    }
+
+    async fn update_policy(
+        &self,
+        request: Request<UpdatePolicyRequest>,
+    ) -> Result<Response<proto::Policy>, Status> {
+        let env = &request.get_ref().env;
+        let origin = self
+            .authorize(&request, "UpdatePolicy", Action::RulesChange, env)
+            .await?;
+        let updated = self.update(request.get_ref()).await;
+        let (policy, is_stored) = updated.map_err(|error| status_of(error, &origin.request_id))?;
+        if is_stored {
+            let act = Act::new("policy.update", env).with(summary(request.get_ref()));
+            self.authenticator.audit(env, &origin, act, None).await;
+            // The caller's next request to this node must meet the new policy.
+            self.authenticator.catch_up().await;
+        }
+        Ok(Response::new(described(&policy)))
+    }
+}

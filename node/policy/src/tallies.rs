@@ -1,0 +1,255 @@
+//! The usage of each quota, as one node knows it.
+//!
+//! | quota | starts from | other nodes' usage is seen |
+//! |---|---|---|
+//! | per minute | zero | never: each node allows the full rate |
+//! | per day | the cluster's total | at the next save after this node has counted something |
+//! | stored | a measurement | at the next measurement |
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use moka::policy::EvictionPolicy;
+use moka::sync::Cache;
+use tokio::sync::OnceCell;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::clock::Clock;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::{Policy, names};
+use yunbase_base::system_store::SystemStore;
+
+use crate::usage;
+
+/// Tallies of each kind. An evicted daily tally is loaded again; an evicted rate starts from zero.
+const TALLIES_MAX: u64 = 100_000;
+const MINUTE_MS: i64 = 60_000;
+const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
+/// How long a measurement of stored data is used.
+pub(crate) const MEASUREMENT_MS: i64 = 2_000;
+const CONCURRENT_SAVES: usize = 16;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Period {
+    Minute,
+    Day,
+    Stored,
+}
+
+impl Period {
+    fn of(setting: &str) -> Self {
+        match setting {
+            names::USER_REQUESTS | names::ENV_REQUESTS => Self::Minute,
+            names::ENV_BYTES | names::ENV_DOCUMENTS => Self::Stored,
+            _ => Self::Day,
+        }
+    }
+
+    fn length_ms(self) -> i64 {
+        match self {
+            Self::Minute => MINUTE_MS,
+            Self::Day => DAY_MS,
+            Self::Stored => MEASUREMENT_MS,
+        }
+    }
+}
+
+/// One quota of one user or environment, in one period.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Key {
+    pub(crate) env: String,
+    /// The openid; empty for a quota of the environment.
+    pub(crate) user: String,
+    pub(crate) setting: &'static str,
+    /// Periods since 1970.
+    pub(crate) period: i64,
+}
+
+#[derive(Default)]
+struct Tally {
+    loaded: OnceCell<()>,
+    used: AtomicI64,
+    unsaved: AtomicI64,
+}
+
+/// What remains of one quota.
+pub(crate) struct Allowance {
+    setting: &'static str,
+    limit: u64,
+    tally: Arc<Tally>,
+}
+
+impl Allowance {
+    /// Uses `amount`, or nothing if that would exceed the limit.
+    pub(crate) fn take(&self, amount: u64) -> Result<(), Failure> {
+        let (amount, limit) = (signed(amount), signed(self.limit));
+        let within = |used: i64| used.checked_add(amount).filter(|total| *total <= limit);
+        let used = &self.tally.used;
+        match used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, within) {
+            Ok(_) => {
+                self.tally.unsaved.fetch_add(amount, Ordering::Relaxed);
+                Ok(())
+            }
+            Err(_) => Err(self.exceeded()),
+        }
+    }
+
+    /// Replaces an amount that was taken with the amount that was used, even beyond the limit.
+    pub(crate) fn correct(&self, taken: u64, used: u64) {
+        let difference = signed(used) - signed(taken);
+        self.tally.used.fetch_add(difference, Ordering::Relaxed);
+        self.tally.unsaved.fetch_add(difference, Ordering::Relaxed);
+    }
+
+    fn exceeded(&self) -> Failure {
+        let Self { setting, limit, .. } = self;
+        let (code, remedy) = match Period::of(setting) {
+            Period::Minute => (ErrorCode::ExceedRatelimit, "retry in the next minute"),
+            Period::Day => (ErrorCode::ExceedRequestLimit, "it resets at 00:00 UTC"),
+            Period::Stored => (
+                ErrorCode::ExceedRequestLimit,
+                "delete data or raise the quota",
+            ),
+        };
+        let message = format!("the request exceeds the quota `{setting}` of {limit}; {remedy}");
+        Failure::new(code, message, Retry::Never)
+    }
+}
+
+fn signed(amount: u64) -> i64 {
+    i64::try_from(amount).unwrap_or(i64::MAX)
+}
+
+/// All tallies of a node.
+pub(crate) struct Tallies {
+    store: SystemStore,
+    clock: Arc<dyn Clock>,
+    brief: Cache<Key, Arc<Tally>>,
+    daily: Cache<Key, Arc<Tally>>,
+    /// The environments, with the day, whose earlier days this node has removed.
+    pruned: Cache<(String, i64), ()>,
+}
+
+impl Tallies {
+    pub(crate) fn new(store: SystemStore, clock: Arc<dyn Clock>) -> Self {
+        // The default policy would not admit a new user's tally into a full cache.
+        let cache = |life_ms: i64| {
+            Cache::builder()
+                .max_capacity(TALLIES_MAX)
+                .eviction_policy(EvictionPolicy::lru())
+                .time_to_live(Duration::from_millis(life_ms.unsigned_abs()))
+                .build()
+        };
+        Self {
+            store,
+            clock,
+            brief: cache(MINUTE_MS),
+            daily: cache(DAY_MS),
+            pruned: Cache::new(TALLIES_MAX),
+        }
+    }
+
+    /// The allowances of `user`, if there is one, and of the environment. Quotas without a limit are left out.
+    pub(crate) async fn allowances(
+        &self,
+        policy: &Policy,
+        (env, user): (&str, Option<&str>),
+        [user_setting, env_setting]: [&'static str; 2],
+    ) -> Result<Vec<Allowance>, Failure> {
+        let mut allowances = Vec::new();
+        for (user, setting) in [(user, user_setting), (Some(""), env_setting)] {
+            let (Some(user), Some(limit)) = (user, policy.limit(setting)) else {
+                continue;
+            };
+            let key = Key {
+                env: env.to_owned(),
+                user: user.to_owned(),
+                setting,
+                period: self.clock.now_unix_ms() / Period::of(setting).length_ms(),
+            };
+            allowances.push(Allowance {
+                setting,
+                limit,
+                tally: self.tally(&key).await?,
+            });
+        }
+        Ok(allowances)
+    }
+
+    async fn tally(&self, key: &Key) -> Result<Arc<Tally>, Failure> {
+        let period = Period::of(key.setting);
+        let cache = match period {
+            Period::Day => &self.daily,
+            Period::Minute | Period::Stored => &self.brief,
+        };
+        let tally = cache.get_with_by_ref(key, Arc::default);
+        if period != Period::Minute && !tally.loaded.initialized() {
+            let load = || async {
+                let used = match period {
+                    Period::Day => usage::daily(&self.store, key).await?,
+                    Period::Minute | Period::Stored => usage::stored(&self.store, key).await?,
+                };
+                tally.used.store(used, Ordering::Relaxed);
+                Ok::<_, Failure>(())
+            };
+            Box::pin(tally.loaded.get_or_try_init(load)).await?;
+        }
+        Ok(tally)
+    }
+
+    /// Adds this node's daily usage to the cluster's totals, and learns those totals.
+    pub(crate) async fn save(&self) {
+        let has_news = |tally: &Tally| tally.unsaved.load(Ordering::Relaxed) != 0;
+        let unsaved: Vec<_> = self
+            .daily
+            .iter()
+            .filter(|entry| has_news(&entry.1))
+            .collect();
+        let saves = futures::stream::iter(unsaved);
+        saves
+            .for_each_concurrent(CONCURRENT_SAVES, |(key, tally)| async move {
+                if let Err(error) = self.save_one(&key, &tally).await {
+                    tracing::debug!(env = key.env, %error, "failed to save quota usage");
+                }
+            })
+            .await;
+    }
+
+    async fn save_one(&self, key: &Key, tally: &Tally) -> Result<(), Failure> {
+        let day = (key.env.clone(), key.period);
+        if !self.pruned.contains_key(&day) {
+            usage::prune(&self.store, key).await?;
+            self.pruned.insert(day, ());
+        }
+        let amount = tally.unsaved.swap(0, Ordering::Relaxed);
+        let total = usage::add(&self.store, key, amount)
+            .await
+            .inspect_err(|failure| {
+                // If the outcome is unknown, counting too little is better than counting twice.
+                if failure.retry != Retry::SameSequence {
+                    tally.unsaved.fetch_add(amount, Ordering::Relaxed);
+                }
+            })?;
+        let total = total.saturating_add(tally.unsaved.load(Ordering::Relaxed));
+        tally.used.fetch_max(total, Ordering::Relaxed);
+        Ok(())
+    }
+}
+
+/// Takes `amount` from all of `allowances`, or from none.
+pub(crate) fn take_all(allowances: &[Allowance], amount: u64) -> Result<(), Failure> {
+    for (taken, allowance) in allowances.iter().enumerate() {
+        allowance.take(amount).inspect_err(|_| {
+            correct_all(&allowances[..taken], amount, 0);
+        })?;
+    }
+    Ok(())
+}
+
+/// Calls [`Allowance::correct`] on all of `allowances`.
+pub(crate) fn correct_all(allowances: &[Allowance], taken: u64, used: u64) {
+    for allowance in allowances {
+        allowance.correct(taken, used);
+    }
+}
