@@ -6,7 +6,11 @@ pub mod serve;
 use clap::{Args as _, Command};
 use yunbase_bench as bench;
 use yunbase_cli::exit::Exit;
-use yunbase_cli::{cluster, db, dispatch, env, key, operators, rules, status, storage, users};
+use yunbase_cli::failure::conclude;
+use yunbase_cli::{
+    cluster, connect, db, dispatch, doctor, env, key, operators, policy, rules, status, storage,
+    users,
+};
 use yunbase_project::{deploy, dev, functions, init, site};
 
 fn command() -> Command {
@@ -21,6 +25,7 @@ fn command() -> Command {
         .subcommand(init::InitCommand::augment_args(Command::new("init").about("Create a sample Mini Program")))
         .subcommand(yunbase_migrate::MigrateCommand::augment_args(Command::new("migrate").about("Adapt an existing wx.cloud project to yunbase")))
         .subcommand(status::StatusCommand::augment_args(Command::new("status").about("Show nodes, groups, leaders and lag")))
+        .subcommand(doctor::DoctorCommand::augment_args(Command::new("doctor").about("List what is unsafe or misconfigured, with the fix for each")))
         .subcommand(db::DbCommand::augment_args(Command::new("db").about("Manage documents, collections and indexes; import and export data")))
         .subcommand(functions::FunctionCommand::augment_args(Command::new("fn").about("Manage cloud functions: calls, logs, versions, settings")))
         .subcommand(deploy::DeployCommand::augment_args(Command::new("deploy").about("Deploy the functions, collections, indexes and rules of a project")))
@@ -29,6 +34,7 @@ fn command() -> Command {
         .subcommand(users::UserCommand::augment_args(Command::new("user").about("Manage the end users of an environment")))
         .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("Configure sign-in for end users")))
         .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("Manage security rules for end-user access")))
+        .subcommand(policy::PolicyCommand::augment_args(Command::new("policy").about("Manage sign-in methods, invoke rules and quotas")))
         .subcommand(bench::BenchCommand::augment_args(Command::new("bench").about("Benchmark a cluster")))
         .subcommand(cluster::ClusterCommand::augment_args(Command::new("cluster").about("Manage cluster membership and leadership")))
         .subcommand(env::EnvCommand::augment_args(Command::new("env").about("Manage environments")))
@@ -39,6 +45,10 @@ fn command() -> Command {
         .subcommand(operators::OperatorCommand::augment_args(Command::new("operator").about("Manage operator accounts")))
         .subcommand(operators::AuditCommand::augment_args(Command::new("audit").about("Show the audit log")))
         .subcommand(config::command())
+        .mut_subcommands(|command| match command.get_name() {
+            "serve" | "dev-node" | "dev" | "init" | "config" => command,
+            _ => command.arg(connect::ca_file_flag()),
+        })
 }
 
 /// Runs the command line of this process.
@@ -54,6 +64,11 @@ pub fn run() -> Exit {
             };
         }
     };
+    if let Some((_, matches)) = matches.subcommand()
+        && let Err(error) = connect::load_ca_file(matches)
+    {
+        return conclude(Err(error));
+    }
     match matches.subcommand() {
         Some(("serve", matches)) => serve::run(matches),
         Some(("dev-node", matches)) => serve::run_for_development(matches),

@@ -6,6 +6,7 @@
 //! the default.
 
 mod keys;
+mod security;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 pub use keys::{KEYS, Key};
+pub use security::{CertificateSource, Security};
 use yunbase_auth::operators::OperatorLimits;
 use yunbase_auth::operators::manage::{check_name, check_password};
 use yunbase_base::audit::limits::{RETENTION_DAYS_MAX, RETENTION_DAYS_MIN};
@@ -168,18 +170,22 @@ impl Layers {
     where
         T::Err: fmt::Display,
     {
-        let (value, source) = self
-            .values
-            .get(name)
-            .cloned()
-            .unwrap_or((String::new(), Source::Default));
-        value
-            .parse()
-            .map_err(|error: T::Err| ConfigError::BadValue {
-                key: name.to_owned(),
-                source_name: source,
-                reason: format!("`{value}`: {error}"),
-            })
+        let value = self.text(name);
+        let invalid = |error: T::Err| self.invalid(name, format!("`{value}`: {error}"));
+        value.parse().map_err(invalid)
+    }
+
+    fn source(&self, name: &str) -> Source {
+        let value = self.values.get(name);
+        value.map_or(Source::Default, |(_, source)| *source)
+    }
+
+    fn invalid(&self, name: &str, reason: impl Into<String>) -> ConfigError {
+        ConfigError::BadValue {
+            key: name.to_owned(),
+            source_name: self.source(name),
+            reason: reason.into(),
+        }
     }
 
     fn list(&self, name: &str) -> Vec<String> {
@@ -194,13 +200,11 @@ impl Layers {
     fn networks(&self, name: &'static str) -> Result<Vec<IpNet>, ConfigError> {
         let parsed = self.list(name).into_iter().map(|text| {
             let network = text.parse::<IpNet>();
-            network.map_err(|error| ConfigError::BadValue {
-                key: name.to_owned(),
-                source_name: self
-                    .values
-                    .get(name)
-                    .map_or(Source::Default, |(_, from)| *from),
-                reason: format!("`{text}`: {error}; write networks as 10.1.2.0/24"),
+            network.map_err(|error| {
+                self.invalid(
+                    name,
+                    format!("`{text}`: {error}; write networks as 10.1.2.0/24"),
+                )
             })
         });
         parsed.collect()
@@ -309,6 +313,8 @@ pub struct Config {
     pub public_url: Option<String>,
     /// Whether Mini Program users may sign in without any proof. No key sets it: only `yunbase dev` does.
     pub development_sign_in: bool,
+    /// HTTPS, the master key, and the protection of metrics and connections.
+    pub security: Security,
     /// Found a new cluster when this disk has no identity yet.
     pub bootstrap: bool,
     /// Peer addresses to join through when this disk has no identity yet.
@@ -402,6 +408,7 @@ impl Config {
         let mebibytes = |name| layers.parse::<usize>(name).map(|count| count << 20);
         let peer_address = layers.text("peer_address").to_owned();
         let http_address = layers.text("http_address").to_owned();
+        let security = Security::from_layers(layers)?;
         let config = Self {
             data_dir: layers.text("data_dir").into(),
             peer_advertise: layers
@@ -412,22 +419,24 @@ impl Config {
                 .unwrap_or_else(|| http_address.clone()),
             public_url: layers
                 .optional("public_url")
-                .map(|url| url.trim_end_matches('/').to_owned()),
+                .map(|url| url.trim_end_matches('/').to_owned())
+                .or_else(|| security.acme_url(&http_address)),
             development_sign_in: false,
+            security,
             http_address,
             peer_address,
             s3_address: layers.optional("s3_address"),
             bootstrap: layers.parse("bootstrap")?,
             join: layers.list("join"),
-            join_token: layers.optional("join_token"),
+            join_token: layers.secret("join_token")?,
             groups: layers.parse("groups")?,
             replicas: layers.parse("replicas")?,
             zone: layers.text("zone").to_owned(),
             bootstrap_env: layers.optional("bootstrap_env"),
             bootstrap_secret_id: layers.optional("bootstrap_secret_id"),
-            bootstrap_secret_key: layers.optional("bootstrap_secret_key"),
+            bootstrap_secret_key: layers.secret("bootstrap_secret_key")?,
             bootstrap_operator: layers.optional("bootstrap_operator"),
-            bootstrap_operator_password: layers.optional("bootstrap_operator_password"),
+            bootstrap_operator_password: layers.secret("bootstrap_operator_password")?,
             audit_retention_days: layers.parse("audit_retention_days")?,
             log_level: layers.text("log_level").to_owned(),
             log_format: layers.parse("log_format")?,
@@ -452,16 +461,8 @@ impl Config {
             functions_allowed_networks: layers.networks("functions_allowed_networks")?,
             concurrent_requests_max: layers.parse("concurrent_requests_max")?,
             connections_max: layers.parse("connections_max")?,
-            trusted_proxies: TrustedProxies::parse(&layers.list("trusted_proxies")).map_err(
-                |reason| ConfigError::BadValue {
-                    key: "trusted_proxies".to_owned(),
-                    source_name: layers
-                        .values
-                        .get("trusted_proxies")
-                        .map_or(Source::Default, |(_, source)| *source),
-                    reason,
-                },
-            )?,
+            trusted_proxies: TrustedProxies::parse(&layers.list("trusted_proxies"))
+                .map_err(|reason| layers.invalid("trusted_proxies", reason))?,
             body_bytes_max: mebibytes("body_mib_max")?,
             cors_origins: layers.list("cors_origins"),
             request_timeout: millis("request_timeout_ms")?,
@@ -475,17 +476,7 @@ impl Config {
     }
 
     fn check(&self, layers: &Layers) -> Result<(), ConfigError> {
-        let wrong = |key: &'static str, reason: &str| {
-            let source_name = layers
-                .values
-                .get(key)
-                .map_or(Source::Default, |(_, source)| *source);
-            Err(ConfigError::BadValue {
-                key: key.to_owned(),
-                source_name,
-                reason: reason.to_owned(),
-            })
-        };
+        let wrong = |key: &str, reason: &str| Err(layers.invalid(key, reason));
         if !(1..=64).contains(&self.groups) {
             return wrong("groups", "must be between 1 and 64");
         }

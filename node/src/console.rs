@@ -2,8 +2,8 @@
 //! (`yunbase_api::json_api`).
 //!
 //! The page routes with the History API, so every path under `/console/` that is not a file returns the page. It is
-//! allowed to load only its own files and to connect only to cluster members. It receives the member list, so it keeps
-//! working if the node that served it fails.
+//! allowed to load only its own files and to connect only to cluster members. When it is loaded directly from a member, it
+//! receives the member list, so it keeps working if that node fails.
 //!
 //! The console is not served on environment hosts (`demo.example.com`). The environment's static site and the pages
 //! returned by its functions would share its origin there and could steal the session of a console user.
@@ -14,18 +14,20 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Path, Request, State};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use axum::http::request::Parts;
+use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
 use yunbase_base::identity::random_id;
-use yunbase_net::head::env_of_host;
+use yunbase_net::head::{PublicUrl, Secure, env_of_host, host};
 use yunbase_net::member_origins::MemberOrigins;
 
 use self::assets::{Assets, HASHED};
 
 const PAGE: &str = "index.html";
 const HOME: &str = "/console/";
+const PROXY_HEADERS: [&str; 3] = ["forwarded", "x-forwarded-for", "x-forwarded-proto"];
 
 /// Stands for the page where `node/console` was not built before the binary.
 const NOT_BUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>yunbase</title>\
@@ -97,17 +99,18 @@ async fn redirect() -> Redirect {
     Redirect::temporary(HOME)
 }
 
-async fn page(State(console): State<Arc<Console>>) -> Response {
-    console.page()
+async fn page(State(console): State<Arc<Console>>, request: Parts) -> Response {
+    console.page(&request)
 }
 
 async fn file_or_page(
     State(console): State<Arc<Console>>,
     Path(path): Path<String>,
-    headers: HeaderMap,
+    request: Parts,
 ) -> Response {
+    let headers = &request.headers;
     if path != PAGE
-        && let Some(file) = console.assets.answer(&path, &headers)
+        && let Some(file) = console.assets.answer(&path, headers)
     {
         // A picture that is opened by itself is a document, too, and may do nothing.
         return guarded(
@@ -123,13 +126,18 @@ async fn file_or_page(
     if path.starts_with(HASHED) && !wants_page {
         return StatusCode::NOT_FOUND.into_response();
     }
-    console.page()
+    console.page(&request)
 }
 
 impl Console {
     /// The page with a nonce of its own, by which its editors may add styles.
-    fn page(&self) -> Response {
-        let (nonce, nodes) = (random_id(), self.members.list().join(" "));
+    fn page(&self, request: &Parts) -> Response {
+        let (nonce, nodes) = (random_id(), self.members_for(request).join(" "));
+        // The URLs of files are at the public origin.
+        let origins = match request.extensions.get() {
+            Some(PublicUrl(url)) => format!("{nodes} {url}"),
+            None => nodes.clone(),
+        };
         let page = self.assets.text(PAGE).unwrap_or(NOT_BUILT);
         let page = page
             .replace("%CSP_NONCE%", &nonce)
@@ -139,7 +147,21 @@ impl Console {
             // Without an ETag: the nonce is another one each time.
             (header::CACHE_CONTROL, "no-cache"),
         ];
-        guarded((headers, page).into_response(), &policy(&nonce, &nodes))
+        guarded((headers, page).into_response(), &policy(&nonce, &origins))
+    }
+
+    /// The members, for a browser that has reached one of them directly. Others must not learn private addresses, and
+    /// could not use them.
+    fn members_for(&self, request: &Parts) -> Vec<String> {
+        let is_proxied = PROXY_HEADERS
+            .iter()
+            .any(|name| request.headers.contains_key(*name));
+        let origin = HeaderValue::try_from(format!("http://{}", host(request)));
+        let is_member = origin.is_ok_and(|origin| self.members.contains(&origin));
+        match is_member && !is_proxied && request.extensions.get::<Secure>().is_none() {
+            true => self.members.list(),
+            false => Vec::new(),
+        }
     }
 }
 
@@ -179,7 +201,7 @@ fn guarded(mut answer: Response, policy: &str) -> Response {
 #[cfg(test)]
 mod tests {
     use axum::body::Body;
-    use axum::http::Request;
+    use axum::http::{HeaderMap, Request};
     use bytes::Bytes;
     use http_body_util::BodyExt as _;
     use tower::ServiceExt as _;
@@ -222,7 +244,7 @@ mod tests {
                 (307, &HeaderValue::from_static(HOME))
             );
         }
-        let html = [("accept", "text/html,*/*;q=0.8")];
+        let html = [("accept", "text/html,*/*;q=0.8"), ("host", "10.0.0.1:7600")];
         for path in [
             "/console/",
             "/console/index.html",
@@ -261,6 +283,21 @@ mod tests {
             assert!(String::from_utf8(body.to_vec()).unwrap().contains("`demo`"));
             let (status, _, _) = ask(path, &[("host", "cloud.example.com")]).await;
             assert_ne!(status, 404, "{path}");
+        }
+    }
+
+    #[tokio::test]
+    async fn private_addresses_are_not_shown_through_a_proxy_or_a_public_name() {
+        let proxied = [
+            ("host", "10.0.0.1:7600"),
+            ("x-forwarded-for", "203.0.113.9"),
+        ];
+        for request in [&proxied[..], &[("host", "api.example.com")]] {
+            let response = format!("{:?}", ask(HOME, request).await);
+            assert!(
+                response.starts_with("(200") && !response.contains("10.0.0."),
+                "{response}"
+            );
         }
     }
 

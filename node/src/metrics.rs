@@ -1,21 +1,27 @@
 //! Readiness and metrics of a node, computed on request.
 
+mod storage;
+mod traffic;
+
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::{Registry, Unit};
 use yunbase_api::peer::resident_bytes;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::{DiskRoom, Host, LogEngine, NodeId};
 use yunbase_faas::NodeFunctions;
+use yunbase_files::status::StatusBoard;
 use yunbase_net::health::Health;
 use yunbase_realtime::metrics::Counters;
 use yunbase_router::Router;
+
+pub(crate) use self::traffic::Traffic;
 
 /// The node as `/readyz` and `/metrics` show it.
 pub struct NodeHealth {
@@ -26,6 +32,9 @@ pub struct NodeHealth {
     pub(crate) log: LogEngine,
     pub(crate) realtime: Arc<Counters>,
     pub(crate) functions: NodeFunctions,
+    pub(crate) traffic: Traffic,
+    pub(crate) chunks: StatusBoard,
+    pub(crate) is_registered: Arc<AtomicBool>,
     pub(crate) wanted: Wanted,
 }
 
@@ -46,6 +55,10 @@ struct GroupLabel {
 type GroupGauge = Family<GroupLabel, Gauge<i64, AtomicI64>>;
 type GroupCounter = Family<GroupLabel, Counter>;
 
+fn gauge(value: impl TryInto<i64>) -> ConstGauge {
+    ConstGauge::new(value.try_into().unwrap_or(i64::MAX))
+}
+
 impl Health for NodeHealth {
     fn ready(&self) -> Result<(), String> {
         let map = self.map.get();
@@ -61,8 +74,10 @@ impl Health for NodeHealth {
         {
             return Err(format!("environment {env} has not been created yet"));
         }
+        // After registration, a missing key has been revoked.
         if let Some(key) = &self.wanted.key
             && !map.keys.contains_key(key)
+            && !self.is_registered.load(Ordering::Acquire)
         {
             return Err(
                 "the access key from the configuration has not been created yet".to_owned(),
@@ -123,6 +138,14 @@ impl Health for NodeHealth {
         );
         self.group_metrics(&mut registry);
         self.log_metrics(&mut registry);
+        let recorder = self.router.recorder();
+        recorder.register_metrics(&mut registry);
+        self.traffic.register(&mut registry);
+        storage::register(
+            &mut registry,
+            recorder.disk_free_bytes(),
+            &self.chunks.get(),
+        );
         self.realtime.register(&mut registry);
         self.functions.register_metrics(&mut registry);
         let mut text = String::new();

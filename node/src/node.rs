@@ -1,14 +1,16 @@
 //! One node: builds its parts in order, and stops them in the reverse order.
 //!
-//! A start has four stages: `replication` opens the disks, `services` builds what handles requests, `tasks` starts the
+//! After `preflight`, a start has four stages: `replication` opens the disks, `services` builds what handles requests, `tasks` starts the
 //! peer port and the background work, and `routes` opens the public ports. `opened` holds what must be closed.
 
 mod bootstrap;
+mod certificate;
 mod chunks;
 pub(crate) mod functions;
 pub(crate) mod membership;
 mod opened;
 mod ports;
+pub(crate) mod preflight;
 mod registration;
 mod replication;
 mod routes;
@@ -17,6 +19,7 @@ mod sites;
 mod tasks;
 mod wechat;
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
@@ -36,6 +39,7 @@ use crate::config::Config;
 /// A running node.
 pub struct Node {
     opened: Opened,
+    data_dir: PathBuf,
     failure: Failed,
     http: JoinHandle<()>,
     drain_timeout: Duration,
@@ -50,7 +54,7 @@ impl Node {
         config: Config,
         cancelled: impl Future<Output = ()>,
     ) -> anyhow::Result<Option<Self>> {
-        let mut opened = None;
+        let (mut opened, data_dir) = (None, config.data_dir.clone());
         let outcome = tokio::select! {
             started = Box::pin(Self::try_start(config, &mut opened)) => started.map(Some),
             () = cancelled => Ok(None),
@@ -58,6 +62,7 @@ impl Node {
         match (outcome, opened) {
             (Ok(Some((failure, http, drain_timeout))), Some(opened)) => Ok(Some(Self {
                 opened,
+                data_dir,
                 failure,
                 http,
                 drain_timeout,
@@ -83,24 +88,29 @@ impl Node {
         if let Some(node) = data.removed()? {
             return Err(WasRemoved(node).into());
         }
+        let checked = preflight::run(&config, &data)?;
+        let files = certificate::open_files(&config).await?;
         // Bound first: a port in use must be known before anything is written.
-        let ports = Ports::bind(&config).await?;
+        let (ports, peer_port) = Ports::bind(&config).await?;
         let (node, resources) = Replication::open(config, data, lock).await?;
         let opened = opened.insert(resources);
         let disks = chunks::disks_of(&opened.chunks).await;
-        let services = Services::new(&node, opened)?;
+        let services = Services::new(&node, opened, files, checked.connections_max)?;
         // Before the groups open: they may need their peers to elect a leader.
-        tasks::serve_peers(&node, &services, ports.peer, opened)?;
+        tasks::serve_peers(&node, &services, peer_port, opened)?;
         open_groups(&node, opened).await?;
         let Replication {
             config, identity, ..
         } = &node;
         found_groups(config, &node.data, identity, &node.router).await?;
         let (failed, failure) = watch::channel(None);
-        opened
-            .tasks
-            .extend(tasks::start(&node, &services, disks, failed));
-        let http = routes::serve(&node, &services, ports.http, ports.s3)?;
+        opened.tasks.extend(tasks::start(
+            &node,
+            &services,
+            (disks, checked.issues),
+            failed,
+        ));
+        let http = routes::serve(&node, &services, ports)?;
         tracing::info!(
             node = identity.node_id,
             cluster = identity.cluster_id,
@@ -121,6 +131,12 @@ impl Node {
             // The watcher has ended, so no failure will be reported any more.
             Err(_) => std::future::pending().await,
         }
+    }
+
+    /// Whether the node has found that it was removed from its cluster.
+    pub(crate) fn was_removed(&self) -> bool {
+        let removed = DataDir::open(&self.data_dir).and_then(|data| data.removed());
+        matches!(removed, Ok(Some(_)))
     }
 
     /// Takes no new requests, lets those in progress finish, hands leadership over, and flushes.

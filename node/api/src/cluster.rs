@@ -1,10 +1,14 @@
 //! Cluster management: membership, the placement of groups, and the tasks that maintain both.
 
 pub mod digest;
+pub mod encryption;
 pub mod files_left;
 pub mod founding;
 pub mod inspect;
 pub mod join;
+pub mod join_tokens;
+pub mod monitor;
+pub mod node_report;
 pub mod reconcile;
 pub mod removal;
 pub mod service;

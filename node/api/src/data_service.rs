@@ -216,8 +216,10 @@ impl Data for DataService {
         let answers = serve(frames, self.limits, wire::size_of, stop, move |request| {
             service.clone().answer(admitted.clone(), request)
         });
+        // Clients wait for the response headers before they send anything, and nginx holds headers back until a frame follows.
+        let frames = futures::stream::iter([Vec::new()]).chain(answers);
         Ok(Response::new(Box::pin(
-            answers.map(|responses| Ok(ResponseFrame { responses })),
+            frames.map(|responses| Ok(ResponseFrame { responses })),
         )))
     }
 

@@ -7,6 +7,7 @@
 pub mod aliases;
 pub mod cluster;
 pub mod data_service;
+pub mod doctor;
 pub mod insight;
 pub mod json_api;
 pub mod peer;

@@ -7,8 +7,10 @@ use yunbase_auth::service::AuthService;
 use yunbase_faas::FunctionService;
 
 use crate::aliases::AliasesService;
+use crate::cluster::join_tokens::JoinTokenService;
 use crate::cluster::service::ClusterService;
 use crate::data_service::DataService;
+use crate::doctor::DoctorService;
 use crate::insight::service::InsightService;
 use crate::json_api::JsonApi;
 use crate::rules::RulesService;
@@ -27,6 +29,8 @@ pub struct GrpcServices {
     pub storage: StorageService,
     pub functions: FunctionService,
     pub insight: InsightService,
+    pub join_tokens: JoinTokenService,
+    pub doctor: DoctorService,
 }
 
 impl GrpcServices {
@@ -42,6 +46,8 @@ impl GrpcServices {
             .add_service(self.storage.into_server())
             .add_service(self.functions.into_server())
             .add_service(self.insight.into_server())
+            .add_service(self.join_tokens.into_server())
+            .add_service(self.doctor.into_server())
             .into_axum_router()
             // An unknown path gets a plain 404, which gRPC clients understand as well.
             .reset_fallback()

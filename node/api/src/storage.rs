@@ -22,6 +22,7 @@ use yunbase_base::system_store::Scope;
 use yunbase_client::proto;
 use yunbase_client::proto::storage_server::{Storage, StorageServer};
 use yunbase_client::status::advised;
+use yunbase_client::storage::PUBLIC_URL;
 use yunbase_files::blobs::SPLIT;
 use yunbase_files::blobs::replica_check::VerifyReport;
 use yunbase_files::files::{ATTEMPTS_MAX, busy};
@@ -31,6 +32,7 @@ use yunbase_files::record::DeletedRecord;
 use yunbase_files::{
     ChunkUpload, Condition, FilePath, FileRecord, Files, ListQuery, NewFile, StorageError, address,
 };
+use yunbase_net::head::PublicUrl;
 
 use limits::{
     COMMIT_PAUSE_MAX, COMMIT_UNIT_PIECES, COMMIT_UNITS_MAX, MESSAGE_BYTES_MAX, REPORT_INTERVAL,
@@ -379,6 +381,8 @@ impl Storage for StorageService {
     ) -> Result<Response<proto::LinkFileResponse>, Status> {
         let env = &request.get_ref().env;
         let scope = self.admit(&request, "Link", Action::DataRead, env).await?;
+        let public_url = request.extensions().get::<PublicUrl>();
+        let public_url = public_url.and_then(|PublicUrl(url)| url.parse().ok());
         let asked = request.into_inner();
         let linked = async {
             let record = self.find(&scope, &asked.path, "").await?;
@@ -411,7 +415,11 @@ impl Storage for StorageService {
         let told = linked
             .await
             .map_err(|error| status_of(error, &scope.request_id))?;
-        Ok(Response::new(told))
+        let mut response = Response::new(told);
+        if let Some(url) = public_url {
+            response.metadata_mut().insert(PUBLIC_URL, url);
+        }
+        Ok(response)
     }
 
     async fn put(

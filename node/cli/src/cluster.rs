@@ -1,5 +1,7 @@
 //! `yunbase cluster`: adding and removing nodes, leadership, and replica consistency checks.
 
+mod token;
+
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
@@ -7,8 +9,8 @@ use serde_json::json;
 use tonic::Code;
 use yunbase_client::proto::remove_node_response::State;
 use yunbase_client::proto::{
-    GroupStatus, JoinTokenRequest, RemoveNodeRequest, RemoveNodeResponse, StatusRequest,
-    StatusResponse, TransferLeaderRequest,
+    GroupStatus, RemoveNodeRequest, RemoveNodeResponse, StatusRequest, StatusResponse,
+    TransferLeaderRequest,
 };
 
 use crate::exit::Exit;
@@ -33,8 +35,8 @@ pub struct ClusterCommand {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Print the join token for a new node, as plain text unless -o selects JSON
-    Token,
+    /// Print a join token for a new node, as plain text unless -o selects JSON; or list and revoke tokens
+    Token(token::TokenArgs),
     /// Transfer the leadership of a group to another voter
     Transfer {
         /// Group id
@@ -82,10 +84,7 @@ impl ClusterCommand {
 
 async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, CliError> {
     match verb {
-        Verb::Token => {
-            let token = management.join_token(JoinTokenRequest {}).await?.token;
-            Ok(Printed::Text("token", token))
-        }
+        Verb::Token(token) => token.carry_out(management).await,
         Verb::Transfer {
             group,
             node,

@@ -4,7 +4,7 @@ use clap::ArgMatches;
 use futures::future::LocalBoxFuture;
 
 use crate::exit::Exit;
-use crate::{cluster, db, env, key, operators, rules, status, storage, users};
+use crate::{cluster, db, doctor, env, key, operators, policy, rules, status, storage, users};
 
 /// Runs the client command `name`.
 pub fn run(name: &str, matches: &ArgMatches) -> Exit {
@@ -15,6 +15,8 @@ pub fn run(name: &str, matches: &ArgMatches) -> Exit {
         "auth" => parsed(matches, users::AuthCommand::run),
         "rules" => parsed(matches, rules::RulesCommand::run),
         "status" => parsed(matches, status::StatusCommand::run),
+        "doctor" => parsed(matches, doctor::DoctorCommand::run),
+        "policy" => parsed(matches, policy::PolicyCommand::run),
         "cluster" => parsed(matches, cluster::ClusterCommand::run),
         "env" => parsed(matches, env::EnvCommand::run),
         "key" => parsed(matches, key::KeyCommand::run),

@@ -64,10 +64,13 @@ impl EnvironmentArgs {
 impl Environment {
     /// A client builder with everything that is known.
     pub fn builder(&self) -> ClientBuilder {
-        let builder = Client::builder()
+        let mut builder = Client::builder()
             .endpoints(self.cluster.endpoints.iter().cloned())
             .env(&self.env)
             .deadline(self.cluster.deadline);
+        if let Some(pem) = crate::connect::ca_certificates() {
+            builder = builder.ca_certificate_pem(pem);
+        }
         match self.cluster.credentials.clone() {
             Some(Credentials::SecretKey {
                 secret_id,

@@ -63,6 +63,7 @@ impl Exit {
             Some(
                 ErrorCode::ResourceInsufficient
                 | ErrorCode::ExceedRequestLimit
+                | ErrorCode::ExceedRatelimit
                 | ErrorCode::ExceedRequestSizeLimit
                 | ErrorCode::ExceedConcurrentRequestLimit
                 | ErrorCode::DatabaseCollectionExceedLimit

@@ -77,6 +77,9 @@ pub fn conclude(result: Result<(), CliError>) -> Exit {
         Ok(()) => Exit::Ok,
         Err(error) => {
             eprintln!("error: {error}");
+            if error.message.contains("UnknownIssuer") {
+                eprintln!("to trust the authority of this certificate, name it with --ca-file");
+            }
             error.exit
         }
     }

@@ -5,9 +5,11 @@
 //! prompts when standard input is not a terminal.
 
 pub mod cluster;
+pub mod connect;
 pub mod db;
 pub mod dev_layout;
 pub mod dispatch;
+pub mod doctor;
 pub mod ejson;
 pub mod env;
 pub mod environment;
@@ -24,6 +26,7 @@ mod management_fake;
 pub mod moment;
 pub mod operators;
 pub mod output;
+pub mod policy;
 mod progress;
 mod replica_digests;
 pub mod rules;

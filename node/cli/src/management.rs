@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use yunbase_client::auth::{Credentials, nonce};
 use yunbase_client::proto::cluster_client::ClusterClient;
@@ -16,13 +16,11 @@ use yunbase_client::proto::{
     TransferLeaderResponse,
 };
 
+use crate::connect;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::output::{OutputArgs, Printed};
 use crate::target::{Target, TargetArgs};
-
-/// Longest that the first connection to a node may take: the next one may be well.
-const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(5);
 
 /// The flags of every command that manages a cluster.
 #[derive(Debug, Args)]
@@ -79,14 +77,10 @@ impl Management {
     /// Connects to the first node of `target` that answers.
     pub async fn of(target: &Target) -> Result<Self, CliError> {
         let credentials = target.require_credentials()?;
-        let mut last = CliError::new(Exit::NotFound, "the target contains no node address");
-        for url in &target.endpoints {
-            match Self::connect(url, credentials.clone(), target.deadline).await {
-                Ok(management) => return Ok(management),
-                Err(status) => last = status.into(),
-            }
-        }
-        Err(last)
+        Ok(Self {
+            channel: connect::to_any(&target.endpoints, target.deadline).await?,
+            credentials,
+        })
     }
 
     /// Connects to `url`, for example `http://127.0.0.1:7600`; each answer may take `timeout`.
@@ -95,17 +89,8 @@ impl Management {
         credentials: Credentials,
         timeout: Duration,
     ) -> Result<Self, Status> {
-        let endpoint = Endpoint::from_shared(url.to_owned())
-            .map_err(|error| Status::invalid_argument(format!("{url}: {error}")))?
-            .connect_timeout(timeout.min(CONNECT_TIMEOUT_MAX))
-            .timeout(timeout)
-            .tcp_nodelay(true);
-        let channel = endpoint
-            .connect()
-            .await
-            .map_err(|error| Status::unavailable(format!("cannot connect to {url}: {error}")))?;
         Ok(Self {
-            channel,
+            channel: connect::to(url, timeout).await?,
             credentials,
         })
     }

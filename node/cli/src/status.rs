@@ -4,6 +4,7 @@ use clap::Args;
 use yunbase_client::proto::{
     AttacksStatus, ChunksStatus, FunctionsStatus, StatusRequest, StatusResponse,
 };
+use yunbase_client::status::is_degraded;
 
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
@@ -19,6 +20,9 @@ pub struct StatusCommand {
     /// Output format.
     #[arg(short = 'o', value_parser = ["table", "json", "jsonl"], default_value = "table")]
     output: String,
+    /// Exit with 1 if the cluster is degraded: a node is down, a disk has failed, or files lack copies
+    #[arg(long)]
+    check: bool,
 }
 
 impl StatusCommand {
@@ -31,10 +35,12 @@ impl StatusCommand {
                     "jsonl" => line(to_json(&status)),
                     _ => print_table(&status),
                 }
-                if status.healthy {
-                    Exit::Ok
-                } else {
+                if !status.healthy {
                     Exit::Unavailable
+                } else if self.check && is_degraded(&status) {
+                    Exit::Failed
+                } else {
+                    Exit::Ok
                 }
             }
             Err(problem) => conclude(Err(problem)),

@@ -24,7 +24,7 @@ pub struct TargetArgs {
     /// Directory of a development cluster, or comma-separated node URLs [default: ./.yunbase]
     #[arg(long, value_name = "DIR_OR_URL", global = true, env = "YUNBASE_TARGET")]
     pub target: Option<String>,
-    /// Secret id of the key; the secret is read from YUNBASE_SECRET_KEY [default: the key in dev.json]
+    /// Secret id of the key; the secret is read from YUNBASE_SECRET_KEY, or from the file YUNBASE_SECRET_KEY_FILE [default: the key in dev.json]
     #[arg(long, global = true, env = "YUNBASE_SECRET_ID", hide_env_values = true)]
     pub secret_id: Option<String>,
     /// Run as this operator, signed in with `yunbase login` [default: the given key, then the last operator to sign in, then the key in dev.json]
@@ -53,7 +53,7 @@ pub struct Target {
 impl TargetArgs {
     /// Finds the cluster, and the key or the operator.
     pub fn resolve(&self) -> Result<Target, CliError> {
-        let secret_key = std::env::var("YUNBASE_SECRET_KEY").ok();
+        let secret_key = secret_key()?;
         let given = self.secret_id.is_some() && secret_key.is_some();
         let target = self.resolve_with(secret_key)?;
         if given && self.operator.is_none() {
@@ -128,6 +128,20 @@ impl Target {
             CliError::new(Exit::Auth, message)
         })
     }
+}
+
+fn secret_key() -> Result<Option<String>, CliError> {
+    let direct = std::env::var("YUNBASE_SECRET_KEY").ok();
+    let (None, Some(path)) = (&direct, std::env::var_os("YUNBASE_SECRET_KEY_FILE")) else {
+        return Ok(direct);
+    };
+    let text = std::fs::read_to_string(&path).map_err(|error| {
+        CliError::usage(format!(
+            "cannot read YUNBASE_SECRET_KEY_FILE {}: {error}",
+            path.display()
+        ))
+    })?;
+    Ok(Some(text.trim_end_matches(['\r', '\n']).to_owned()))
 }
 
 fn holds_dev_json(path: &Path) -> bool {

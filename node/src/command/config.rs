@@ -19,14 +19,17 @@ pub fn with_flags(command: Command) -> Command {
             .help("TOML configuration file"),
     );
     KEYS.iter().fold(command, |command, key| {
-        command.arg(
-            Arg::new(key.name)
-                .long(key.flag())
-                .value_name("VALUE")
-                .action(ArgAction::Set)
-                .hide_default_value(true)
-                .help(key.help),
-        )
+        // Not clap's own default, which would take precedence over the file.
+        let help = match key.default {
+            "" => key.help.to_owned(),
+            default => format!("{} [default: {default}]", key.help),
+        };
+        let flag = Arg::new(key.name).long(key.flag()).help(help);
+        let flag = flag.value_name("VALUE").action(ArgAction::Set);
+        command.arg(match key.default {
+            "false" => flag.num_args(0..=1).default_missing_value("true"),
+            _ => flag,
+        })
     })
 }
 

@@ -19,6 +19,7 @@ use yunbase_net::tls::TlsError;
 use crate::command::config;
 use crate::config::{Config, LogFormat};
 use crate::node::Node;
+use crate::node::preflight::Misconfigured;
 
 /// The `serve` command.
 pub fn command() -> Command {
@@ -103,7 +104,7 @@ fn exit_of(error: &anyhow::Error) -> Exit {
     if error.is::<JoinRefused>() {
         return Exit::Auth;
     }
-    if matches!(error.downcast_ref(), Some(TlsError::Token(_))) {
+    if error.is::<Misconfigured>() || matches!(error.downcast_ref(), Some(TlsError::Token(_))) {
         return Exit::Usage;
     }
     let io_error = error.downcast_ref::<std::io::Error>();
@@ -136,7 +137,10 @@ async fn serve(config: Config) -> anyhow::Result<()> {
         _ = interrupt.recv() => "interrupt",
         _ = terminate.recv() => "terminate",
         failure = node.failed() => {
-            tracing::error!(failure, "storage failed; node is exiting; acknowledged writes are in the logs of a majority");
+            match node.was_removed() {
+                true => tracing::info!("{failure}"),
+                false => tracing::error!(failure, "node cannot continue and is exiting; acknowledged writes are in the logs of a majority"),
+            }
             end_as_it_is(Exit::Failed);
         }
     };

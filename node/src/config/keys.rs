@@ -76,6 +76,40 @@ pub const KEYS: &[Key] = &[
         "URL at which apps reach the cluster, such as https://api.example.com; empty = the one that each request names",
     ),
     key(
+        "tls_cert_file",
+        "",
+        "PEM certificate chain for HTTPS on the HTTP and S3 ports; reloaded when it changes",
+    ),
+    key("tls_key_file", "", "PEM private key of tls_cert_file"),
+    key(
+        "acme_domains",
+        "",
+        "domains for which the cluster obtains and renews a certificate by ACME; setting it accepts the authority's terms",
+    ),
+    key(
+        "acme_directory",
+        "https://acme-v02.api.letsencrypt.org/directory",
+        "directory URL of the ACME authority",
+    ),
+    key("acme_email", "", "contact address of the ACME account"),
+    key(
+        "acme_ca_file",
+        "",
+        "PEM certificates to trust for acme_directory; empty = those of the system",
+    ),
+    key(
+        "metrics_address",
+        "",
+        "separate listen address for /metrics; empty = served on http_address",
+    ),
+    secret("metrics_token", "bearer token that /metrics requires"),
+    key("metrics_token_file", "", "file that contains metrics_token"),
+    key(
+        "master_key_file",
+        "",
+        "file with 32 or more random bytes that encrypt the cluster's secrets; the same on all nodes",
+    ),
+    key(
         "peer_advertise",
         "",
         "address advertised to other nodes; empty = peer_address",
@@ -94,6 +128,7 @@ pub const KEYS: &[Key] = &[
         "join_token",
         "join token, printed by `yunbase cluster token` on a member",
     ),
+    key("join_token_file", "", "file that contains join_token"),
     key(
         "groups",
         "8",
@@ -115,13 +150,23 @@ pub const KEYS: &[Key] = &[
         "environment to create if it does not exist",
     ),
     key(
+        "bootstrap_preset",
+        "open",
+        "policy preset of bootstrap_env when it is created: `open` or `production`",
+    ),
+    key(
         "bootstrap_secret_id",
         "",
-        "secret id of a key to create if it does not exist",
+        "secret id of a key to create, unless it exists or was revoked",
     ),
     secret(
         "bootstrap_secret_key",
         "secret of the key given by bootstrap_secret_id",
+    ),
+    key(
+        "bootstrap_secret_key_file",
+        "",
+        "file that contains bootstrap_secret_key",
     ),
     key(
         "bootstrap_operator",
@@ -131,6 +176,11 @@ pub const KEYS: &[Key] = &[
     secret(
         "bootstrap_operator_password",
         "password of bootstrap_operator",
+    ),
+    key(
+        "bootstrap_operator_password_file",
+        "",
+        "file that contains bootstrap_operator_password",
     ),
     // A year: long enough to look into what happened before the last audit.
     key(
@@ -234,6 +284,12 @@ pub const KEYS: &[Key] = &[
         "connections_max",
         "8192",
         "maximum number of open client connections; further connections wait in the kernel's listen queue",
+    ),
+    // High, because a mobile carrier puts many phones behind one address.
+    key(
+        "connections_per_address_max",
+        "2048",
+        "maximum number of open connections from one address other than trusted_proxies; 0 = no limit",
     ),
     // Believing anybody's X-Forwarded-For would let a stranger choose the address that failed sign-ins are counted for.
     key(

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use tonic::transport::Endpoint;
 use tonic::{Request, Status};
-use yunbase_api::cluster::join::{JoinRefused, add_protocol, check_protocol};
+use yunbase_api::cluster::join::{JoinRefused, add_master_key, add_protocol, check_protocol};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::records::{
     ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
@@ -48,6 +48,7 @@ pub async fn found(
         authority_certificate: authority.certificate,
         authority_key: authority.key,
     };
+    let settings = settings.encrypted(config.security.master_key.as_ref());
     store.insert(SETTINGS, &settings).await?;
     store
         .insert(NODES, &node_record(identity, config, now_ms)?)
@@ -97,7 +98,7 @@ pub async fn join(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
     let mut last = String::new();
     while Instant::now() < given_up {
         for address in &config.join {
-            match ask(address, &token, request.clone()).await {
+            match ask(address, &token, request.clone(), config).await {
                 Ok(response) => return settle(data, &token, key, response, disk_id),
                 Err(status) if status.code() == tonic::Code::PermissionDenied => {
                     return Err(JoinRefused(format!("{address}: {}", status.message())).into());
@@ -117,6 +118,7 @@ async fn ask(
     address: &str,
     token: &JoinToken,
     request: JoinRequest,
+    config: &Config,
 ) -> Result<JoinResponse, Status> {
     let endpoint = Endpoint::from_shared(format!("https://{address}"))
         .and_then(|endpoint| endpoint.tls_config(token.client()))
@@ -129,6 +131,7 @@ async fn ask(
         .map_err(|error| Status::unavailable(format!("{error:?}")))?;
     let mut request = Request::new(request);
     add_protocol(request.metadata_mut());
+    add_master_key(request.metadata_mut(), config.security.master_key.as_ref());
     let response = MembershipClient::new(channel).join(request).await?;
     check_protocol(response.metadata())?;
     Ok(response.into_inner())

@@ -5,23 +5,25 @@ use tokio::net::TcpListener;
 
 use crate::config::Config;
 
-/// Bound, but not yet served.
+/// The ports for clients: bound, but not yet served.
 pub(super) struct Ports {
     pub(super) http: TcpListener,
-    pub(super) peer: TcpListener,
     pub(super) s3: Option<TcpListener>,
+    pub(super) metrics: Option<TcpListener>,
 }
 
 impl Ports {
-    pub(super) async fn bind(config: &Config) -> anyhow::Result<Self> {
-        Ok(Self {
-            http: listen("http_address", &config.http_address).await?,
-            peer: listen("peer_address", &config.peer_address).await?,
-            s3: match &config.s3_address {
-                Some(address) => Some(listen("s3_address", address).await?),
-                None => None,
-            },
-        })
+    /// Binds these ports, and the peer port.
+    pub(super) async fn bind(config: &Config) -> anyhow::Result<(Self, TcpListener)> {
+        let optional = async |key, address: &Option<String>| match address {
+            Some(address) => listen(key, address).await.map(Some),
+            None => Ok(None),
+        };
+        let http = listen("http_address", &config.http_address).await?;
+        let peer = listen("peer_address", &config.peer_address).await?;
+        let s3 = optional("s3_address", &config.s3_address).await?;
+        let metrics = optional("metrics_address", &config.security.metrics_address).await?;
+        Ok((Self { http, s3, metrics }, peer))
     }
 }
 

@@ -4,15 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use yunbase_api::cluster::founding;
+use yunbase_api::cluster::node_report::{Issue, NodeReport};
 use yunbase_auth::Auth;
 use yunbase_auth::operators::Operators;
 use yunbase_base::audit::record::Origin;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::cluster::records::{NODES, NodeRecord};
+use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord, NODES, NodeRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::durable_file;
 use yunbase_base::identity::{DataDir, Identity};
+use yunbase_base::policy::Preset;
 use yunbase_net::tls::Authority;
 
 use super::chunks::{self, ChunkDisks};
@@ -22,45 +24,40 @@ use crate::config::Config;
 /// Pause between attempts to write down what a new cluster needs.
 const FOUNDING_PAUSE: Duration = Duration::from_millis(100);
 
-/// Writes down what the cluster must know of this node and what its configuration asks for; repeats until done.
-#[allow(clippy::too_many_arguments)] // Called once; a struct would only rename the arguments.
-pub(super) async fn register(
-    store: ClusterStore,
-    auth: Arc<Auth>,
-    operators: Arc<Operators>,
-    map: SharedMap,
-    identity: Identity,
-    data: DataDir,
-    config: Config,
-    disks: ChunkDisks,
-) {
-    loop {
-        match try_register(
-            &store, &auth, &operators, &map, &identity, &data, &config, &disks,
-        )
-        .await
-        {
-            Ok(()) => return,
-            Err(error) => tracing::debug!(
-                error = format!("{error:#}"),
-                "failed to write this node's record"
-            ),
-        }
+/// What a node registers, and with what.
+pub(super) struct Registration {
+    pub(super) store: ClusterStore,
+    pub(super) auth: Arc<Auth>,
+    pub(super) operators: Arc<Operators>,
+    pub(super) map: SharedMap,
+    pub(super) identity: Identity,
+    pub(super) data: DataDir,
+    pub(super) config: Config,
+    pub(super) disks: ChunkDisks,
+    pub(super) issues: Vec<Issue>,
+}
+
+/// Records what the cluster must know of this node and what its configuration asks for; repeats until done.
+pub(super) async fn register(registration: Registration) {
+    while let Err(error) = try_register(&registration).await {
+        let error = format!("{error:#}");
+        tracing::debug!(error, "failed to write this node's record");
         tokio::time::sleep(FOUNDING_PAUSE).await;
     }
 }
 
-#[allow(clippy::too_many_arguments)] // Called once; a struct would only rename the arguments.
-async fn try_register(
-    store: &ClusterStore,
-    auth: &Auth,
-    operators: &Operators,
-    map: &SharedMap,
-    identity: &Identity,
-    data: &DataDir,
-    config: &Config,
-    disks: &ChunkDisks,
-) -> anyhow::Result<()> {
+async fn try_register(registration: &Registration) -> anyhow::Result<()> {
+    let Registration {
+        store,
+        auth,
+        operators,
+        map,
+        identity,
+        data,
+        config,
+        disks,
+        issues,
+    } = registration;
     let authority_path = data.tls().join("authority");
     if let Some(authority) = durable_file::read::<Authority>(&authority_path, "authority", 1)? {
         membership::found(store, identity, authority, config, now_ms()).await?;
@@ -94,6 +91,12 @@ async fn try_register(
     if known.is_none_or(|known| told(&known) != told(&own)) {
         store.update::<bson::Document>(NODES, own.id, set).await?;
     }
+    let report = NodeReport {
+        node: own.id,
+        master_key: map.master_key().map(|key| key.fingerprint().to_owned()),
+        issues: issues.clone(),
+    };
+    report.store(store).await?;
     // Before key and environment, which readiness waits for.
     if let (Some(name), Some(password)) = (
         &config.bootstrap_operator,
@@ -105,14 +108,33 @@ async fn try_register(
         };
         operators.ensure_owner(&origin, name, password).await?;
     }
-    if let (Some(id), Some(secret)) = (&config.bootstrap_secret_id, &config.bootstrap_secret_key) {
-        founding::ensure_key(store, id, secret, None, now_ms()).await?;
+    let mut revoked = None;
+    if let (Some(id), Some(secret)) = (&config.bootstrap_secret_id, &config.bootstrap_secret_key)
+        && !founding::ensure_bootstrap_key(store, map, (id, secret), now_ms()).await?
+    {
+        revoked = Some(id);
     }
     if let Some(env) = &config.bootstrap_env {
+        let preset = config.security.bootstrap_preset;
+        // Before the environment, which must never be open.
+        if preset != Preset::Open
+            && store
+                .kept_one::<EnvRecord>(ENVIRONMENTS, env)
+                .await?
+                .is_none()
+        {
+            founding::ensure_preset(store, env, preset).await?;
+        }
         founding::ensure_env(store, map, env, now_ms(), None).await?;
         // Refused until this node has heard of the environment; the caller repeats this until it has.
         let scope = auth.scope(env, "start", config.request_timeout, None)?;
         auth.prepare(&scope).await?;
+    }
+    if let Some(id) = revoked {
+        tracing::warn!(
+            id,
+            "the key named by bootstrap_secret_id was revoked and stays revoked; remove it from the configuration"
+        );
     }
     Ok(())
 }

@@ -19,7 +19,7 @@ use yunbase_router::{Router, RouterHandle};
 
 use super::bootstrap::{found, start_host};
 use super::opened::Opened;
-use super::{chunks, membership};
+use super::{chunks, membership, preflight};
 use crate::config::Config;
 
 /// The storage and consensus layer that all services are built on.
@@ -60,7 +60,7 @@ impl Replication {
         let certificates = NodeCertificates::load(&data.tls())?
             .with_context(|| format!("{} contains no certificates", data.tls().display()))?;
 
-        let map = SharedMap::default();
+        let map = SharedMap::with_master_key(config.security.master_key.clone());
         let addresses = PeerAddresses::new(
             certificates.clone(),
             identity.cluster_id.clone(),
@@ -71,6 +71,11 @@ impl Replication {
             ..LogOptions::default()
         };
         let chunk_store = chunks::open_store(&config, &data).await?;
+        for folder in &config.chunk_dirs {
+            if let Some(issue) = preflight::close_folder(folder.as_ref()) {
+                tracing::warn!("{}; {}", issue.problem, issue.fix);
+            }
+        }
         let log = LogEngine::open(&data.consensus(), log_options)
             .context("failed to open the Raft log")?;
         let host = start_host(&config, &data, &identity, &addresses, log.clone())?;

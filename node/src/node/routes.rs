@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
-use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use tonic::service::Routes;
 use yunbase_api::aliases::AliasesService;
+use yunbase_api::cluster::join_tokens::JoinTokenService;
 use yunbase_api::cluster::service::ClusterService;
 use yunbase_api::data_service::DataService;
+use yunbase_api::doctor::DoctorService;
 use yunbase_api::insight::service::InsightService;
 use yunbase_api::routes::GrpcServices;
 use yunbase_api::rules::RulesService;
@@ -20,23 +22,28 @@ use yunbase_auth::service::AuthService;
 use yunbase_base::call::KeyDirectory;
 use yunbase_base::clock::{SystemClock, now_ms};
 use yunbase_base::signed_token::TokenSigner;
+use yunbase_base::system_store::{Layout, SystemStore};
 use yunbase_files::links::Links;
 use yunbase_files::transfer::{self, TransferState};
 use yunbase_files::{FileService, StorageAccess};
 use yunbase_gateway as gateway;
 use yunbase_insight::peers::InsightPeers;
+use yunbase_net::connections::Connections;
 use yunbase_net::head::PublicUrl;
+use yunbase_net::http::{HttpLimits, Port, Tls, serve_port};
 use yunbase_net::member_origins::MemberOrigins;
-use yunbase_net::{cors, health, http};
+use yunbase_net::{cors, health};
+use yunbase_policy::{Enforced, PolicyService};
 use yunbase_realtime as realtime;
 use yunbase_s3 as s3;
 use yunbase_s3::S3Service;
 
+use super::ports::Ports;
 use super::replication::Replication;
 use super::services::Services;
-use super::{sites, wechat};
+use super::{certificate, sites, wechat};
 use crate::console;
-use crate::metrics::{NodeHealth, Wanted};
+use crate::metrics::{NodeHealth, Traffic, Wanted};
 
 /// Background work that ends when the node stops.
 pub(super) type Job = futures::future::BoxFuture<'static, ()>;
@@ -50,39 +57,71 @@ pub(super) struct Mounted {
     pub(super) jobs: Vec<Job>,
 }
 
-/// Serves both public ports until the node stops.
+/// The read buffer of an S3 connection, which is also its limit on headers. A smaller one slows uploads down.
+const S3_READ_BYTES_MAX: usize = 256 << 10;
+/// Scrapers and probes. They do not share the limit of clients, so that an overloaded node can still be observed.
+const METRICS_CONNECTIONS_MAX: usize = 32;
+
+/// Serves the ports for clients until the node stops.
 pub(super) fn serve(
     node: &Replication,
     services: &Services,
-    http_listener: TcpListener,
-    s3_listener: Option<TcpListener>,
+    ports: Ports,
 ) -> anyhow::Result<JoinHandle<()>> {
-    let Replication {
-        config,
-        map,
-        stopping,
-        ..
-    } = node;
-    let (web, jobs) = routes(node, services)?;
-    let limits = http::HttpLimits {
+    let config = &node.config;
+    let limits = HttpLimits {
         connections_max: config.connections_max,
         drain_timeout: config.drain_timeout,
-        ..http::HttpLimits::default()
+        ..HttpLimits::default()
     };
-    let s3 = s3_listener.map(|listener| {
+    let port = |name| Port {
+        limits,
+        proxies: config.trusted_proxies.clone(),
+        connections: services.connections.clone(),
+        tls: services.https.clone().map(|https| https as Arc<dyn Tls>),
+        counters: services.port_metrics.port(name),
+    };
+    let serve = |listener, routes, port| serve_port(listener, routes, port, node.stopping.clone());
+    let health = Arc::new(node_health(node, services));
+    let metrics = health::metrics(health.clone(), config.security.metrics_token.as_deref());
+    let probes = health::probes(health);
+    let monitoring = probes.clone().merge(metrics);
+    let on_http_port = if ports.metrics.is_some() {
+        probes
+    } else {
+        monitoring.clone()
+    };
+    let (web, mut jobs) = routes(node, services, on_http_port)?;
+    jobs.push(serve(ports.http, web, port("http")));
+    if let Some(listener) = ports.s3 {
         let (files, keys) = (services.files.clone(), services.keys.clone());
-        let service = S3Service::new(files, keys, map.clone(), Arc::new(SystemClock));
-        s3::serve(listener, service, limits, stopping.clone())
-    });
-    let proxies = config.trusted_proxies.clone();
-    let http = http::serve(http_listener, web, limits, proxies, stopping.clone());
+        let service = S3Service::new(files, keys, node.map.clone(), Arc::new(SystemClock));
+        let mut port = port("s3");
+        port.limits.header_bytes_max = S3_READ_BYTES_MAX;
+        jobs.push(serve(
+            listener,
+            s3::router_with_cors(service, &config.cors_origins),
+            port,
+        ));
+    }
+    if let Some(listener) = ports.metrics {
+        let port = Port {
+            connections: Connections::new(METRICS_CONNECTIONS_MAX, 0),
+            tls: None,
+            ..port("metrics")
+        };
+        jobs.push(serve(listener, monitoring, port));
+    }
     Ok(tokio::spawn(async move {
-        let jobs = futures::future::join_all(jobs);
-        tokio::join!(http, futures::future::OptionFuture::from(s3), jobs);
+        futures::future::join_all(jobs).await;
     }))
 }
 
-fn routes(node: &Replication, services: &Services) -> anyhow::Result<(axum::Router, Vec<Job>)> {
+fn routes(
+    node: &Replication,
+    services: &Services,
+    monitoring: axum::Router,
+) -> anyhow::Result<(axum::Router, Vec<Job>)> {
     let links = Links::of_cluster(node.map.clone());
     let members = MemberOrigins::new(node.map.clone());
     let authenticator = Authenticator::new(services.keys.clone(), services.operators.clone());
@@ -95,11 +134,18 @@ fn routes(node: &Replication, services: &Services) -> anyhow::Result<(axum::Rout
         .merge(services.realtime.routes())
         .merge(crate::sdk::router())
         .layer(cors::for_apps(&node.config.cors_origins, members.clone()));
-    let sites = sites::mount(node, services, authenticator, for_apps)?;
+    let sites = sites::mount(node, services, authenticator.clone(), for_apps)?;
+    let policies = PolicyService::new(services.store.clone(), authenticator);
+    let policies = Routes::new(policies.into_server()).into_axum_router();
     let for_operators = grpc_services(node, services, links)
-        .into_routes(wechat.grpc.merge(sites.grpc))?
+        .into_routes(
+            wechat
+                .grpc
+                .merge(sites.grpc)
+                .merge(policies.reset_fallback()),
+        )?
         .merge(operators::http::router(services.operators.clone()))
-        .merge(health::router(Arc::new(node_health(node, services))))
+        .merge(monitoring)
         .layer(cors::for_operators(members.clone()));
     let map = node.map.clone();
     let console = console::pages(members, Box::new(move |env| map.has_env(env)));
@@ -124,13 +170,15 @@ fn grpc_services(node: &Replication, services: &Services, links: Links) -> GrpcS
     let (timeout, recorder) = (node.config.request_timeout, node.router.recorder());
     let authenticator = || Authenticator::new(services.keys.clone(), services.operators.clone());
     let router = Arc::new(node.handle());
+    let enforced = Enforced::new(services.enforcer.clone(), router.clone());
+    let https = services.https.clone();
     let others = InsightPeers::new(node.identity.node_id, map.clone(), node.endpoints.clone());
     GrpcServices {
         data: DataService::new(
-            execute.clone(),
-            router.clone(),
+            enforced.clone(),
             router.clone(),
             router,
+            enforced,
             services.realtime.clone(),
             recorder.clone(),
             authenticator(),
@@ -164,6 +212,19 @@ fn grpc_services(node: &Replication, services: &Services, links: Links) -> GrpcS
             authenticator(),
             now_ms,
         ),
+        join_tokens: JoinTokenService::new(store.clone(), map.clone(), authenticator()),
+        doctor: DoctorService {
+            cluster: store.clone(),
+            environments: SystemStore::new(
+                execute.clone(),
+                timeout,
+                Arc::new(|_| Layout::default()),
+            ),
+            map: map.clone(),
+            peers: peers.clone(),
+            authenticator: authenticator(),
+            certificate: Box::new(move || certificate::issue(https.as_ref()?)),
+        },
     }
 }
 
@@ -175,18 +236,20 @@ fn app_routes(
 ) -> anyhow::Result<axum::Router> {
     let config = &node.config;
     let clock = Arc::new(SystemClock);
-    let access = StorageAccess::new(node.execute.clone(), config.request_timeout);
+    let access = StorageAccess::new(node.execute.clone(), config.request_timeout)
+        .with_policies(node.map.clone());
+    let enforced = Enforced::new(services.enforcer.clone(), Arc::new(node.handle()));
     let files = FileService::new(services.files.clone(), links, access);
     let transfers = TransferState::new(files.clone(), services.keys.clone(), clock.clone());
     let signer = TokenSigner::of_cluster(node.map.clone());
     let state = gateway::GatewayState {
-        execute: node.execute.clone(),
+        execute: enforced.clone(),
         keys: services.keys.clone(),
         files: Some(files),
         transfers: Some(transfers.clone()),
         functions: Some(services.functions.door()),
         tokens: Arc::new(services.auth.verifier()),
-        transactions: Arc::new(node.handle()),
+        transactions: enforced,
         auth: Some(services.auth.clone()),
         operators: Some(services.operators.clone()),
         tickets: realtime::Tickets::new(signer, &realtime::limits::Limits::default()),
@@ -214,6 +277,15 @@ fn node_health(node: &Replication, services: &Services) -> NodeHealth {
         log: node.log.clone(),
         realtime: services.realtime.counters(),
         functions: services.functions.clone(),
+        traffic: Traffic {
+            connections: services.connections.clone(),
+            connections_max: node.config.connections_max,
+            ports: services.port_metrics.clone(),
+            https: services.https.clone(),
+            reachability: services.reachability.subscribe(),
+        },
+        chunks: services.chunk_status.clone(),
+        is_registered: services.is_registered.clone(),
         wanted: Wanted {
             env: node.config.bootstrap_env.clone(),
             key: node.config.bootstrap_secret_id.clone(),

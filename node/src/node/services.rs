@@ -1,7 +1,10 @@
 //! The second stage of a start: the services that the peer port, the background tasks and the public routes share.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
+use tokio::sync::watch;
+use yunbase_api::cluster::monitor::Reachability;
 use yunbase_api::peer::PeerCalls;
 use yunbase_api::realtime::by_rules::ByRules;
 use yunbase_auth::audit::Audit;
@@ -14,13 +17,18 @@ use yunbase_base::signed_token::TokenSigner;
 use yunbase_faas::{EngineOptions, FunctionDependencies, NodeFunctions};
 use yunbase_files::Files;
 use yunbase_files::status::StatusBoard;
+use yunbase_https::Https;
+use yunbase_https::files::CertificateFiles;
+use yunbase_net::connections::Connections;
 use yunbase_net::inside::Inside;
+use yunbase_net::port_metrics::PortMetrics;
+use yunbase_policy::Enforcer;
 use yunbase_realtime as realtime;
 use yunbase_realtime::Realtime;
 
-use super::chunks;
 use super::opened::Opened;
 use super::replication::Replication;
+use super::{certificate, chunks};
 use crate::directory::Directory;
 
 /// The services of a node.
@@ -37,10 +45,23 @@ pub(super) struct Services {
     /// Serves the requests that functions send to their own cluster.
     pub(super) inside: Arc<Inside>,
     pub(super) realtime: Realtime,
+    pub(super) enforcer: Arc<Enforcer>,
+    /// `None` = plain HTTP.
+    pub(super) https: Option<Arc<Https>>,
+    pub(super) connections: Arc<Connections>,
+    pub(super) port_metrics: PortMetrics,
+    pub(super) reachability: watch::Sender<Reachability>,
+    /// Set once the node has created what its configuration asks for.
+    pub(super) is_registered: Arc<AtomicBool>,
 }
 
 impl Services {
-    pub(super) fn new(node: &Replication, opened: &mut Opened) -> anyhow::Result<Self> {
+    pub(super) fn new(
+        node: &Replication,
+        opened: &mut Opened,
+        certificate_files: Option<CertificateFiles>,
+        connections_max: usize,
+    ) -> anyhow::Result<Self> {
         let Replication {
             config,
             identity,
@@ -77,6 +98,14 @@ impl Services {
         let inside = Inside::with_public_url(&config.http_advertise, config.public_url.clone());
         let functions = functions(node, &files, &auth, &inside)?;
         peers.tell_of(functions.clone());
+        let enforcer = Enforcer::new(map.clone(), execute.clone(), clock.clone(), timeout);
+        files.admit_with(enforcer.clone());
+        functions.admit_with(enforcer.clone());
+        let (https, renewal) = certificate::start(node, &store, certificate_files)?.unzip();
+        opened.tasks.extend(renewal);
+        // One address must not take all connections, however few the limit on open files leaves.
+        let per_address_max =
+            (config.security.connections_per_address_max).min(connections_max / 2);
         opened.functions = Some(super::opened::Functions {
             functions: functions.clone(),
             inside: inside.clone(),
@@ -104,6 +133,12 @@ impl Services {
             functions,
             inside,
             realtime,
+            enforcer,
+            https,
+            connections: Connections::new(connections_max, per_address_max),
+            port_metrics: PortMetrics::default(),
+            reachability: watch::Sender::default(),
+            is_registered: Arc::default(),
         })
     }
 }

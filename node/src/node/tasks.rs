@@ -1,12 +1,14 @@
 //! The long-running tasks of a node: the peer port, and all background work.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use yunbase_api::cluster::node_report::Issue;
 use yunbase_api::cluster::standing::{self};
-use yunbase_api::cluster::{join, reconcile, removal};
+use yunbase_api::cluster::{encryption, join, monitor, reconcile, removal};
 use yunbase_api::insight::watch as sampler;
 use yunbase_api::peer_port::PeerPort;
 use yunbase_auth::audit::{self};
@@ -22,7 +24,7 @@ use yunbase_router::maintenance;
 
 use super::chunks::{self, ChunkDisks};
 use super::opened::Opened;
-use super::registration::register;
+use super::registration::{Registration, register};
 use super::replication::Replication;
 use super::services::Services;
 
@@ -68,7 +70,7 @@ pub(super) fn serve_peers(
 pub(super) fn start(
     node: &Replication,
     services: &Services,
-    disks: ChunkDisks,
+    (disks, issues): (ChunkDisks, Vec<Issue>),
     failed: watch::Sender<Option<String>>,
 ) -> Vec<JoinHandle<()>> {
     let Replication {
@@ -113,6 +115,15 @@ pub(super) fn start(
             failed.clone(),
             stop(),
         ),
+        encryption::run(
+            store.clone(),
+            map.clone(),
+            router.clone(),
+            failed.clone(),
+            stop(),
+        ),
+        monitor::run(peers.clone(), services.reachability.clone(), stop()),
+        services.enforcer.clone().run(stop()),
         maintenance::run(router.clone(), failed.clone(), stop()),
         Box::pin(maintenance::watch_log(node.log.clone(), failed)),
         sweep::run(services.auth.clone(), router.clone(), stop()),
@@ -127,7 +138,7 @@ pub(super) fn start(
         sampler::run(router.recorder().clone(), views, stop()),
     ];
     let mut tasks = Vec::from(jobs.map(tokio::spawn));
-    tasks.push(start_registration(node, services, disks));
+    tasks.push(start_registration(node, services, disks, issues));
     tasks.extend(chunks::start(
         &services.files,
         router,
@@ -142,26 +153,30 @@ fn start_registration(
     node: &Replication,
     services: &Services,
     disks: ChunkDisks,
+    issues: Vec<Issue>,
 ) -> JoinHandle<()> {
-    let registered = register(
-        services.store.clone(),
-        services.auth.clone(),
-        services.operators.clone(),
-        node.map.clone(),
-        node.identity.clone(),
-        node.data.clone(),
-        node.config.clone(),
+    let registered = register(Registration {
+        store: services.store.clone(),
+        auth: services.auth.clone(),
+        operators: services.operators.clone(),
+        map: node.map.clone(),
+        identity: node.identity.clone(),
+        data: node.data.clone(),
+        config: node.config.clone(),
         disks,
-    );
+        issues,
+    });
+    let is_registered = services.is_registered.clone();
     let first_run = operators::first_run::run(
         services.operators.clone(),
         node.data.setup_code(),
-        node.config.http_advertise.clone(),
+        (node.config.public_url.clone()).unwrap_or_else(|| node.config.http_advertise.clone()),
         node.stopping.clone(),
     );
     tokio::spawn(async move {
         // Registration creates the operator that the configuration names; the first-run check must see it.
         registered.await;
+        is_registered.store(true, Ordering::Release);
         first_run.await;
     })
 }

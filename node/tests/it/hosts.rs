@@ -19,6 +19,8 @@ pub(crate) struct Hosts {
     dir: tempfile::TempDir,
     port: u16,
     running: Vec<(u16, Child)>,
+    /// The limit on open files of the nodes that are started, as `SOFT:HARD`.
+    pub(crate) open_files: Option<&'static str>,
 }
 
 impl Hosts {
@@ -27,6 +29,7 @@ impl Hosts {
             dir: tempfile::tempdir().unwrap(),
             port,
             running: Vec::new(),
+            open_files: None,
         }
     }
 
@@ -101,7 +104,9 @@ impl Hosts {
             .append(true)
             .open(self.dir.path().join(format!("node{k}.log")))
             .unwrap();
-        Command::new(env!("CARGO_BIN_EXE_yunbase"))
+        Command::new("prlimit")
+            .args(self.open_files.map(|limit| format!("--nofile={limit}")))
+            .arg(env!("CARGO_BIN_EXE_yunbase"))
             .args(["serve", "--config", self.config(k).to_str().unwrap()])
             .stdin(Stdio::null())
             .stdout(log.try_clone().unwrap())
@@ -139,16 +144,55 @@ impl Hosts {
         end(self.spawn(k))
     }
 
-    fn is_ready(&self, k: u16) -> bool {
-        let Ok(mut stream) = TcpStream::connect(self.http(k)) else {
-            return false;
-        };
-        let asked =
-            stream.write_all(b"GET /readyz HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
-        let mut answer = String::new();
-        asked.is_ok()
-            && stream.read_to_string(&mut answer).is_ok()
-            && answer.starts_with("HTTP/1.1 200")
+    pub(crate) fn is_ready(&self, k: u16) -> bool {
+        get(&self.http(k), "/readyz").starts_with("HTTP/1.1 200")
+    }
+
+    /// Writes the file of host 1, which founds a cluster with the operator's key and the environment `demo`.
+    pub(crate) fn configure_founder(&self, more: &str) {
+        let keys = format!(
+            "bootstrap_secret_id = {SECRET_ID:?}
+bootstrap_secret_key = {SECRET_KEY:?}"
+        );
+        self.configure(
+            1,
+            &format!(
+                "bootstrap = true
+groups = 1
+bootstrap_env = \"demo\"
+{keys}
+{more}"
+            ),
+        );
+    }
+
+    /// Writes the file of host `k`, which joins host 1.
+    pub(crate) fn configure_joiner(&self, k: u16, token: &str, more: &str) {
+        self.configure(
+            k,
+            &format!(
+                "join = {:?}
+join_token = {token:?}
+{more}",
+                self.peer(1)
+            ),
+        );
+    }
+
+    pub(crate) fn pid(&self, k: u16) -> u32 {
+        self.running
+            .iter()
+            .find(|(own, _)| *own == k)
+            .unwrap()
+            .1
+            .id()
+    }
+
+    /// Ends host `k` with SIGKILL.
+    pub(crate) fn kill(&mut self, k: u16) {
+        let (_, child) = self.running.iter_mut().find(|(own, _)| *own == k).unwrap();
+        child.kill().unwrap();
+        self.ended(k);
     }
 
     /// How host `k` ended by itself.
@@ -167,6 +211,27 @@ impl Hosts {
         let status = end(child);
         assert!(status.success(), "{status}\n{}", self.log(k));
         began.elapsed()
+    }
+}
+
+/// The whole response to a GET; empty if there is none.
+pub(crate) fn get(address: &str, path: &str) -> String {
+    let mut response = String::new();
+    if let Ok(mut stream) = TcpStream::connect(address) {
+        let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
+        let _ = stream.write_all(request.as_bytes());
+        let _ = stream.read_to_string(&mut response);
+    }
+    response
+}
+
+/// Waits until `holds` returns true.
+#[track_caller]
+pub(crate) fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    let given_up = Instant::now() + READY_MAX;
+    while !holds() {
+        assert!(Instant::now() < given_up, "timed out waiting for {what}");
+        std::thread::sleep(Duration::from_millis(100));
     }
 }
 

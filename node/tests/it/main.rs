@@ -19,4 +19,7 @@ mod t70_operators;
 mod t70_transactions;
 mod t80_s3;
 mod t80_transfer;
+mod t90_credentials;
+mod t90_overload;
+mod t90_visibility;
 mod transfer_client;

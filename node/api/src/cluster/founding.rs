@@ -2,12 +2,17 @@
 //!
 //! Every step is idempotent, so the next start completes a bootstrap that a crash interrupted.
 
+use yunbase_auth::keys;
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::Failure;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord, KEYS, KeyRecord};
+use yunbase_base::cluster::records::{
+    ENVIRONMENTS, EnvRecord, KEYS, KeyRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
+};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::collections::check_env_name;
+use yunbase_base::master_key::{is_encrypted, key_place};
+use yunbase_base::policy::{POLICIES, PolicyRecord, Preset};
 use yunbase_base::system_store::Changes;
 
 /// Creates an environment unless it exists; says whether it did and where the environment lives. An entry of the audit log
@@ -61,4 +66,69 @@ pub async fn ensure_key(
         expires_at_ms: None,
     };
     store.insert(KEYS, &record).await.map(drop)
+}
+
+/// Creates the key that a node's configuration names, unless it exists or was revoked. Returns `false` if it was revoked.
+pub async fn ensure_bootstrap_key(
+    store: &ClusterStore,
+    map: &SharedMap,
+    (id, secret): (&str, &str),
+    now_ms: i64,
+) -> Result<bool, Failure> {
+    if store.kept_one::<KeyRecord>(KEYS, id).await?.is_some() {
+        return Ok(true);
+    }
+    if keys::was_revoked(store, id).await? {
+        return Ok(false);
+    }
+    // This node's map may not show yet that a new cluster uses a master key.
+    let settings = store.kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID);
+    let encrypts = (settings.await?).is_some_and(|kept| is_encrypted(&kept.record.authority_key));
+    let secret = match map.master_key().filter(|_| encrypts) {
+        Some(key) => key.encrypt(&key_place(id), secret),
+        None => secret.to_owned(),
+    };
+    ensure_key(store, id, &secret, None, now_ms).await?;
+    Ok(true)
+}
+
+/// Gives an environment a preset, unless it has a policy already.
+pub async fn ensure_preset(store: &ClusterStore, env: &str, preset: Preset) -> Result<(), Failure> {
+    let record = PolicyRecord {
+        env: env.to_owned(),
+        preset,
+        overrides: Vec::new(),
+    };
+    let mut changes = Changes::default();
+    changes.add(POLICIES, env, &record)?;
+    store.commit(changes).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use yunbase_auth::audit::Audit;
+    use yunbase_base::audit::record::Origin;
+    use yunbase_base::cluster::records::REVOKED_KEYS;
+    use yunbase_base::testing::Fixture;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_revoked_bootstrap_key_is_not_created_again() {
+        let fixture = Fixture::new();
+        let store = ClusterStore::new(fixture.clone(), Duration::from_secs(5));
+        let audit = Arc::new(Audit::new(fixture.clone(), fixture.clone()));
+        let map = fixture.map();
+        let start = || ensure_bootstrap_key(&store, &map, ("AKIDfirst", "secret"), 0);
+        assert!(start().await.unwrap() && map.get().keys.contains_key("AKIDfirst"));
+        let revoked = keys::delete(&store, &audit, &Origin::default(), "AKIDfirst").await;
+        assert!(revoked.unwrap());
+        assert!(!start().await.unwrap());
+        // As release 0.1.0 left it: with the entry in the audit log alone.
+        assert!(store.remove(REVOKED_KEYS, "AKIDfirst").await.unwrap());
+        assert!(!start().await.unwrap() && map.get().keys.is_empty());
+    }
 }

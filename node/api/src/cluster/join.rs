@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use subtle::ConstantTimeEq as _;
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status};
 use yunbase_auth::audit::Audit;
@@ -14,6 +13,7 @@ use yunbase_base::cluster::records::{
 };
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::master_key::{MasterKey, MasterKeyError};
 use yunbase_base::system_store::Changes;
 use yunbase_consensus::{GroupId, PROTOCOL, PROTOCOL_MISMATCH_REMEDY};
 use yunbase_net::peer_proto::membership_server::Membership;
@@ -25,6 +25,7 @@ use yunbase_net::tls::Authority;
 
 use super::digest::{DigestError, ReplicaState};
 use super::inspect::Inspect as _;
+use super::join_tokens;
 use super::standing::WasRemoved;
 use crate::peer::PeerCalls;
 
@@ -130,14 +131,12 @@ impl Membership for MembershipService {
             .settings
             .as_ref()
             .ok_or_else(|| Status::unavailable("the cluster has not been bootstrapped yet"))?;
-        if !bool::from(
-            settings
-                .join_secret
-                .as_bytes()
-                .ct_eq(request.secret.as_bytes()),
-        ) {
+        let unavailable = |failure: Failure| Status::unavailable(failure.to_string());
+        let is_valid =
+            join_tokens::is_valid(&self.store, &self.map, &request.secret, (self.now_ms)());
+        if !is_valid.await.map_err(unavailable)? {
             return Err(Status::permission_denied(
-                "the join token is not valid for this cluster",
+                "the join token is not valid for this cluster, has expired or was revoked; get a new one with `yunbase cluster token`",
             ));
         }
         let well_formed_id = request.disk_id.len() == 32
@@ -148,7 +147,7 @@ impl Membership for MembershipService {
             ));
         }
         check_protocol(&metadata)?;
-        let unavailable = |failure: Failure| Status::unavailable(failure.to_string());
+        check_master_key(&metadata, self.map.active_master_key())?;
         let removed = bson::doc! { "disk_id": &request.disk_id };
         let removed = self.store.kept::<RemovedNode>(REMOVED_NODES, removed);
         if let Some(removed) = removed.await.map_err(unavailable)?.first() {
@@ -215,6 +214,27 @@ const PROTOCOL_KEY: &str = "yunbase-protocol";
 /// States this node's peer protocol in a join request or response.
 pub fn add_protocol(metadata: &mut MetadataMap) {
     metadata.insert(PROTOCOL_KEY, PROTOCOL.into());
+}
+
+/// The metadata key under which a joining node states the fingerprint of its master key.
+const MASTER_KEY: &str = "yunbase-master-key";
+
+/// States this node's master key, if it has one, in a join request.
+pub fn add_master_key(metadata: &mut MetadataMap, key: Option<&MasterKey>) {
+    if let Some(Ok(fingerprint)) = key.map(|key| key.fingerprint().parse()) {
+        metadata.insert(MASTER_KEY, fingerprint);
+    }
+}
+
+/// Refuses a node that could not decrypt the cluster's secrets: it would become a member, and then exit.
+#[allow(clippy::result_large_err)] // The error type of tonic's services.
+fn check_master_key(metadata: &MetadataMap, active: Option<&MasterKey>) -> Result<(), Status> {
+    let error = match (active, metadata.get(MASTER_KEY)) {
+        (Some(_), None) => MasterKeyError::Missing,
+        (Some(ours), Some(theirs)) if theirs != ours.fingerprint() => MasterKeyError::Wrong,
+        _ => return Ok(()),
+    };
+    Err(Status::permission_denied(error.to_string()))
 }
 
 /// Refuses a join between nodes that could not replicate to each other.

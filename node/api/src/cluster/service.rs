@@ -204,6 +204,8 @@ impl Cluster for ClusterService {
         let origin = self
             .admit(&request, "JoinToken", Action::ClusterChange)
             .await?;
+        // Another node may just have replaced the token.
+        self.authenticator.catch_up().await;
         let map = self.map.get();
         let settings = map
             .settings
@@ -284,13 +286,13 @@ impl Cluster for ClusterService {
         }
         let life =
             (temporary_hours > 0).then(|| Duration::from_secs(u64::from(temporary_hours) * 3600));
-        let key = keys::create(
+        let key = keys::create_encrypted(
             &self.store,
             self.audit(),
             &origin,
-            env,
-            life,
+            (env, life),
             (self.now_ms)(),
+            self.map.active_master_key(),
         )
         .await
         .map_err(status_of)?;

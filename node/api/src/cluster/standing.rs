@@ -38,7 +38,6 @@ pub fn run(
                     tracing::error!(%error, "failed to record that this node was removed");
                 }
                 let reason = WasRemoved(node).to_string();
-                tracing::error!(node, "{reason}");
                 failed.send_replace(Some(reason));
                 return;
             }

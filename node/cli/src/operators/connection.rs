@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use yunbase_client::auth::{Credentials, nonce};
 use yunbase_client::proto::audit_client::AuditClient;
@@ -17,12 +17,9 @@ use yunbase_client::proto::{
     SignOutRequest, SignOutResponse, WhoAmIRequest, WhoAmIResponse,
 };
 
-use crate::exit::Exit;
+use crate::connect;
 use crate::failure::CliError;
 use crate::target::Target;
-
-/// Longest that the first connection to a node may take: the next one may be well.
-const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(5);
 
 /// A connection to the first node that answers.
 pub(crate) struct Connection {
@@ -45,28 +42,12 @@ impl Connection {
         timeout: Duration,
         credentials: Option<Credentials>,
     ) -> Result<Self, CliError> {
-        let mut last = CliError::new(Exit::NotFound, "the target contains no node address");
-        for url in endpoints {
-            let endpoint = Endpoint::from_shared(url.clone())
-                .map_err(|error| CliError::usage(format!("{url}: {error}")))?
-                .connect_timeout(timeout.min(CONNECT_TIMEOUT_MAX))
-                .timeout(timeout)
-                .tcp_nodelay(true);
-            match endpoint.connect().await {
-                Ok(channel) => {
-                    return Ok(Self {
-                        operators: OperatorsClient::new(channel.clone()),
-                        audit: AuditClient::new(channel),
-                        credentials,
-                    });
-                }
-                Err(error) => {
-                    let message = format!("cannot connect to {url}: {error}");
-                    last = CliError::new(Exit::Unavailable, message);
-                }
-            }
-        }
-        Err(last)
+        let channel = connect::to_any(endpoints, timeout).await?;
+        Ok(Self {
+            operators: OperatorsClient::new(channel.clone()),
+            audit: AuditClient::new(channel),
+            credentials,
+        })
     }
 
     fn signed<T>(&self, method: &str, message: T) -> Result<Request<T>, Status> {

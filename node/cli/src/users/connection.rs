@@ -1,8 +1,8 @@
 //! The client of the `Auth` gRPC service.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use yunbase_client::auth::{Credentials, nonce};
 use yunbase_client::proto::auth_client::AuthClient;
@@ -16,11 +16,10 @@ use yunbase_client::proto::{
     SetUserDisabledResponse, SetWechatRequest, SetWechatResponse,
 };
 
+use crate::connect;
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::CliError;
-
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A connection to the first node that answers.
 pub(super) struct Connection {
@@ -36,27 +35,11 @@ impl Connection {
                 "set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY to a key that is valid for the environment",
             )
         })?;
-        let mut last = CliError::new(Exit::NotFound, "the target contains no node address");
-        for url in target.endpoints() {
-            let endpoint = Endpoint::from_shared(url.clone())
-                .map_err(|error| CliError::usage(format!("{url}: {error}")))?
-                .connect_timeout(CONNECT_TIMEOUT)
-                .timeout(target.deadline())
-                .tcp_nodelay(true);
-            match endpoint.connect().await {
-                Ok(channel) => {
-                    return Ok(Self {
-                        client: AuthClient::new(channel),
-                        credentials,
-                    });
-                }
-                Err(error) => {
-                    let message = format!("cannot connect to {url}: {error}");
-                    last = CliError::new(Exit::Unavailable, message);
-                }
-            }
-        }
-        Err(last)
+        let channel = connect::to_any(target.endpoints(), target.deadline()).await?;
+        Ok(Self {
+            client: AuthClient::new(channel),
+            credentials,
+        })
     }
 
     fn signed<T>(&self, method: &str, message: T) -> Result<Request<T>, Status> {

@@ -1,0 +1,108 @@
+//! The gRPC service `Doctor`: what is unsafe or misconfigured, each with its fix. It changes nothing.
+//!
+//! Each node checks its own configuration when it starts ([`NodeReport`]). `cluster` and `environment` check the rest.
+
+mod cluster;
+mod environment;
+
+use std::sync::Arc;
+
+use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_auth::operators::access::Access;
+use yunbase_base::call::Failure;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::SystemStore;
+use yunbase_client::proto::doctor_server::{Doctor, DoctorServer};
+use yunbase_client::proto::{DiagnoseRequest, DiagnoseResponse, Finding};
+use yunbase_net::status::status_of;
+
+use crate::cluster::inspect::assemble;
+use crate::cluster::node_report::{Issue, NodeReport};
+use crate::peer::PeerCalls;
+
+/// The shortest secret of a key that is not reported as guessable, and that a new cluster accepts.
+pub const SECRET_BYTES_MIN: usize = 16;
+
+/// The service.
+pub struct DoctorService {
+    /// The cluster's documents.
+    pub cluster: ClusterStore,
+    /// The documents of environments.
+    pub environments: SystemStore,
+    /// The cluster map.
+    pub map: SharedMap,
+    /// Reaches the members.
+    pub peers: Arc<PeerCalls>,
+    /// Admits callers.
+    pub authenticator: Authenticator,
+    /// What is currently wrong with the TLS certificate of this node.
+    pub certificate: Box<dyn Fn() -> Option<Issue> + Send + Sync>,
+}
+
+fn finding(issue: Issue, node: u64, env: &str) -> Finding {
+    Finding {
+        check: issue.check,
+        node,
+        env: env.to_owned(),
+        subject: issue.subject,
+        problem: issue.problem,
+        fix: issue.fix,
+    }
+}
+
+impl DoctorService {
+    /// The service as tonic mounts it.
+    pub fn into_server(self) -> DoctorServer<Self> {
+        DoctorServer::new(self)
+    }
+
+    async fn findings(&self, access: &Access) -> Result<Vec<Finding>, Failure> {
+        let map = self.map.get();
+        let status = assemble(&map, &self.peers.inspect_all().await);
+        let mut findings = Vec::new();
+        if access.allows(Action::ClusterView, Place::Cluster) || !status.healthy {
+            findings.extend(cluster::of_status(&status));
+        }
+        // Without a quorum nothing else can be read.
+        if !status.healthy {
+            return Ok(findings);
+        }
+        if access.allows(Action::ClusterView, Place::Cluster) {
+            let reports = NodeReport::of(&self.cluster, map.nodes.keys()).await?;
+            let issues = cluster::of_secrets(&self.cluster, &self.map, &reports).await?;
+            let issues = issues.into_iter().chain((self.certificate)());
+            findings.extend(issues.map(|issue| finding(issue, 0, "")));
+            for (node, report) in reports {
+                findings.extend((report.issues.into_iter()).map(|issue| finding(issue, node, "")));
+            }
+        }
+        for env in map.environments.keys() {
+            if access.allows(Action::SchemaView, Place::Environment(env)) {
+                let policy = self.map.policy(env).unwrap_or_default();
+                let mut issues = environment::of_policy(env, &policy);
+                issues.extend(environment::of_rules(&self.environments, env).await?);
+                findings.extend(issues.into_iter().map(|issue| finding(issue, 0, env)));
+            }
+        }
+        Ok(findings)
+    }
+}
+
+#[tonic::async_trait]
+impl Doctor for DoctorService {
+    async fn diagnose(
+        &self,
+        request: Request<DiagnoseRequest>,
+    ) -> Result<Response<DiagnoseResponse>, Status> {
+        let (method, action) = ("/yunbase.v1.Doctor/Diagnose", Action::ClusterView);
+        let authorized = (self.authenticator).authorize(&request, method, action, Place::Anywhere);
+        let (admitted, origin) = authorized.await?;
+        self.authenticator.catch_up().await;
+        let findings = self.findings(&admitted.access).await;
+        let findings = findings.map_err(|failure| status_of(failure, &origin.request_id))?;
+        Ok(Response::new(DiagnoseResponse { findings }))
+    }
+}

@@ -1,0 +1,153 @@
+//! Checks of one environment: what its policy and its rules leave open.
+
+use bson::RawDocumentBuf;
+use yunbase_base::call::{Failure, is_system};
+use yunbase_base::collections::FILES;
+use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy, Preset, UNLIMITED, names};
+use yunbase_base::system_store::{Scope, SystemStore, unexpected};
+use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_rules::access::Permission;
+use yunbase_rules::{Action, Rules};
+
+use crate::cluster::node_report::Issue;
+
+/// A setting, its unsafe value, the name of the check, and the problem.
+const UNSAFE_VALUES: [(&str, &str, &str, &str); 6] = [
+    (
+        names::ANONYMOUS,
+        "true",
+        "anonymous_sign_in",
+        "anybody can sign in anonymously",
+    ),
+    (
+        names::SIGN_UP,
+        "true",
+        "open_sign_up",
+        "anybody can create an account",
+    ),
+    (
+        INVOKE_DEFAULT,
+        "true",
+        "open_functions",
+        "anybody can call every function",
+    ),
+    (
+        INVOKE_TRIGGERED,
+        "true",
+        "open_triggered_functions",
+        "apps can call functions that timers and changes trigger",
+    ),
+    (
+        names::UNSIGNED_URLS,
+        "true",
+        "unsigned_file_urls",
+        "files that all users may read are also served to strangers",
+    ),
+    (
+        names::USER_BYTES,
+        UNLIMITED,
+        "no_user_quota",
+        "a single user can fill the disks",
+    ),
+];
+
+/// Reports what is open only by default. An override is a decision of the operator.
+pub(super) fn of_policy(env: &str, policy: &Policy) -> Vec<Issue> {
+    let production = Preset::Production.as_str();
+    let open = UNSAFE_VALUES.iter().filter(|(setting, value, ..)| {
+        policy.value(setting) == *value && !policy.overrides().contains_key(*setting)
+    });
+    let issues = open.map(|(setting, value, check, problem)| {
+        let fix = format!(
+            "run `yunbase policy preset {production} --env {env}`; if this is intended, run `yunbase policy set {setting}={value} --env {env}`"
+        );
+        Issue::new(check, *problem, fix).about(*setting)
+    });
+    issues.collect()
+}
+
+/// Reports the collections in which every user may change or delete the documents of others.
+pub(super) async fn of_rules(store: &SystemStore, env: &str) -> Result<Vec<Issue>, Failure> {
+    let scope = Scope {
+        env: env.to_owned(),
+        request_id: "doctor".to_owned(),
+    };
+    let described = async |op| match store.run(&scope, op).await? {
+        OpReply::Described { documents } => Ok::<Vec<RawDocumentBuf>, Failure>(documents),
+        _ => Err(unexpected()),
+    };
+    let mut issues = Vec::new();
+    for collection in described(Op::ListCollections).await? {
+        let name = collection.get_str("name").unwrap_or_default();
+        if is_system(name) && name != FILES {
+            continue;
+        }
+        let collection = name.to_owned();
+        let access = described(Op::GetAccess { collection }).await?.pop();
+        let rules =
+            access.and_then(|access| Rules::parse(access.get_document("access").ok()?).ok());
+        let is_open = |rules: Rules| {
+            let actions = [Action::Update, Action::Delete];
+            actions
+                .iter()
+                .any(|action| rules.permission(*action) == Permission::Everyone)
+        };
+        if rules.is_some_and(is_open) {
+            let problem = format!("every user can change or delete everything in `{name}`");
+            let fix = "restrict the rules `write`, `update` and `delete`, for example to `doc._openid == auth.openid`";
+            issues.push(Issue::new("writable_collection", problem, fix).about(name));
+        }
+    }
+    Ok(issues)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use bson::rawdoc;
+    use yunbase_base::system_store::Layout;
+    use yunbase_base::testing::{ENV, Fixture};
+
+    use super::*;
+
+    #[test]
+    fn the_production_preset_and_explicit_choices_are_clean() {
+        let mut policy = Policy::default();
+        assert_eq!(of_policy(ENV, &policy).len(), UNSAFE_VALUES.len());
+        policy.set(names::SIGN_UP, "true").unwrap();
+        assert!(
+            of_policy(ENV, &policy)
+                .iter()
+                .all(|issue| issue.check != "open_sign_up")
+        );
+        policy.preset = Preset::Production;
+        assert_eq!(of_policy(ENV, &policy), []);
+    }
+
+    #[tokio::test]
+    async fn rules_that_let_everybody_write_are_reported() {
+        let layouts = Arc::new(|_: &str| Layout::default());
+        let store = SystemStore::new(Fixture::new(), Duration::from_secs(5), layouts);
+        let scope = Scope {
+            env: ENV.to_owned(),
+            request_id: String::new(),
+        };
+        for (name, rule) in [
+            ("open", rawdoc! { "write": true }),
+            ("inbox", rawdoc! { "create": true }),
+        ] {
+            let collection = name.to_owned();
+            let created = store.run(&scope, Op::CreateCollection { collection });
+            created.await.unwrap();
+            let (collection, access) =
+                (name.to_owned(), rawdoc! { "mode": "CUSTOM", "rule": rule });
+            let set = store.run(&scope, Op::SetAccess { collection, access });
+            set.await.unwrap();
+        }
+        let issues = of_rules(&store, ENV).await.unwrap();
+        let subjects: Vec<&str> = issues.iter().map(|issue| &*issue.subject).collect();
+        assert_eq!(subjects, ["open"]);
+    }
+}

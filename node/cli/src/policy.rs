@@ -1,0 +1,152 @@
+//! `yunbase policy`: the sign-in methods, invoke rules and quotas of an environment.
+
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+use yunbase_client::proto::policies_client::PoliciesClient;
+use yunbase_client::proto::{GetPolicyRequest, Policy, PolicyOverride, UpdatePolicyRequest};
+
+use crate::environment::EnvironmentArgs;
+use crate::exit::Exit;
+use crate::failure::{CliError, conclude};
+use crate::management::Management;
+use crate::output::{ChangeArgs, OutputArgs, Printed};
+
+/// Manage the sign-in methods, invoke rules and quotas of an environment.
+#[derive(Debug, Args)]
+pub struct PolicyCommand {
+    #[command(flatten)]
+    environment: EnvironmentArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+    #[command(subcommand)]
+    verb: Verb,
+}
+
+#[derive(Debug, Subcommand)]
+enum Verb {
+    /// List all settings, with their values and sources
+    Show,
+    /// Choose the preset that the settings start from; overrides stay
+    Preset {
+        /// `open` allows everything; `production` closes the environment to strangers and gives users quotas
+        #[arg(value_parser = ["open", "production"])]
+        name: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Override settings
+    #[command(after_help = "Examples:
+  yunbase policy set sign_in.anonymous=true user.bytes_per_day=50MiB
+  yunbase policy set invoke.report=\"auth.openid in ['o1', 'o2']\" invoke.pay_callback=false")]
+    Set {
+        /// Settings and their values
+        #[arg(required = true, value_name = "NAME=VALUE", value_parser = parse_override)]
+        settings: Vec<PolicyOverride>,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Return settings to the values of the preset
+    Unset {
+        /// Setting names
+        #[arg(required = true, value_name = "NAME")]
+        names: Vec<String>,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+}
+
+fn parse_override(text: &str) -> Result<PolicyOverride, &'static str> {
+    let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE")?;
+    Ok(PolicyOverride {
+        name: name.to_owned(),
+        value: value.to_owned(),
+    })
+}
+
+impl PolicyCommand {
+    /// Runs the command.
+    pub async fn run(self) -> Exit {
+        conclude(self.try_run().await)
+    }
+
+    async fn try_run(self) -> Result<(), CliError> {
+        let environment = self.environment.resolve()?;
+        let management = Management::of(&environment.cluster).await?;
+        let before = management.policy(&environment.env).await?;
+        let mut request = UpdatePolicyRequest {
+            env: environment.env,
+            ..UpdatePolicyRequest::default()
+        };
+        let change = match self.verb {
+            Verb::Show => return self.output.printed(Printed::Rows(rows(&before))),
+            Verb::Preset { name, change } => {
+                request.preset = name;
+                change
+            }
+            Verb::Set { settings, change } => {
+                request.set = settings;
+                change
+            }
+            Verb::Unset { names, change } => {
+                request.unset = names;
+                change
+            }
+        };
+        request.dry_run = change.dry_run;
+        let after = management.update_policy(request).await?;
+        let changed = differences(&before, &after).into_iter();
+        let changed =
+            changed.map(|(name, from, to)| json!({ "setting": name, "from": from, "to": to }));
+        let changed: Vec<Value> = changed.collect();
+        if change.dry_run {
+            eprintln!("dry run: nothing was changed");
+        }
+        self.output.printed(Printed::Rows(changed))
+    }
+}
+
+fn rows(policy: &Policy) -> Vec<Value> {
+    let rows = policy.settings.iter().map(|setting| {
+        let source = if setting.overridden {
+            "override"
+        } else {
+            &policy.preset
+        };
+        json!({ "setting": setting.name, "value": setting.value, "source": source })
+    });
+    rows.collect()
+}
+
+/// The settings whose values differ, each with both values. The rule of a single function may exist on one side only.
+pub fn differences<'a>(
+    before: &'a Policy,
+    after: &'a Policy,
+) -> Vec<(&'a str, Option<&'a str>, Option<&'a str>)> {
+    let value = |policy: &'a Policy, name: &str| {
+        let setting = policy.settings.iter().find(|setting| setting.name == name);
+        setting.map(|setting| setting.value.as_str())
+    };
+    let removed = before.settings.iter();
+    let removed = removed.filter(|setting| value(after, &setting.name).is_none());
+    let names = after.settings.iter().chain(removed);
+    let names = names.map(|setting| setting.name.as_str());
+    let values = names.map(|name| (name, value(before, name), value(after, name)));
+    values.filter(|(_, from, to)| from != to).collect()
+}
+
+impl Management {
+    /// The policy of `env`.
+    pub async fn policy(&self, env: &str) -> Result<Policy, CliError> {
+        let env = env.to_owned();
+        let request = self.signed("Policies/GetPolicy", GetPolicyRequest { env })?;
+        let mut client = PoliciesClient::new(self.channel());
+        Ok(client.get_policy(request).await?.into_inner())
+    }
+
+    /// Changes a policy, and returns the result.
+    pub async fn update_policy(&self, request: UpdatePolicyRequest) -> Result<Policy, CliError> {
+        let request = self.signed("Policies/UpdatePolicy", request)?;
+        let mut client = PoliciesClient::new(self.channel());
+        Ok(client.update_policy(request).await?.into_inner())
+    }
+}
