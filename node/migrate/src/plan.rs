@@ -44,7 +44,7 @@ pub(crate) fn plan(
         );
         findings.push(Finding::new(&path, None, "aliases", &message));
     }
-    project_file::stage(&mut tree, &path, &survey.environments, &survey.collections)?;
+    project_file::stage(&mut tree, &path, &survey)?;
     findings.sort();
     findings.dedup();
     let report = Report {

@@ -1,39 +1,30 @@
 //! Creates `yunbase.json`, or adds to it. Text is only ever inserted, so the user's members, comments and layout stay.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
+use yunbase_base::policy::INVOKE_PREFIX;
 use yunbase_cli::failure::CliError;
 
 use crate::script::{self, Token, line_ending};
+use crate::survey::Survey;
 use crate::tree::Tree;
 
 pub(crate) const NAME: &str = "yunbase.json";
 
-/// Stages the file at `path` with the aliases and collections that it lacks.
-pub(crate) fn stage(
-    tree: &mut Tree,
-    path: &str,
-    aliases: &BTreeSet<String>,
-    collections: &BTreeSet<String>,
-) -> Result<(), CliError> {
+/// Stages the file at `path` with the aliases, collections and policy that it lacks.
+pub(crate) fn stage(tree: &mut Tree, path: &str, survey: &Survey) -> Result<(), CliError> {
     let existing = tree.json(path)?;
     let text = tree.require(path)?.unwrap_or_default();
-    let merged = merge(text, &existing, aliases, collections).ok_or_else(|| {
+    let merged = merge(text, &existing, survey).ok_or_else(|| {
         CliError::failed(format!(
-            "{} must be an object in which `aliases` is an array and `collections` is an object",
+            "{} must be an object in which `aliases` is an array and `collections` and `policy` are objects",
             tree.display(path)
         ))
     })?;
     tree.stage(path, merged)
 }
 
-fn merge(
-    mut text: String,
-    existing: &Value,
-    aliases: &BTreeSet<String>,
-    collections: &BTreeSet<String>,
-) -> Option<String> {
+fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> {
+    let (aliases, collections) = (&survey.environments, &survey.collections);
     if script::tokens(&text).is_empty() {
         let ending = line_ending(&text);
         let separator = if text.contains('/') && !text.ends_with('\n') {
@@ -57,9 +48,15 @@ fn merge(
     let collections: Vec<String> = collections
         .map(|name| format!("{}: {{}}", quoted(name)))
         .collect();
+    let rules = survey.invoke_rules.iter();
+    let rules = rules.map(|(function, rule)| (format!("{INVOKE_PREFIX}{function}"), rule));
+    let rules = rules.filter(|(name, _)| existing["policy"].get(name).is_none());
+    let rules = rules.map(|(name, rule)| format!("{}: {}", quoted(&name), Value::from(*rule)));
     let members = [
         ("aliases", "[]", Some(aliases)),
         ("httpPaths", "\"relative\"", None),
+        ("preset", "\"production\"", None),
+        ("policy", "{}", Some(rules.collect())),
         ("collections", "{}", Some(collections)),
     ];
     for (name, initial, items) in members {
@@ -123,23 +120,24 @@ mod tests {
     fn merged(text: &str) -> Option<String> {
         let names = |names: &[&str]| names.iter().map(|&name| name.to_owned()).collect();
         let existing = yunbase_base::lenient_json::parse(text).unwrap();
-        merge(
-            text.to_owned(),
-            &existing,
-            &names(&["old-1", "old-2"]),
-            &names(&["a", "b"]),
-        )
+        let survey = Survey {
+            environments: names(&["old-1", "old-2"]),
+            collections: names(&["a", "b"]),
+            invoke_rules: [("hook".to_owned(), "true")].into(),
+            ..Survey::default()
+        };
+        merge(text.to_owned(), &existing, &survey)
     }
 
     #[test]
     fn a_new_file_is_indented_json() {
-        let expected = json!({"aliases": ["old-1", "old-2"], "httpPaths": "relative", "collections": {"a": {}, "b": {}}});
+        let expected = json!({"aliases": ["old-1", "old-2"], "httpPaths": "relative", "preset": "production", "policy": {"invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
         assert_eq!(merged("").unwrap(), format!("{expected:#}\n"));
     }
 
     #[test]
     fn members_comments_and_line_endings_stay() {
-        let text = "\u{feff}{\r\n  \"httpPaths\": \"full\", // mine\r\n  \"aliases\": [\"old-2\", \"x\",],\r\n  \"collections\": {\r\n    \"b\": {\"rules\": \"PRIVATE\"} // why\r\n  },\r\n  \"other\": 1.0\r\n}\r\n";
+        let text = "\u{feff}{\r\n  \"httpPaths\": \"full\", \"preset\": \"open\", \"policy\": {\"invoke.hook\": false}, // mine\r\n  \"aliases\": [\"old-2\", \"x\",],\r\n  \"collections\": {\r\n    \"b\": {\"rules\": \"PRIVATE\"} // why\r\n  },\r\n  \"other\": 1.0\r\n}\r\n";
         let expected = text
             .replace("\"x\",]", "\"x\",\r\n    \"old-1\"\r\n  ]")
             .replace("} // why", "}, // why\r\n    \"a\": {}");

@@ -1,10 +1,11 @@
 //! Reads the source code for what the project needs from its new back end: environment names, collections, WeChat's
 //! services, and features that yunbase does not have. It changes nothing.
 
+mod callers;
 mod names;
 mod unsupported;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::install::{CLIENT, SETUP, VIEW_MODULE};
 use crate::layout::{Kind, Layout};
@@ -34,6 +35,8 @@ pub(crate) struct Survey {
     pub(crate) collections: BTreeSet<String>,
     /// The environment variables that functions read, other than those of the platform.
     pub(crate) variables: BTreeSet<String>,
+    /// The functions that need another invoke rule than that of the production preset, with the rule.
+    pub(crate) invoke_rules: BTreeMap<String, &'static str>,
     pub(crate) uses_openapi: bool,
     pub(crate) uses_payment: bool,
 }
@@ -60,6 +63,7 @@ pub(crate) fn run(
 ) -> Survey {
     let mut survey = Survey::default();
     let mut names = Names::default();
+    let mut callers = callers::Callers::of(tree, layout);
     let cloudbaserc = child(&layout.project, "cloudbaserc.json");
     for path in tree
         .files()
@@ -119,12 +123,15 @@ pub(crate) fn run(
         }
         if layout.is_function(path) {
             survey.note_variables(&tokens);
+        } else if extension != "json" {
+            callers.note_app_script(&tokens);
         }
         if is_manifest(layout, path) {
             unsupported::in_manifest(&tokens, layout.kind, &mut report);
         }
     }
     names.resolve(&mut survey, findings);
+    survey.invoke_rules = callers.invoke_rules();
     report_layout(tree, layout, findings);
     survey
 }

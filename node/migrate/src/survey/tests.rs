@@ -131,3 +131,26 @@ fn unsupported_features_are_reported_at_their_lines_after_the_edit() {
     );
     assert!(report.configure[3].message.contains("variables MCH_ID. "));
 }
+
+#[test]
+fn functions_stay_open_to_the_callers_that_the_project_has() {
+    let timer = r#"{"triggers": [{"type": "timer"}]}"#;
+    let project = Project::with(&[
+        ("page.js", "call('both'); call('plain')"),
+        ("cloudfunctions/both/config.json", timer),
+        ("cloudfunctions/nightly/config.json", timer),
+        ("cloudfunctions/plain/index.js", "call('nightly')"),
+        (
+            "cloudbaserc.json",
+            r#"{"functions": [{"name": "hook", "triggers": [{"type": "http"}]}]}"#,
+        ),
+    ]);
+    project.migrate();
+    let file: serde_json::Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
+    let expected =
+        serde_json::json!({"invoke.both": "auth.loginType != 'ANONYMOUS'", "invoke.hook": "true"});
+    assert_eq!(
+        (&file["preset"], &file["policy"]),
+        (&"production".into(), &expected)
+    );
+}

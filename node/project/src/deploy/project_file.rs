@@ -1,4 +1,4 @@
-//! Reads `yunbase.json`, which declares a project's aliases, collections, indexes and rules. Unlike the vendor's files it is
+//! Reads `yunbase.json`, which declares a project's aliases, collections, indexes, rules and policy. Unlike the vendor's files it is
 //! read strictly: a misspelled member could leave a collection open.
 
 use std::fmt;
@@ -11,6 +11,7 @@ use serde::de::{self, MapAccess};
 use serde_json::{Value, json};
 use yunbase_base::call::is_system;
 use yunbase_base::collections::check_env_name;
+use yunbase_base::policy::{Policy, Preset};
 use yunbase_client::Index;
 use yunbase_docdb_core::limits::{
     ACCESS_BYTES_MAX, INDEX_FIELDS_MAX, INDEX_PATH_BYTES_MAX, NAME_BYTES_MAX,
@@ -33,6 +34,8 @@ pub(super) struct ProjectFile {
     pub(super) http_paths: HttpPaths,
     pub(super) collections: Named<DeclaredCollection>,
     pub(super) files: DeclaredFiles,
+    pub(super) preset: Option<Preset>,
+    pub(super) policy: Named<Value>,
 }
 
 /// What `event.path` holds.
@@ -180,7 +183,21 @@ impl ProjectFile {
                 names.push(name);
             }
         }
+        for (name, value) in file.policy_overrides() {
+            let checked = Policy::default().set(&name, &value);
+            checked.map_err(|why| file.invalid("policy", &why))?;
+        }
         Ok(Some(file))
+    }
+
+    /// The members of `policy`, with their values as text.
+    pub(super) fn policy_overrides(&self) -> impl Iterator<Item = (String, String)> {
+        self.policy.0.iter().map(|(name, value)| {
+            let text = value
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned);
+            (name.clone(), text)
+        })
     }
 
     /// The error for one member of the file.

@@ -9,6 +9,8 @@ use yunbase_base::call::is_system;
 use yunbase_base::cluster::aliases::ALIASES_MAX;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::Preset;
+use yunbase_client::proto::{PolicyOverride, UpdatePolicyRequest};
 use yunbase_client::{Client, Index};
 use yunbase_docdb_core::limits::INDEXES_PER_COLLECTION_MAX;
 
@@ -17,7 +19,7 @@ use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::management::Management;
-use yunbase_cli::{ejson, index_wait, rules};
+use yunbase_cli::{ejson, index_wait, policy, rules};
 
 const UNCHANGED: &str = "unchanged";
 const LEFT_ALONE: &str = "left alone";
@@ -29,6 +31,7 @@ enum Action {
     BuildIndex(String, Index),
     AddAlias(String),
     SetRules(String, Document),
+    UpdatePolicy(UpdatePolicyRequest),
 }
 
 /// What a deploy changes besides functions.
@@ -69,11 +72,12 @@ impl Schema {
             plan.rules(client, FILES, access).await?;
         }
         plan.aliases(file, environment).await?;
+        plan.policy(file, environment).await?;
         // Only an index can still fail on the data, so rules change after all of them are built.
         plan.actions.sort_by_key(|(action, _)| match action {
             Action::CreateCollection(..) => 0,
             Action::BuildIndex(..) => 1,
-            Action::AddAlias(_) | Action::SetRules(..) => 2,
+            Action::AddAlias(_) | Action::SetRules(..) | Action::UpdatePolicy(_) => 2,
         });
         Ok(plan)
     }
@@ -230,6 +234,47 @@ impl Schema {
         Ok(())
     }
 
+    async fn policy(
+        &mut self,
+        file: &ProjectFile,
+        environment: &Environment,
+    ) -> Result<(), CliError> {
+        if file.preset.is_none() && file.policy.0.is_empty() {
+            return Ok(());
+        }
+        let set = file.policy_overrides();
+        let request = UpdatePolicyRequest {
+            env: environment.env.clone(),
+            preset: file.preset.map_or("", Preset::as_str).to_owned(),
+            set: set
+                .map(|(name, value)| PolicyOverride { name, value })
+                .collect(),
+            ..UpdatePolicyRequest::default()
+        };
+        let management = Management::of(&environment.cluster).await?;
+        let before = management.policy(&environment.env).await?;
+        let trial = UpdatePolicyRequest {
+            dry_run: true,
+            ..request.clone()
+        };
+        let after = management.update_policy(trial).await?;
+        if after == before {
+            self.row("policy", &after.preset, UNCHANGED);
+            return Ok(());
+        }
+        self.row("policy", &after.preset, "changed");
+        let changed = policy::differences(&before, &after).into_iter();
+        let changed =
+            changed.map(|(name, _, to)| format!("\n    {name} = {}", to.unwrap_or_default()));
+        let text = format!(
+            "apply the {} policy{}",
+            after.preset,
+            changed.collect::<String>()
+        );
+        self.actions.push((Action::UpdatePolicy(request), text));
+        Ok(())
+    }
+
     /// The changes, in words.
     pub(super) fn changes(&self) -> impl Iterator<Item = &str> {
         self.actions.iter().map(|(_, text)| text.as_str())
@@ -274,6 +319,10 @@ impl Action {
             Self::AddAlias(alias) => {
                 let management = Management::of(&environment.cluster).await?;
                 management.add_alias(&environment.env, alias).await?;
+            }
+            Self::UpdatePolicy(request) => {
+                let management = Management::of(&environment.cluster).await?;
+                management.update_policy(request.clone()).await?;
             }
             Self::SetRules(name, access) => collection(name).set_access(access).await?,
         }
