@@ -1,7 +1,7 @@
 //! The metadata map of a file. It holds the user's metadata and, under names that begin with `:`, system entries: the
 //! response headers, the ACL, the checksum, the part sizes and the tags.
 //!
-//! No API returns a system entry as user metadata, and none counts towards the limit on user metadata.
+//! System entries do not count towards the limit on user metadata. Only the gRPC API shows some of them: the headers.
 
 use std::collections::BTreeMap;
 
@@ -47,13 +47,18 @@ pub fn is_stored_header(name: &str) -> bool {
     STORED_HEADERS.iter().any(|(_, entry)| *entry == name)
 }
 
+/// Whether only the node itself reads and writes an entry.
+pub fn is_internal(name: &str) -> bool {
+    [ACL, CHECKSUM, PARTS, TAGS].contains(&name)
+}
+
 /// Refuses a map that exceeds the limit on user metadata or on stored headers.
 pub fn check(metadata: &Metadata) -> StorageResult<()> {
     let bytes_of = |is_counted: fn(&str) -> bool| -> usize {
         let counted = metadata.iter().filter(|(name, _)| is_counted(name));
         counted.map(|(name, value)| name.len() + value.len()).sum()
     };
-    let bytes = bytes_of(|name| !is_system(name));
+    let bytes = bytes_of(|name| !is_internal(name) && !is_stored_header(name));
     if bytes > METADATA_BYTES_MAX {
         return Err(StorageError::Invalid(format!(
             "the file metadata is {bytes} bytes; the limit is {METADATA_BYTES_MAX}"
@@ -148,6 +153,7 @@ mod tests {
         assert_eq!(check(&full), Ok(()));
         for large in [
             entry("a", METADATA_BYTES_MAX),
+            entry(":other", METADATA_BYTES_MAX),
             entry(CACHE_CONTROL, STORED_HEADER_BYTES_MAX),
         ] {
             assert!(check(&Metadata::from([large])).is_err());

@@ -44,6 +44,12 @@ before(async () => {
 
 for (const [client, round] of Object.entries(rounds)) test(`${client} works through nginx`, () => round(cluster, `https://localhost:${S3_PORT}`));
 
+test('the CLI prints public URLs also when it connects to a node directly', async () => {
+  await cluster.cli('storage', 'cp', write('direct.txt', 'direct'), ':direct.txt');
+  const printed = await cluster.cli('storage', 'url', ':direct.txt', '--target', `http://127.0.0.1:${cluster.nodes[0].http}`);
+  assert.ok(printed.startsWith(`${url}/storage/`), printed);
+});
+
 test('no body was buffered on disk', () => assert.doesNotMatch(nginx.log, /buffered to a temporary file/));
 
 test('the JSON API shares its paths with gRPC', async () => {

@@ -13,7 +13,7 @@ use yunbase_client::status::failed;
 use yunbase_client::storage::proof::PROOF_BYTES;
 use yunbase_files::error::{StorageError, StorageResult};
 use yunbase_files::files::{Condition, NewFile};
-use yunbase_files::metadata::{is_stored_header, is_system};
+use yunbase_files::metadata::is_internal;
 use yunbase_files::path::FilePath;
 use yunbase_files::possession::{Claim, TICKET_BYTES, Ticket};
 use yunbase_files::record::{FileRecord, Piece};
@@ -27,12 +27,10 @@ pub(super) fn shown(record: FileRecord) -> proto::StoredFile {
         true => Bytes::new(),
         false => Bytes::copy_from_slice(blake3::hash(&record.content.pieces).as_bytes()),
     };
-    let metadata = record.user_metadata();
-    let metadata = metadata
-        .map(|(name, value)| (name.clone(), value.clone()))
-        .collect();
+    let (bytes, metadata) = (record.bytes(), record.metadata.into_iter());
+    let metadata = metadata.filter(|(name, _)| !is_internal(name)).collect();
     proto::StoredFile {
-        bytes: record.bytes(),
+        bytes,
         path: record.path,
         content_type: record.content_type,
         etag: record.etag,
@@ -72,8 +70,7 @@ pub(super) fn new_file(
 ) -> StorageResult<NewFile> {
     let missing = || StorageError::Invalid("the request specifies no file".to_owned());
     let file = file.ok_or_else(missing)?;
-    let is_reserved = |name: &&String| is_system(name) && !is_stored_header(name);
-    if let Some(name) = file.metadata.keys().find(is_reserved) {
+    if let Some(name) = file.metadata.keys().find(|name| is_internal(name)) {
         return Err(StorageError::Invalid(format!(
             "the metadata name `{name}` is reserved; use a name that does not begin with `:`"
         )));
