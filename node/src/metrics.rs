@@ -34,7 +34,7 @@ pub struct NodeHealth {
     pub(crate) functions: NodeFunctions,
     pub(crate) traffic: Traffic,
     pub(crate) chunks: StatusBoard,
-    pub(crate) is_registered: Arc<AtomicBool>,
+    pub(crate) key_is_settled: Arc<AtomicBool>,
     pub(crate) wanted: Wanted,
 }
 
@@ -74,10 +74,10 @@ impl Health for NodeHealth {
         {
             return Err(format!("environment {env} has not been created yet"));
         }
-        // After registration, a missing key has been revoked.
+        // Once it is settled, a missing key has been revoked.
         if let Some(key) = &self.wanted.key
             && !map.keys.contains_key(key)
-            && !self.is_registered.load(Ordering::Acquire)
+            && !self.key_is_settled.load(Ordering::Acquire)
         {
             return Err(
                 "the access key from the configuration has not been created yet".to_owned(),

@@ -1,6 +1,7 @@
 //! Registers the node in the cluster's documents, and creates the objects that its configuration requests.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use yunbase_api::cluster::founding;
@@ -35,6 +36,7 @@ pub(super) struct Registration {
     pub(super) config: Config,
     pub(super) disks: ChunkDisks,
     pub(super) issues: Vec<Issue>,
+    pub(super) key_is_settled: Arc<AtomicBool>,
 }
 
 /// Records what the cluster must know of this node and what its configuration asks for; repeats until done.
@@ -57,6 +59,7 @@ async fn try_register(registration: &Registration) -> anyhow::Result<()> {
         config,
         disks,
         issues,
+        key_is_settled,
     } = registration;
     let authority_path = data.tls().join("authority");
     if let Some(authority) = durable_file::read::<Authority>(&authority_path, "authority", 1)? {
@@ -114,6 +117,7 @@ async fn try_register(registration: &Registration) -> anyhow::Result<()> {
     {
         revoked = Some(id);
     }
+    key_is_settled.store(true, Ordering::Release);
     if let Some(env) = &config.bootstrap_env {
         let preset = config.security.bootstrap_preset;
         // Before the environment, which must never be open.

@@ -285,7 +285,7 @@ fn node_health(node: &Replication, services: &Services) -> NodeHealth {
             reachability: services.reachability.subscribe(),
         },
         chunks: services.chunk_status.clone(),
-        is_registered: services.is_registered.clone(),
+        key_is_settled: services.key_is_settled.clone(),
         wanted: Wanted {
             env: node.config.bootstrap_env.clone(),
             key: node.config.bootstrap_secret_id.clone(),

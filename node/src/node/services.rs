@@ -51,8 +51,8 @@ pub(super) struct Services {
     pub(super) connections: Arc<Connections>,
     pub(super) port_metrics: PortMetrics,
     pub(super) reachability: watch::Sender<Reachability>,
-    /// Set once the node has created what its configuration asks for.
-    pub(super) is_registered: Arc<AtomicBool>,
+    /// Set once the bootstrap key has been created, or found to be revoked.
+    pub(super) key_is_settled: Arc<AtomicBool>,
 }
 
 impl Services {
@@ -138,7 +138,7 @@ impl Services {
             connections: Connections::new(connections_max, per_address_max),
             port_metrics: PortMetrics::default(),
             reachability: watch::Sender::default(),
-            is_registered: Arc::default(),
+            key_is_settled: Arc::default(),
         })
     }
 }

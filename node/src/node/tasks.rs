@@ -1,7 +1,6 @@
 //! The long-running tasks of a node: the peer port, and all background work.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -165,8 +164,8 @@ fn start_registration(
         config: node.config.clone(),
         disks,
         issues,
+        key_is_settled: services.key_is_settled.clone(),
     });
-    let is_registered = services.is_registered.clone();
     let first_run = operators::first_run::run(
         services.operators.clone(),
         node.data.setup_code(),
@@ -176,7 +175,6 @@ fn start_registration(
     tokio::spawn(async move {
         // Registration creates the operator that the configuration names; the first-run check must see it.
         registered.await;
-        is_registered.store(true, Ordering::Release);
         first_run.await;
     })
 }

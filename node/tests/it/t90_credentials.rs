@@ -53,7 +53,7 @@ fn a_restart_keeps_a_revoked_bootstrap_key_revoked_and_closes_the_data_folder() 
     std::fs::set_permissions(hosts.data(1), std::fs::Permissions::from_mode(0o755)).unwrap();
     hosts.start(1);
     assert_eq!(hosts.operate(1, &["key", "list"]).status.code(), Some(3));
-    assert!(hosts.log(1).contains("was revoked and stays revoked"));
+    eventually("the warning", || hosts.log(1).contains("stays revoked"));
     assert_eq!(mode(&hosts.data(1)), 0o700);
 }
 
