@@ -33,6 +33,8 @@ const CERTIFICATE_ID: &str = "certificate";
 const KEY_PLACE: &str = "acme:certificate";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Shorter, because a node that has just joined fails every handshake until it has a certificate.
+const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Renewal begins with a third of the lifetime left, as Let's Encrypt recommends.
 const RENEWAL_DIVISOR: i64 = 3;
 const ORDER_TIMEOUT: Duration = Duration::from_secs(180);
@@ -127,7 +129,12 @@ impl Acme {
                 self.https.install(certificate);
                 loaded = stored.chain;
             }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            let pause = if loaded.is_empty() {
+                FIRST_POLL_INTERVAL
+            } else {
+                POLL_INTERVAL
+            };
+            tokio::time::sleep(pause).await;
         }
     }
 

@@ -75,6 +75,8 @@ before(async () => {
   serving = [await cluster.bootstrap()];
   await sharedCertificate();
   await cluster.grow();
+  // Readiness does not include the certificate, because a node must be reachable to obtain the first one.
+  await sharedCertificate();
   serving = cluster.nodes;
   await prepare(cluster);
 });
