@@ -39,7 +39,7 @@ test('a function is made from a template, listed and opened', async ({ page }) =
   await expect(page.getByRole('heading', { level: 1, name: 'Functions' })).toBeVisible();
   await page.keyboard.press('n');
   const form = page.getByRole('dialog', { name: 'New function' });
-  await form.getByLabel('Name').fill(name);
+  await form.getByRole('textbox', { name: 'Name' }).fill(name);
   await form.getByRole('radio', { name: /^Timer/ }).check();
   await expectAccessible(page);
   await form.getByRole('button', { name: 'Create' }).click();
