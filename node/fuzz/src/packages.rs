@@ -42,10 +42,15 @@ pub(crate) fn tar(input: &[u8]) -> bool {
 
 pub(crate) fn zip(input: &[u8]) -> bool {
     let mut packed = Vec::new();
-    let summary = pack_zip(Cursor::new(input), &LIMITS, &mut packed);
-    summary
-        .inspect(|summary| check_packed(summary, &packed))
-        .is_ok()
+    let Ok(summary) = pack_zip(Cursor::new(input), &LIMITS, &mut packed) else {
+        return false;
+    };
+    assert!(read_source(&mut &*packed).is_ok());
+    // Packing again leaves out empty folders, so only then does the digest settle.
+    let (again, packed) = repack(&packed).expect("a package can be packed again");
+    assert_eq!((again.files, again.bytes), (summary.files, summary.bytes));
+    check_packed(&again, &packed);
+    true
 }
 
 pub(crate) fn zip_seeds() -> Vec<Vec<u8>> {
@@ -54,6 +59,7 @@ pub(crate) fn zip_seeds() -> Vec<Vec<u8>> {
         let options = options.large_file(is_large);
         let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
         writer.add_directory("lib", options)?;
+        writer.add_directory("empty", options)?;
         for name in ["index.js".to_owned(), format!("lib/{}.js", "长".repeat(40))] {
             writer.start_file(name, options)?;
             writer.write_all(SOURCE)?;
