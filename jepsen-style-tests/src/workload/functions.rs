@@ -50,11 +50,8 @@ pub(super) async fn deploy(
     for function in functions {
         let path = format!("packages/{}.tar", function.name);
         // Memory takes whatever is written to it; and what is no package is refused by the cluster, which says so.
-        let package = package(&[
-            ("index.js", function.index_js),
-            ("functions/marks.js", MARKS_JS),
-        ])
-        .unwrap_or_default();
+        let package =
+            package(&[("index.js", function.index_js), ("marks.js", MARKS_JS)]).unwrap_or_default();
         let storage = session.client.storage();
         let stored = storage.put_bytes(NewFile::at(&path), package).await?;
         deployed.push(DeployedFunction {
@@ -134,7 +131,7 @@ mod tests {
 
     #[test]
     fn equal_files_give_equal_packages() {
-        let files = [("index.js", "exports.main = 1"), ("functions/marks.js", "")];
+        let files = [("index.js", "exports.main = 1"), ("marks.js", "")];
         let first = package(&files).expect("a package");
         assert_eq!(first, package(&files).expect("a package"));
         let mut archive = tar::Archive::new(first.as_slice());
@@ -142,10 +139,7 @@ mod tests {
             let entry = entry.expect("an entry");
             entry.path().expect("a path").display().to_string()
         });
-        assert_eq!(
-            entries.collect::<Vec<_>>(),
-            ["index.js", "functions/marks.js"]
-        );
+        assert_eq!(entries.collect::<Vec<_>>(), ["index.js", "marks.js"]);
     }
 
     #[tokio::test(start_paused = true)]
