@@ -18,8 +18,9 @@ use crate::error::{MembershipError, ProposeError, ReadError};
 use crate::log_engine::GroupLog;
 use crate::membership::{self, Members, MembershipChange, MembershipVersion};
 use crate::metrics::{GroupCounters, GroupMetrics};
-use crate::options::{ProposalOptions, TransferOptions};
+use crate::options::ProposalOptions;
 use crate::proposer::{Proposed, Proposer};
+use crate::quarantine::QUARANTINED;
 use crate::raft::RaftHandle;
 use crate::raft_network::PeerContext;
 use crate::read_index::{Barrier, ReadIndex};
@@ -57,7 +58,7 @@ pub(crate) struct GroupInner {
     pub(crate) log: GroupLog,
     pub(crate) state: StateMachineStore,
     pub(crate) counters: Arc<GroupCounters>,
-    pub(crate) transfer: TransferOptions,
+    pub(crate) peers: Arc<PeerContext>,
     pub(crate) receiver: SnapshotReceiver,
     pub(crate) room: Arc<SharedRoom>,
     /// Until then a leader may rely on what this replica answered before it was started again.
@@ -81,7 +82,6 @@ impl Group {
             room,
             abstains_until,
         } = parts;
-        let transfer = peers.transfer.clone();
         let proposer = Proposer::new(raft.clone(), proposals, counters.clone(), runtime.clone());
         let (reads, rounds) = ReadIndex::new(
             id,
@@ -104,7 +104,7 @@ impl Group {
             log,
             state,
             counters,
-            transfer,
+            peers,
             receiver,
             room,
             abstains_until,
@@ -144,6 +144,9 @@ impl Group {
                     leader: leadership.leader.clone(),
                 });
             }
+            if self.is_quarantined() {
+                return Err(ProposeError::NotLeader { leader: None });
+            }
             if leadership.here && self.inner.room.get() != DiskRoom::Enough {
                 return Err(ProposeError::DiskFull);
             }
@@ -155,7 +158,7 @@ impl Group {
     /// Returns the applied index. On any member; waits through elections until the deadline. A follower
     /// that lags and whose disk is full does not wait: ask the leader then.
     pub async fn read_barrier(&self, deadline: Instant) -> Result<u64, ReadError> {
-        self.inner.reads.barrier(Barrier::Quorum, deadline).await
+        self.read_barrier_by(Barrier::Quorum, deadline).await
     }
 
     /// Like [`Self::read_barrier`], with a choice of what to rely on.
@@ -164,6 +167,10 @@ impl Group {
         barrier: Barrier,
         deadline: Instant,
     ) -> Result<u64, ReadError> {
+        if self.is_quarantined() {
+            let reason = QUARANTINED.to_owned();
+            return Err(ReadError::Unavailable { reason });
+        }
         self.inner.reads.barrier(barrier, deadline).await
     }
 

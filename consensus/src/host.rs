@@ -3,6 +3,7 @@
 //! Raft runs on the host's own threads. What comes from outside reaches it through bounded queues
 //! only, so neither a burst of requests nor a slow state machine delays a heartbeat.
 
+use crate::membership;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -32,7 +33,7 @@ use crate::raft::{self, RaftHandle};
 use crate::raft_network::{NetworkFactory, PeerContext};
 use crate::state_machine::StateMachine;
 use crate::state_machine_store::StateMachineStore;
-use crate::types::{GroupId, NodeId};
+use crate::types::{GroupId, NodeId, Peer};
 use crate::wire::{Reason, proto, refused};
 
 /// How long a leader gets to hand over before the host stops anyway; an election would take longer.
@@ -202,6 +203,19 @@ impl Host {
         }
     }
 
+    /// Makes this node the only member of a closed group, without the consent of the others. Everything in its log
+    /// becomes committed when the group is opened, and whatever it lacks is lost.
+    ///
+    /// The caller must keep the other members from ever reaching this node again.
+    pub async fn force_single_member(&self, id: GroupId, own: Peer) -> Result<(), HostError> {
+        let _opening = self.inner.opening.lock().await;
+        if self.inner.groups.read().contains_key(&id) {
+            return Err(HostError::AlreadyOpen(id));
+        }
+        let log = self.inner.log.group(id);
+        Ok(membership::force_single(log, self.node_id(), own).await?)
+    }
+
     /// Stops all groups as they are, without hand-over or flush: what is acknowledged is in the log.
     pub async fn abandon(&self) {
         let _opening = self.inner.opening.lock().await;
@@ -268,7 +282,6 @@ impl HostInner {
 
     async fn open(&self, id: GroupId, state: Arc<dyn StateMachine>) -> Result<Group, HostError> {
         let options = &self.options;
-        let config = raft::config(id, &options.raft, &options.compaction)?;
         let mut log = self.log.group(id);
         let mut abstains_until = Instant::now();
         if log.read_vote().await?.is_some() {
@@ -284,6 +297,10 @@ impl HostInner {
             move || StateMachineStore::open(log, state, folder, apply, snapshots)
         };
         let state = run_blocking(opening).await??;
+        let config = Arc::new(openraft::Config {
+            enable_elect: !state.snapshots().is_quarantined(),
+            ..(*raft::config(id, &options.raft, &options.compaction)?).clone()
+        });
         let counters = Arc::new(GroupCounters::default());
         let commit_wanted = CommitWanted::default();
         let network = NetworkFactory::new(

@@ -58,6 +58,7 @@ mod peer_network;
 mod peer_service;
 mod pending_answers;
 mod proposer;
+mod quarantine;
 mod raft;
 mod raft_network;
 mod read_index;

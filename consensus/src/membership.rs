@@ -4,19 +4,24 @@
 //! another change came between; so two planners, or a planner and an operator, never undo each other.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
+use std::{fmt, io};
 
 use openraft::alias::StoredMembershipOf;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{
     ChangeMembershipError, ClientWriteError, InitializeError, PreconditionFailed, RaftError,
 };
-use openraft::{ChangeMembers, LogId, Precondition};
+use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
+use openraft::{ChangeMembers, EntryPayload, LogId, Precondition, RaftLogReader};
 use tokio::time::Instant;
 
 use crate::error::{MembershipError, UnknownReason};
+use crate::log_engine::GroupLog;
 use crate::raft::RaftHandle;
-use crate::types::{NodeId, Peer, TypeConfig};
+use crate::types::{Entry, LeaderId, Membership, NodeId, Peer, TypeConfig, Vote};
+
+/// More elections than the lost members can have held without this node, so that their messages are outdated.
+const FORCED_TERM_STEP: u64 = 1_000_000;
 
 /// Which membership is in effect: changes with every change of members, and never comes back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -187,6 +192,25 @@ fn refused(error: ClientWriteError<TypeConfig>, expected: MembershipVersion) -> 
             },
         },
     }
+}
+
+/// Appends a membership that has only `node`, as if `node` had led a term that no other member has reached.
+pub(crate) async fn force_single(mut log: GroupLog, node: NodeId, own: Peer) -> io::Result<()> {
+    let last = log.get_log_state().await?.last_log_id;
+    let voted = log.read_vote().await?.map(|vote| vote.leader_id.term);
+    let known = voted.max(last.map(|last| last.leader_id.term));
+    let term = known.unwrap_or(0) + FORCED_TERM_STEP;
+    log.save_vote(&Vote::new(term, node)).await?;
+    let leader = LeaderId {
+        term,
+        node_id: node,
+    };
+    let members = Membership::new(vec![BTreeSet::from([node])], BTreeMap::from([(node, own)]));
+    let entry = Entry {
+        log_id: LogId::new(leader, last.map_or(0, |last| last.index + 1)),
+        payload: EntryPayload::Membership(members.map_err(io::Error::other)?),
+    };
+    log.blocking_append([entry]).await.map_err(io::Error::other)
 }
 
 pub(crate) async fn bootstrap(

@@ -1,5 +1,6 @@
 //! What a group answers to its peers.
 
+use crate::quarantine::QUARANTINED;
 use openraft::errors::RaftError;
 use tokio::time::Instant;
 
@@ -17,6 +18,7 @@ pub(crate) async fn answer(group: &Group, from: NodeId, body: Option<RequestBody
         Some(RequestBody::ReadIndex(read)) => {
             Ok(group.reads().index_for_follower(read.lease).await)
         }
+        Some(RequestBody::TransferLeader(_)) if group.is_quarantined() => Err(quarantined()),
         Some(RequestBody::TransferLeader(transfer)) => transfer_leader(group, &transfer).await,
         Some(RequestBody::SnapshotOffer(_)) if group.inner.room.get() != DiskRoom::Enough => {
             Err(no_room())
@@ -65,8 +67,18 @@ async fn append_entries(group: &Group, append: proto::Append) -> Answer {
     if !request.entries.is_empty() && group.inner.room.get() == DiskRoom::Full {
         return Err(no_room());
     }
+    if !request.entries.is_empty() && group.is_quarantined() {
+        return Err(quarantined());
+    }
     let response = group.inner.raft.append_entries(request).await?;
     Ok(ResponseBody::Append(wire::append_reply_to_wire(&response)))
+}
+
+fn quarantined() -> Refusal {
+    Refusal {
+        reason: Reason::Storage,
+        detail: QUARANTINED.to_owned(),
+    }
 }
 
 fn no_room() -> Refusal {

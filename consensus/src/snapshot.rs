@@ -7,8 +7,9 @@
 //!   worthless after a crash and removed at start.
 //! * `staging-<id>/`: one being received. Kept over a restart; what arrived is verified again.
 //! * `staged-<id>/`: received completely, not yet installed.
+//! * `quarantined`: an empty file while the state is wrong, until a snapshot is installed.
 //!
-//! Each holds `manifest` and the folder `files/`. A rename is what moves one from a role to the next, and
+//! Each folder holds `manifest` and the folder `files/`. A rename is what moves one from a role to the next, and
 //! everything in it is synced before.
 
 mod data;

@@ -183,7 +183,7 @@ impl SnapshotReceiver {
         }
         let manifest = offer.manifest;
         let staging = blocking(move || store.snapshots().begin(&manifest)).await?;
-        let missing = staging.missing(group.inner.transfer.parts_per_offer);
+        let missing = staging.missing(group.inner.peers.transfer.parts_per_offer);
         tracing::info!(group = %group.id(), from, snapshot = staging.id(), missing = missing.len(), "receiving snapshot");
         *self.staging.lock() = Some(staging);
         let missing = missing
@@ -231,6 +231,7 @@ impl SnapshotReceiver {
         let raft = group.inner.raft.clone();
         // On a task of its own: what has been received must not be lost with the connection.
         let installing = self.installing.clone();
+        let snapshots = group.inner.state.snapshots().clone();
         let installed = tokio::spawn(async move {
             let _installing = installing.lock().await;
             let data = blocking(move || staging.finish()).await?;
@@ -239,6 +240,7 @@ impl SnapshotReceiver {
                 snapshot: data,
             };
             let response = raft.install_full_snapshot(vote, snapshot).await;
+            raft.runtime_config().elect(!snapshots.is_quarantined());
             response.map_err(|fatal| Refusal {
                 reason: Reason::Stopped,
                 detail: fatal.to_string(),

@@ -197,6 +197,7 @@ impl Shared {
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
         self.snapshots.make_current(snapshot)?;
+        self.snapshots.set_quarantined(false)?;
         self.log.set_flushed(restored.last_applied)?;
         *self.progress.lock() = restored;
         Ok(())

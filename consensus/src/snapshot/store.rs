@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::OwnedSemaphorePermit;
@@ -20,6 +21,7 @@ const RESTORING: &str = "restoring";
 const COMPLETE: &str = "snap-";
 const STAGING: &str = "staging-";
 const STAGED: &str = "staged-";
+const QUARANTINED: &str = "quarantined";
 
 /// See the module.
 pub(crate) struct SnapshotStore {
@@ -28,6 +30,7 @@ pub(crate) struct SnapshotStore {
     options: SnapshotOptions,
     current: Mutex<Option<SnapshotData>>,
     staging: Mutex<Option<SnapshotStaging>>,
+    is_quarantined: AtomicBool,
 }
 
 /// Links to a snapshot's files, which the state machine may move away; gone when dropped.
@@ -66,12 +69,32 @@ impl SnapshotStore {
         let current = newest_complete(&dir, &options)?;
         files::sync_dir(&dir)?;
         Ok(Self {
+            is_quarantined: dir.join(QUARANTINED).try_exists()?.into(),
             dir,
             group,
             options,
             current: Mutex::new(current),
             staging: Mutex::new(None),
         })
+    }
+
+    /// Whether the state, and the snapshots that were built from it, are wrong.
+    pub(crate) fn is_quarantined(&self) -> bool {
+        self.is_quarantined.load(Ordering::Acquire)
+    }
+
+    /// Records that durably. Blocks.
+    pub(crate) fn set_quarantined(&self, is_quarantined: bool) -> io::Result<()> {
+        let _alone = self.current.lock();
+        if self.is_quarantined.swap(is_quarantined, Ordering::AcqRel) == is_quarantined {
+            return Ok(());
+        }
+        let marker = self.dir.join(QUARANTINED);
+        match is_quarantined {
+            true => files::write_file(&marker, &[])?,
+            false => fs::remove_file(&marker)?,
+        }
+        files::sync_dir(&self.dir)
     }
 
     /// The last snapshot built or installed.
