@@ -25,7 +25,7 @@ use crate::session::{self, Seen, StepProgress};
 use crate::state::State;
 use crate::validator::Validator;
 use crate::write::{Failure, Writer};
-use crate::{change, expiry, index_build, total, transaction};
+use crate::{change, definition, expiry, index_build, manage, total, transaction};
 
 /// What the operation of one command needs to know about its place.
 pub(crate) struct Place {
@@ -76,8 +76,15 @@ pub(crate) fn command(
     } else if let (WriteOp::WriteStep(step), _) = command.op.parts() {
         progress.counts = step.earlier;
     }
-    let executed = match execute(state, draft, log_index, &command, progress) {
-        Ok(executed) => Ok(executed),
+    let place = Place {
+        log_index,
+        now_ms: command.now_ms,
+    };
+    let executed = match execute(state, draft, &place, &command, progress) {
+        Ok(executed) => {
+            definition::log(state, draft, &place, &command.env, &command.op)?;
+            Ok(executed)
+        }
         Err(Failure::Refused(error)) => {
             draft.rollback();
             Err(error)
@@ -135,14 +142,10 @@ pub(crate) fn reply_lost() -> Vec<u8> {
 fn execute(
     state: &mut State,
     draft: &mut Draft<'_>,
-    log_index: u64,
+    place: &Place,
     command: &Command,
     progress: StepProgress,
 ) -> Result<Executed, Failure> {
-    let place = Place {
-        log_index,
-        now_ms: command.now_ms,
-    };
     let env = command.env.as_str();
     let (op, guard) = command.op.parts();
     let find = |state: &State, name: &str| {
@@ -153,13 +156,14 @@ fn execute(
         Ok::<_, Error>(collection)
     };
     match op {
-        WriteOp::OpenSession => open_session(state, draft, &place),
+        WriteOp::OpenSession => open_session(state, draft, place),
         WriteOp::CreateCollection { collection } => {
-            create_collection(state, draft, &place, env, collection)
+            create_collection(state, draft, place, env, collection)
         }
         WriteOp::DropCollection { collection } => {
             let collection = find(state, collection)?;
-            drop_collection(state, draft, &place, &collection)
+            manage::drop_collection(state, draft, place, &collection)?;
+            Ok(OpReply::Done.into())
         }
         WriteOp::Insert {
             collection,
@@ -193,7 +197,7 @@ fn execute(
             index_build::create(
                 state,
                 draft,
-                &place,
+                place,
                 &collection,
                 (index, &IndexOptions::default()),
             )
@@ -204,7 +208,7 @@ fn execute(
             options,
         } => {
             let collection = find(state, collection)?;
-            index_build::create(state, draft, &place, &collection, (index, options))
+            index_build::create(state, draft, place, &collection, (index, options))
         }
         WriteOp::DropIndex { collection, name } => {
             let collection = find(state, collection)?;
@@ -221,7 +225,7 @@ fn execute(
                 behind: Some(cursor),
                 documents_max: STEP_DOCUMENTS_MAX,
             };
-            index_build::step(state, draft, &place, &step)
+            index_build::step(state, draft, place, &step)
         }
         WriteOp::ContinueBuild {
             collection,
@@ -236,22 +240,22 @@ fn execute(
                     .unwrap_or(usize::MAX)
                     .min(INDEX_STEP_DOCUMENTS_MAX),
             };
-            index_build::step(state, draft, &place, &step)
+            index_build::step(state, draft, place, &step)
         }
         WriteOp::SetAccess { collection, access } => {
             let collection = find(state, collection)?;
-            set_access(state, draft, &place, &collection, access)
+            set_access(state, draft, place, &collection, access)
         }
-        WriteOp::Commit(transaction) => transaction::commit(state, draft, &place, env, transaction),
+        WriteOp::Commit(transaction) => transaction::commit(state, draft, place, env, transaction),
         WriteOp::CommitChecked(checked) => {
-            transaction::commit_checked(state, draft, &place, env, checked)
+            transaction::commit_checked(state, draft, place, env, checked)
         }
         WriteOp::Guarded { .. } => Err(Error::internal("access guards cannot be nested").into()),
         WriteOp::Expire {
             collection,
             index,
             ids,
-        } => expiry::step(state, draft, &place, (*collection, *index), ids),
+        } => expiry::step(state, draft, place, (*collection, *index), ids),
         WriteOp::SetValidator {
             collection,
             schema,
@@ -264,7 +268,7 @@ fn execute(
         }
         WriteOp::RenameCollection { collection, to } => {
             let collection = find(state, collection)?;
-            rename_collection(state, draft, &place, &collection, to)
+            rename_collection(state, draft, place, &collection, to)
         }
         WriteOp::KeepTotal { collection, path } => {
             let collection = find(state, collection)?;
@@ -277,6 +281,7 @@ fn execute(
             let documents_max = usize::try_from(*documents_max).unwrap_or(usize::MAX);
             total::step(state, draft, *collection, documents_max)
         }
+        WriteOp::Manage(management) => manage::execute(state, draft, place, env, management),
     }
 }
 
@@ -340,26 +345,13 @@ fn create_collection(
 }
 
 /// Ids are never reused, so deleting the key ranges at once is all there is to it, however large they are.
-fn drop_collection(
-    state: &mut State,
-    draft: &mut Draft<'_>,
-    place: &Place,
-    collection: &Arc<Collection>,
-) -> Result<Executed, Failure> {
+pub(crate) fn delete_collection(state: &mut State, draft: &mut Draft<'_>, collection: &Collection) {
     draft.delete_range(Family::Docs, keys::documents(collection.id));
     for index in &collection.indexes {
         draft.delete_range(Family::Index, keys::index_entries(index.id));
     }
     state.remove_tally(draft, collection.id);
     state.remove_collection(draft, collection);
-    let change = ChangeRef::new(
-        ChangeKind::DropCollection,
-        &collection.env,
-        &collection.name,
-        place.now_ms,
-    );
-    state.log_change_ref(draft, place.log_index, &change)?;
-    Ok(OpReply::Done.into())
 }
 
 /// Everything of a collection hangs on its id, so a new name is all there is to it.

@@ -25,6 +25,7 @@ pub(crate) enum Magic {
     Change = 0xc8,
     Segment = 0xc9,
     PartialApply = 0xca,
+    Level = 0xcb,
 }
 
 /// The version of structures that have only one so far.

@@ -4,6 +4,7 @@
 //! Everything that could differ between replicas (time, generated ids, which documents a query found)
 //! was settled by the proposer and travels inside. Members and variants are only ever appended.
 
+use crate::manage::Management;
 use bson::RawDocumentBuf;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -135,6 +136,7 @@ pub(crate) enum WriteOp {
         collection: CollectionId,
         documents_max: u32,
     },
+    Manage(Management),
 }
 
 impl WriteOp {

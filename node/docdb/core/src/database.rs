@@ -5,14 +5,14 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use parking_lot::{Mutex, RwLock};
 
 use crate::catalog::{Access, Catalog, Collection, IndexState};
 use crate::change_log::{self, Changes, ChangesError, Retention};
 use crate::command::{Command, WriteOp};
-use crate::digest::digest_of;
+use crate::digest::{self, Checked, digest_of};
 use crate::draft::Draft;
 use crate::error::Result;
 use crate::keys::{self, IndexId, Position};
@@ -27,7 +27,7 @@ use crate::query::Budget;
 use crate::read::Snapshot;
 use crate::state::{Counters, State};
 use crate::total::TotalState;
-use crate::{apply, expiry, mutant, point_read};
+use crate::{apply, expiry, manage, mutant, point_read};
 
 /// A hash of all content, and the `progress` that it belongs to.
 pub type ContentAt = ([u8; 32], Option<Vec<u8>>);
@@ -112,6 +112,10 @@ pub struct Database {
     published: RwLock<Arc<Catalog>>,
     /// A batch could not be written: memory may be ahead of the store.
     is_poisoned: AtomicBool,
+    /// The level of `state`, readable during an apply.
+    level: AtomicU32,
+    supported_level: AtomicU32,
+    checked: Mutex<Option<Checked>>,
 }
 
 impl Database {
@@ -122,10 +126,39 @@ impl Database {
         Ok(Self {
             store,
             options,
+            level: AtomicU32::new(state.level()),
+            supported_level: AtomicU32::new(manage::LEVEL),
+            checked: Mutex::new(None),
             state: Mutex::new(state),
             published,
             is_poisoned: AtomicBool::new(false),
         })
+    }
+
+    /// The feature level under which commands are applied.
+    pub fn level(&self) -> u32 {
+        self.level.load(Ordering::Acquire)
+    }
+
+    /// Sets the highest feature level that may be applied, which is [`manage::LEVEL`] by default. Fails if the store is
+    /// at a higher one.
+    pub fn support_level(&self, level: u32) -> StorageResult<()> {
+        self.supported_level.store(level, Ordering::Release);
+        self.accept_level(self.level())
+    }
+
+    fn accept_level(&self, level: u32) -> StorageResult<()> {
+        let supported = self.supported_level.load(Ordering::Acquire);
+        if level > supported {
+            return Err(StorageError::Engine {
+                action: "check the feature level",
+                message: format!(
+                    "the cluster is at feature level {level}, but this release supports levels up to {supported}; upgrade this node"
+                ),
+            });
+        }
+        self.level.store(level, Ordering::Release);
+        Ok(())
     }
 
     /// The `progress` that the last `apply` stored; `None` when there was none.
@@ -139,9 +172,20 @@ impl Database {
     /// Returns one reply a command. A command that is refused is a reply; an error here means that the
     /// store failed or a command could not be decoded, after which the database refuses everything.
     pub fn apply(&self, entries: &[Entry<'_>], progress: &[u8]) -> StorageResult<Vec<Vec<u8>>> {
+        self.apply_with_checks(entries, progress, &mut |_| {})
+    }
+
+    /// Like [`Self::apply`], and calls `on_check` for each `Management::Check`, while the store is exactly as that command
+    /// left it. `on_check` should start [`Self::check`] on another thread, and wait until it has its view.
+    pub fn apply_with_checks(
+        &self,
+        entries: &[Entry<'_>],
+        progress: &[u8],
+        on_check: &mut dyn FnMut((u64, u32)),
+    ) -> StorageResult<Vec<Vec<u8>>> {
         self.check_poison()?;
         let mut state = self.state.lock();
-        let applied = self.apply_locked(&mut state, entries, progress);
+        let applied = self.apply_locked(&mut state, entries, progress, on_check);
         if applied.is_err() {
             self.is_poisoned.store(true, Ordering::Release);
         }
@@ -153,6 +197,7 @@ impl Database {
         state: &mut State,
         entries: &[Entry<'_>],
         progress: &[u8],
+        on_check: &mut dyn FnMut((u64, u32)),
     ) -> StorageResult<Vec<Vec<u8>>> {
         let mut draft = Draft::new(&*self.store);
         let is_doubled =
@@ -166,6 +211,9 @@ impl Database {
                 continue;
             }
             let mut reply = apply::command(state, &mut draft, entry.log_index, entry.payload)?;
+            if state.level() != self.level() {
+                self.accept_level(state.level())?;
+            }
             reply_bytes += reply.len();
             if reply_bytes > APPLY_REPLY_BYTES_MAX && reply.len() > OUTCOME_BYTES_MAX {
                 reply = apply::reply_too_large(
@@ -176,11 +224,15 @@ impl Database {
             if is_doubled && let Some(again) = without_session(entry.payload) {
                 apply::command(state, &mut draft, entry.log_index, &again)?;
             }
-            if draft.bytes() >= APPLY_BATCH_BYTES_MAX {
+            let is_check = std::mem::take(&mut state.is_check_due);
+            if is_check || draft.bytes() >= APPLY_BATCH_BYTES_MAX {
                 reached.save(&mut draft)?;
                 state.partial_apply = Some(reached);
                 self.write(state, draft)?;
                 draft = Draft::new(&*self.store);
+            }
+            if is_check {
+                on_check((entry.log_index, entry.position));
             }
         }
         let reached = entries.last().map(PartialApply::up_to);
@@ -321,6 +373,12 @@ impl Database {
         })
     }
 
+    /// Commands that delete dropped collections whose time is over. Proposing one twice is harmless.
+    pub fn pending_purges(&self, now_ms: i64) -> Result<Vec<Vec<u8>>> {
+        let catalog = Arc::clone(&self.published.read_recursive());
+        manage::pending_purges(&catalog, now_ms, EXPIRY_STEPS_MAX)
+    }
+
     /// Changes behind `after`: at most `count_max`, and but for the first at most `bytes_max` bytes.
     pub fn changes(
         &self,
@@ -369,11 +427,13 @@ impl Database {
         let restored = self
             .store
             .restore(from)
-            .and_then(|()| load(&*self.store, self.options));
+            .and_then(|()| load(&*self.store, self.options))
+            .and_then(|state| self.accept_level(state.level()).map(|()| state));
         match restored {
             Ok(restored) => {
                 *published = Arc::clone(&restored.catalog);
                 *state = restored;
+                *self.checked.lock() = None;
                 self.is_poisoned.store(false, Ordering::Release);
                 Ok(())
             }
@@ -403,6 +463,27 @@ impl Database {
         self.store
             .with_view(&mut |view| read = digest_of(view, goes_on))?;
         read
+    }
+
+    /// Hashes the store for the check `at`, unless `goes_on` says no. Calls `has_view` once applying may continue.
+    pub fn check(
+        &self,
+        at: (u64, u32),
+        has_view: &mut dyn FnMut(),
+        goes_on: &mut dyn FnMut() -> bool,
+    ) -> StorageResult<()> {
+        let mut hashed = Ok(None);
+        self.store.with_view(&mut |view| {
+            has_view();
+            hashed = digest::hash(view, goes_on);
+        })?;
+        *self.checked.lock() = hashed?.map(|digest| Checked { at, digest });
+        Ok(())
+    }
+
+    /// The result of the last [`Self::check`] since the database was opened or restored.
+    pub fn checked(&self) -> Option<Checked> {
+        *self.checked.lock()
     }
 
     /// What was done here beside what was asked for.

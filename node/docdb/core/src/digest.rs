@@ -13,6 +13,15 @@ use crate::session;
 /// What a digest reads before it asks whether to go on: some milliseconds of work.
 const DIGEST_TURN_BYTES: usize = 1 << 20;
 
+/// The digest of a replica as of a `Management::Check`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Checked {
+    /// The log index of the command, and its position in that entry.
+    pub at: (u64, u32),
+    /// Equal on all replicas that have not diverged.
+    pub digest: [u8; 32],
+}
+
 /// Hashes all of `view` but its progress; see `Database::digest_while`.
 pub(crate) fn digest_of(
     view: &dyn View,
@@ -21,6 +30,15 @@ pub(crate) fn digest_of(
     if PartialApply::load(view)?.is_some() {
         return Ok(None);
     }
+    let progress = view.get(Family::Meta, &keys::progress())?;
+    Ok(hash(view, goes_on)?.map(|digest| (digest, progress)))
+}
+
+/// Like [`digest_of`], but also between two commands of one apply.
+pub(crate) fn hash(
+    view: &dyn View,
+    goes_on: &mut dyn FnMut() -> bool,
+) -> StorageResult<Option<[u8; 32]>> {
     let mut hasher = blake3::Hasher::new();
     // No key of ours begins with 0xff: ids and log indexes count from zero, meta kinds are letters.
     let everything = KeyRange {
@@ -52,8 +70,7 @@ pub(crate) fn digest_of(
         }
         hasher.update(&u64::MAX.to_le_bytes());
     }
-    let progress = view.get(Family::Meta, &keys::progress())?;
-    Ok(Some((*hasher.finalize().as_bytes(), progress)))
+    Ok(Some(*hasher.finalize().as_bytes()))
 }
 
 /// A meta record with the messages of its errors emptied; `None` if it holds no error.

@@ -3,6 +3,7 @@
 //! The files in `golden/` hold one variant per line, as release 0.1.0 encodes it. Never change a line. A new variant is
 //! appended to its enum, to its list here, and to its file.
 
+use crate::manage::Management;
 use std::fmt::Debug;
 
 use bson::{RawDocumentBuf, rawdoc};
@@ -232,8 +233,30 @@ fn write_operations() {
             collection: CollectionId(1),
             documents_max: 2,
         },
+        WriteOp::Manage(Management::RaiseLevel(1)),
     ];
     check(&variants, include_str!("golden/write_op.txt"));
+}
+
+#[test]
+fn management_commands() {
+    let variants = [
+        Management::RaiseLevel(1),
+        Management::Undrop {
+            stored: name(),
+            to: name(),
+        },
+        Management::Adopt {
+            marker: name(),
+            is_whole: true,
+            keep: vec![name()],
+        },
+        Management::Erase {
+            created_until_ms: 2,
+        },
+        Management::Check,
+    ];
+    check(&variants, include_str!("golden/management.txt"));
 }
 
 #[test]

@@ -61,6 +61,8 @@ enum MetaKind {
     Collection = b'c',
     /// How far the store is ahead of its progress.
     PartialApply = b'h',
+    /// The feature level.
+    Level = b'l',
     /// Counters of the whole store.
     Counters = b'n',
     /// Outcome slot of a session.
@@ -145,6 +147,11 @@ pub(crate) fn progress() -> Vec<u8> {
 /// The one record of a head start, if there is any.
 pub(crate) fn partial_apply() -> Vec<u8> {
     vec![MetaKind::PartialApply as u8]
+}
+
+/// The feature level, once it has been raised.
+pub(crate) fn level() -> Vec<u8> {
+    vec![MetaKind::Level as u8]
 }
 
 /// The one counters record.

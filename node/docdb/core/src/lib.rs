@@ -21,6 +21,7 @@
 //! | writes: on the leader, in the log, on every replica | `write_plan`, `dry_run`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `partial_apply` |
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
+//! | feature level, dropped collections, restores | `manage`, `definition` |
 //! | indexes | `index_options`, `index_entries`, `index_build`, `expiry` |
 //! | queries | `query`, `query_check`, `planner`, `executor`, `near_scan`, `explain` |
 //! | aggregation | `aggregate`, `spill` |
@@ -53,6 +54,7 @@ pub mod change_log;
 mod codec;
 pub mod command;
 pub mod database;
+pub mod definition;
 mod digest;
 mod draft;
 mod dry_run;
@@ -71,6 +73,7 @@ mod keyed;
 mod keys;
 pub mod kv;
 pub mod limits;
+pub mod manage;
 pub mod memory;
 mod mutant;
 mod near_scan;
@@ -102,6 +105,7 @@ mod golden_test;
 pub use catalog::Access;
 pub use command::{CommandReply, SessionSequence};
 pub use database::{Database, Entry, Options};
+pub use digest::Checked;
 pub use error::{Error, ErrorCode, Result};
 pub use guard::{Checks, Guard, Joined};
 pub use keys::{IndexId, Position};

@@ -300,3 +300,9 @@ pub const GRAPH_LOOKUP_DEPTH_MAX: u64 = 1000;
 
 /// Documents that one `$graphLookup` may reach from one document.
 pub const GRAPH_LOOKUP_DOCUMENTS_MAX: usize = 100_000;
+
+/// How long a dropped collection can be restored.
+pub const DROPPED_LIFE_MS: i64 = 7 * 24 * 60 * 60 * 1000;
+
+/// Most dropped collections that one environment retains. Beyond it, the oldest is deleted.
+pub const DROPPED_PER_ENV_MAX: usize = 100;

@@ -100,12 +100,15 @@ pub(crate) struct State {
     pub(crate) catalog_changed: bool,
     /// It differs in nothing that readers look at: how far builds of indexes are.
     pub(crate) builds_moved: bool,
+    /// The last command asked for a digest.
+    pub(crate) is_check_due: bool,
     pub(crate) sessions: Sessions,
     pub(crate) log: ChangeLog,
     pub(crate) retention: Retention,
     pub(crate) partial_apply: Option<PartialApply>,
     /// For operators; not in the store.
     pub(crate) effects: AppliedEffects,
+    level: u32,
     counters: Counters,
     saved_counters: Counters,
     tallies: BTreeMap<CollectionId, Tally>,
@@ -122,10 +125,14 @@ impl State {
             tallies.insert(CollectionId(id), Tally::decode(cursor.value())?);
         }
         let counters = Counters::load(view)?;
+        let level = view.get(Family::Meta, &keys::level())?;
+        let level = level.map(|record| codec::decode_record(Magic::Level, &record));
         Ok(Self {
+            level: level.transpose()?.unwrap_or(0),
             catalog: Arc::new(Catalog::load(view)?),
             catalog_changed: false,
             builds_moved: false,
+            is_check_due: false,
             sessions: Sessions::load(view)?,
             log: ChangeLog::load(view)?,
             retention,
@@ -136,6 +143,20 @@ impl State {
             tallies,
             unsaved_tallies: BTreeSet::new(),
         })
+    }
+
+    /// The feature level under which commands are applied.
+    pub(crate) fn level(&self) -> u32 {
+        self.level
+    }
+
+    pub(crate) fn raise_level(&mut self, draft: &mut Draft<'_>, level: u32) -> StorageResult<()> {
+        if level > self.level {
+            let record = codec::encode_record(Magic::Level, &level)?;
+            draft.put(Family::Meta, keys::level(), record);
+            self.level = level;
+        }
+        Ok(())
     }
 
     /// An id that was never given out before.

@@ -35,6 +35,12 @@ pub(crate) fn describe(view: &dyn View, collection: &Collection) -> Result<Docum
     if let Some(total) = &collection.total {
         described.insert("total", total.describe(tally.total));
     }
+    describe_checks(collection, &mut described)?;
+    Ok(described)
+}
+
+/// Adds the schema and the rules of a collection to its description.
+pub(crate) fn describe_checks(collection: &Collection, described: &mut Document) -> Result<()> {
     if let Some(validator) = &collection.validator
         && let Ok(schema) = Document::try_from(&*validator.document)
     {
@@ -49,7 +55,7 @@ pub(crate) fn describe(view: &dyn View, collection: &Collection) -> Result<Docum
         let access: Document = access.document.as_ref().try_into().map_err(malformed)?;
         described.insert("access", access);
     }
-    Ok(described)
+    Ok(())
 }
 
 /// An index of a collection of `documents` documents as `ListIndexes` and `ListCollections` describe it: its definition,

@@ -8,6 +8,7 @@
 //! in the log by the leader's knowledge; to keep two concurrent ones from both inserting it needs a
 //! unique index, as in MongoDB.
 
+use crate::manage::{COMMANDS, Management};
 use std::collections::VecDeque;
 
 use bson::{RawDocument, RawDocumentBuf};
@@ -346,6 +347,10 @@ fn work(op: Op) -> Result<Work> {
             catalog::check_access(&access)?;
             WriteOp::SetAccess { collection, access }
         }
+        Op::Insert {
+            collection,
+            documents,
+        } if collection == COMMANDS => WriteOp::Manage(Management::from_documents(&documents)?),
         Op::Insert {
             collection,
             documents,
