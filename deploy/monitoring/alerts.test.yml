@@ -207,3 +207,17 @@ tests:
             exp_annotations:
               summary: "The TLS certificate of bad is missing or expires within 7 days"
               description: "Replace tls_cert_file, or find the reason for the failed ACME orders in the nodes' logs."
+  - interval: 1m
+    input_series:
+      - { series: 'yunbase_backup_age_seconds{instance="a",env="stale"}', values: 0+60x30 }
+      - { series: 'yunbase_backup_interval_seconds{instance="a",env="stale"}', values: 0x30 }
+      - { series: 'yunbase_backup_age_seconds{instance="a",env="daily"}', values: 86400+60x30 }
+      - { series: 'yunbase_backup_interval_seconds{instance="a",env="daily"}', values: 86400x30 }
+    alert_rule_test:
+      - alertname: YunbaseBackupStale
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { env: stale, severity: critical }
+            exp_annotations:
+              summary: "The backup of environment stale is overdue"
+              description: "`yunbase backup schedule show` has the last restorable moment and the error."

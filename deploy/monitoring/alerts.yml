@@ -119,3 +119,11 @@ groups:
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} is missing or expires within 7 days"
           description: "Replace tls_cert_file, or find the reason for the failed ACME orders in the nodes' logs."
+      - alert: YunbaseBackupStale
+        # A full backup may take a tenth of its interval.
+        expr: min by (env) (yunbase_backup_age_seconds - 1.1 * yunbase_backup_interval_seconds) > 600
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The backup of environment {{ $labels.env }} is overdue"
+          description: "`yunbase backup schedule show` has the last restorable moment and the error."

@@ -1,27 +1,29 @@
-//! The `yunbase` command: the list of subcommands, and the two that run or describe a node.
+//! The `yunbase` command: the list of subcommands, and those that run or describe a node.
 
+#[cfg(target_os = "linux")]
 pub mod config;
+#[cfg(target_os = "linux")]
+mod recover;
+#[cfg(target_os = "linux")]
 pub mod serve;
+#[cfg_attr(not(target_os = "linux"), path = "command/no_server.rs")]
+mod server;
 
 use clap::{Args as _, Command};
-use yunbase_bench as bench;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::conclude;
 use yunbase_cli::{
-    cluster, connect, db, dispatch, doctor, env, key, operators, policy, rules, status, storage,
-    users,
+    backup, cluster, connect, db, dispatch, doctor, env, key, operators, policy, rules, status,
+    storage, users,
 };
-use yunbase_project::{deploy, dev, functions, init, site};
+use yunbase_project::{deploy, functions, init, site};
 
 fn command() -> Command {
-    Command::new("yunbase")
+    let client = Command::new("yunbase")
         .about("Self-hosted Mini Program cloud: document database, file storage, functions and console in one binary")
         .version(env!("CARGO_PKG_VERSION"))
         .subcommand_required(true)
         .arg_required_else_help(true)
-        .subcommand(serve::command())
-        .subcommand(serve::development_command())
-        .subcommand(dev::DevCommand::augment_args(Command::new("dev").about("Run a development cluster on this machine")))
         .subcommand(init::InitCommand::augment_args(Command::new("init").about("Create a sample Mini Program")))
         .subcommand(yunbase_migrate::MigrateCommand::augment_args(Command::new("migrate").about("Adapt an existing wx.cloud project to yunbase")))
         .subcommand(status::StatusCommand::augment_args(Command::new("status").about("Show nodes, groups, leaders and lag")))
@@ -35,20 +37,19 @@ fn command() -> Command {
         .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("Configure sign-in for end users")))
         .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("Manage security rules for end-user access")))
         .subcommand(policy::PolicyCommand::augment_args(Command::new("policy").about("Manage sign-in methods, invoke rules and quotas")))
-        .subcommand(bench::BenchCommand::augment_args(Command::new("bench").about("Benchmark a cluster")))
         .subcommand(cluster::ClusterCommand::augment_args(Command::new("cluster").about("Manage cluster membership and leadership")))
+        .subcommand(backup::BackupCommand::augment_args(Command::new("backup").about("Back up and restore environments")))
         .subcommand(env::EnvCommand::augment_args(Command::new("env").about("Manage environments")))
         .subcommand(key::KeyCommand::augment_args(Command::new("key").about("Manage secret keys")))
         .subcommand(operators::LoginCommand::augment_args(Command::new("login").about("Sign in as an operator")))
         .subcommand(operators::LogoutCommand::augment_args(Command::new("logout").about("Sign out")))
         .subcommand(operators::WhoAmICommand::augment_args(Command::new("whoami").about("Show the identity that commands run as")))
         .subcommand(operators::OperatorCommand::augment_args(Command::new("operator").about("Manage operator accounts")))
-        .subcommand(operators::AuditCommand::augment_args(Command::new("audit").about("Show the audit log")))
-        .subcommand(config::command())
-        .mut_subcommands(|command| match command.get_name() {
-            "serve" | "dev-node" | "dev" | "init" | "config" => command,
-            _ => command.arg(connect::ca_file_flag()),
-        })
+        .subcommand(operators::AuditCommand::augment_args(Command::new("audit").about("Show the audit log")));
+    server::add(client).mut_subcommands(|command| match command.get_name() {
+        "serve" | "dev-node" | "dev" | "init" | "config" => command,
+        _ => command.arg(connect::ca_file_flag()),
+    })
 }
 
 /// Runs the command line of this process.
@@ -69,14 +70,10 @@ pub fn run() -> Exit {
     {
         return conclude(Err(error));
     }
+    if let Some(exit) = server::run(&matches) {
+        return exit;
+    }
     match matches.subcommand() {
-        Some(("serve", matches)) => serve::run(matches),
-        Some(("dev-node", matches)) => serve::run_for_development(matches),
-        Some(("config", matches)) => match matches.subcommand() {
-            Some(("explain", matches)) => config::explain(matches),
-            _ => Exit::Usage,
-        },
-        Some(("bench", matches)) => bench::run_command(matches),
         Some(("migrate", matches)) => yunbase_migrate::run_command(matches),
         Some((name, matches)) => {
             yunbase_project::run(name, matches).unwrap_or_else(|| dispatch::run(name, matches))

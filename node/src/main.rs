@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     // Before anything else: what locks a function in has to be alone in its process.
+    #[cfg(target_os = "linux")]
     if std::env::args_os()
         .nth(1)
         .is_some_and(|argument| argument == yunbase::functions::SANDBOX_COMMAND)

@@ -1,10 +1,13 @@
 //! Readiness and metrics of a node, computed on request.
 
+mod backups;
 mod storage;
 mod traffic;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use tokio::sync::watch;
+use yunbase_api::backups::Age;
 
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
@@ -34,6 +37,7 @@ pub struct NodeHealth {
     pub(crate) functions: NodeFunctions,
     pub(crate) traffic: Traffic,
     pub(crate) chunks: StatusBoard,
+    pub(crate) backup_ages: watch::Receiver<Vec<Age>>,
     pub(crate) key_is_settled: Arc<AtomicBool>,
     pub(crate) wanted: Wanted,
 }
@@ -71,6 +75,7 @@ impl Health for NodeHealth {
         // What this node's own configuration asks for; a cluster without environments is ready for its first one.
         if let Some(env) = &self.wanted.env
             && map.group_of(env).is_none()
+            && !self.map.lifecycle().deleted.contains_key(env)
         {
             return Err(format!("environment {env} has not been created yet"));
         }
@@ -141,6 +146,7 @@ impl Health for NodeHealth {
         let recorder = self.router.recorder();
         recorder.register_metrics(&mut registry);
         self.traffic.register(&mut registry);
+        backups::register(&mut registry, &self.backup_ages.borrow());
         storage::register(
             &mut registry,
             recorder.disk_free_bytes(),

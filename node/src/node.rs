@@ -3,7 +3,7 @@
 //! After `preflight`, a start has four stages: `replication` opens the disks, `services` builds what handles requests, `tasks` starts the
 //! peer port and the background work, and `routes` opens the public ports. `opened` holds what must be closed.
 
-mod bootstrap;
+pub(crate) mod bootstrap;
 mod certificate;
 mod chunks;
 pub(crate) mod functions;
@@ -19,6 +19,7 @@ mod sites;
 mod tasks;
 mod wechat;
 
+use crate::recovery;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -88,6 +89,7 @@ impl Node {
         if let Some(node) = data.removed()? {
             return Err(WasRemoved(node).into());
         }
+        recovery::check_finished(&data)?;
         let checked = preflight::run(&config, &data)?;
         let files = certificate::open_files(&config).await?;
         // Bound first: a port in use must be known before anything is written.

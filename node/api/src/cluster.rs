@@ -1,6 +1,7 @@
 //! Cluster management: membership, the placement of groups, and the tasks that maintain both.
 
 pub mod digest;
+pub mod divergence;
 pub mod encryption;
 pub mod files_left;
 pub mod founding;
@@ -13,3 +14,4 @@ pub mod reconcile;
 pub mod removal;
 pub mod service;
 pub mod standing;
+pub mod upgrade;

@@ -5,8 +5,10 @@
 //! authenticator of `yunbase-auth`, or the certificate check on the peer port.
 
 pub mod aliases;
+pub mod backups;
 pub mod cluster;
 pub mod data_service;
+pub mod deletions;
 pub mod doctor;
 pub mod insight;
 pub mod json_api;

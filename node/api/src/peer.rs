@@ -85,10 +85,14 @@ impl PeerCalls {
     }
 
     async fn client(&self, node: NodeId) -> Result<MembershipClient<Channel>, String> {
+        self.connect(node).await.map(MembershipClient::new)
+    }
+
+    pub(crate) async fn connect(&self, node: NodeId) -> Result<Channel, String> {
         let endpoint = self.addresses.endpoint(node, None)?;
         let connected = tokio::time::timeout(INSPECT_TIMEOUT, endpoint.connect()).await;
         match connected {
-            Ok(Ok(channel)) => Ok(MembershipClient::new(channel)),
+            Ok(Ok(channel)) => Ok(channel),
             Ok(Err(error)) => Err(format!("node {node} is not responding: {error}")),
             Err(_) => Err(format!("node {node} is not responding")),
         }

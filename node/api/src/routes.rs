@@ -1,5 +1,8 @@
 //! The routes of the public gRPC services and of their JSON mapping.
 
+use crate::backups::{BackupDataService, BackupService};
+use crate::cluster::upgrade::UpgradeService;
+use crate::deletions::DeletionService;
 use tonic::service::Routes;
 use yunbase_auth::audit::service::AuditService;
 use yunbase_auth::operators::service::OperatorsService;
@@ -31,6 +34,10 @@ pub struct GrpcServices {
     pub insight: InsightService,
     pub join_tokens: JoinTokenService,
     pub doctor: DoctorService,
+    pub backups: BackupService,
+    pub backup_data: BackupDataService,
+    pub deletions: DeletionService,
+    pub upgrades: UpgradeService,
 }
 
 impl GrpcServices {
@@ -48,6 +55,10 @@ impl GrpcServices {
             .add_service(self.insight.into_server())
             .add_service(self.join_tokens.into_server())
             .add_service(self.doctor.into_server())
+            .add_service(self.backups.into_server())
+            .add_service(self.backup_data.into_server())
+            .add_service(self.deletions.into_server())
+            .add_service(self.upgrades.into_server())
             .into_axum_router()
             // An unknown path gets a plain 404, which gRPC clients understand as well.
             .reset_fallback()

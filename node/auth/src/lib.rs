@@ -155,7 +155,8 @@ impl Auth {
 
     /// The secret of the environment's login; drawn once in its life.
     async fn secret(&self, scope: &Scope) -> AuthResult<Arc<[u8]>> {
-        if let Some(secret) = self.secrets.get(&scope.env) {
+        let incarnation = self.map.incarnation(&scope.env);
+        if let Some(secret) = self.secrets.get(&incarnation) {
             return Ok(secret);
         }
         let known: Option<AuthSettings> = self.store.get(scope, SETTINGS, SETTINGS_ID).await?;
@@ -175,7 +176,7 @@ impl Auth {
             }
         };
         let secret: Arc<[u8]> = settings.secret.into();
-        self.secrets.insert(scope.env.clone(), secret.clone());
+        self.secrets.insert(incarnation, secret.clone());
         Ok(secret)
     }
 }

@@ -209,7 +209,7 @@ impl Auth {
     }
 
     async fn private_key(&self, scope: &Scope, kid: &str) -> AuthResult<Arc<SigningKey>> {
-        let name = (scope.env.clone(), kid.to_owned());
+        let name = (self.map.incarnation(&scope.env), kid.to_owned());
         if let Some(key) = self.signing.0.get(&name) {
             return Ok(key);
         }

@@ -1,6 +1,7 @@
 //! The cluster map and the documents that it is built from.
 
 pub mod aliases;
+pub mod lifecycle;
 pub mod map;
 pub mod placement;
 pub mod records;

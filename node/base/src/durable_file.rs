@@ -3,18 +3,17 @@
 //! A reader sees the old or the new content, never a mixture. The content carries a magic word, a format version and a
 //! BLAKE3 checksum, so a corrupt file produces a descriptive error and never a wrong value.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs;
 use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::files;
+
 /// First word of every such file.
 const MAGIC: &str = "yunbase";
-/// Owner only: these files may hold keys.
-const MODE: u32 = 0o600;
 
 /// Replaces `path` with `bytes`, durably and atomically.
 pub fn write_bytes(path: &Path, bytes: &[u8]) -> io::Result<()> {
@@ -22,17 +21,13 @@ pub fn write_bytes(path: &Path, bytes: &[u8]) -> io::Result<()> {
         .parent()
         .ok_or_else(|| io::Error::other("a durable file needs a parent folder"))?;
     let partial = path.with_extension("partial");
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(MODE)
-        .open(&partial)?;
+    // These files may hold keys.
+    let mut file = files::private().truncate(true).open(&partial)?;
     file.write_all(bytes)?;
     file.sync_all()?;
     drop(file);
     fs::rename(&partial, path)?;
-    File::open(folder)?.sync_all()
+    files::sync_folder(folder)
 }
 
 /// Replaces `path` with `value` in the checked format of this module; `kind` names what it holds.

@@ -5,7 +5,6 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -213,7 +212,10 @@ impl DataDir {
 }
 
 /// Removes the access of other users from a folder, and so from everything in it.
+#[cfg(unix)]
 pub fn make_private(folder: &Path) -> io::Result<()> {
+    use std::os::unix::fs::PermissionsExt as _;
+
     let mode = fs::metadata(folder)?.permissions().mode();
     if mode & 0o077 == 0 {
         return Ok(());

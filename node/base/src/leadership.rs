@@ -1,5 +1,7 @@
 //! Which Raft groups this node leads. Background jobs use it to run on one node per group without depending on the router.
 
+use crate::cluster::map::SharedMap;
+use crate::policy::names::TRIGGERS;
 use std::sync::Arc;
 
 use tokio::sync::watch;
@@ -17,6 +19,34 @@ pub trait Lead: Send + Sync + 'static {
     fn leads_group(&self, group: GroupId) -> bool;
     /// Whether this node has an up-to-date replica of the group of `env`.
     fn has_replica_of(&self, env: &str) -> bool;
+}
+
+/// A [`Lead`] that leaves out the environments whose policy has switched `triggers` off.
+pub struct Unpaused {
+    /// What this node really leads.
+    pub lead: Arc<dyn Lead>,
+    /// Has the policies.
+    pub map: SharedMap,
+}
+
+impl Lead for Unpaused {
+    fn led(&self) -> Vec<Led> {
+        let mut led = self.lead.led();
+        led.retain(|led| self.map.allows(&led.env, TRIGGERS));
+        led
+    }
+
+    fn leads(&self, env: &str) -> bool {
+        self.lead.leads(env) && self.map.allows(env, TRIGGERS)
+    }
+
+    fn leads_group(&self, group: GroupId) -> bool {
+        self.lead.leads_group(group)
+    }
+
+    fn has_replica_of(&self, env: &str) -> bool {
+        self.lead.has_replica_of(env)
+    }
 }
 
 /// An environment whose group this node leads.

@@ -11,10 +11,12 @@ pub mod clock;
 pub mod cluster;
 pub mod collections;
 pub mod data_format;
+#[cfg(target_os = "linux")]
 pub mod direct_io;
 pub mod durable_file;
 pub mod ejson;
 pub mod error_code;
+pub mod files;
 pub mod functions;
 pub mod identity;
 pub mod ids;

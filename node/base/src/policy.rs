@@ -106,6 +106,7 @@ settings! {
     WECHAT = "sign_in.wechat", Switch, "true";
     SIGN_UP = "sign_up", Switch, "false";
     UNSIGNED_URLS = "unsigned_file_urls", Switch, "false";
+    TRIGGERS = "triggers", Switch, "true";
     DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";
     TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "false";
     USER_FILE_BYTES = "user.file_bytes", Bytes, "104857600";

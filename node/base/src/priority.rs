@@ -55,11 +55,11 @@ mod os {
 
     impl Thread {
         /// The one that calls.
-        pub(crate) fn current() -> Self {
+        pub fn current() -> Self {
             Self
         }
 
         /// Leaves the priority unchanged.
-        pub(crate) fn yield_to_others(self) {}
+        pub fn yield_to_others(self) {}
     }
 }

@@ -1,7 +1,9 @@
 //! Encrypts secrets inside system documents, so that document reads, copies and exports do not reveal them.
 //!
-//! The key is derived from the cluster's key and the environment, so every node can decrypt.
+//! The key is derived from the cluster's key and the environment, so every node can decrypt. An environment that was restored
+//! from a backup uses the key that came with the backup.
 
+use crate::cluster::records::CLUSTER_ENV;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -14,26 +16,55 @@ use crate::signed_token::{Kind, TokenSigner};
 /// Encrypts and decrypts. A `place` names what a secret belongs to, and a secret decrypts only at its own place.
 /// Functions use `FUNCTION/NAME`; every other place must contain a colon.
 #[derive(Clone)]
-pub struct SecretBox(TokenSigner);
+pub struct SecretBox {
+    signer: TokenSigner,
+    map: SharedMap,
+}
 
 impl SecretBox {
     /// Uses the key of the cluster that `map` describes.
     pub fn of_cluster(map: SharedMap) -> Self {
-        Self(TokenSigner::of_cluster(map))
+        Self {
+            signer: TokenSigner::of_cluster(map.clone()),
+            map,
+        }
     }
 
     /// Uses `key` instead of the cluster's key.
     #[cfg(any(test, feature = "testing"))]
     pub fn fixed(key: [u8; 32]) -> Self {
-        Self(TokenSigner::fixed(key))
+        Self {
+            signer: TokenSigner::fixed(key),
+            map: SharedMap::default(),
+        }
     }
 
     fn key(&self, env: &str) -> Result<Cipher, Failure> {
-        let key = self.0.key(Kind::FunctionSecret, env, b"");
-        key.and_then(|key| cipher(&key)).ok_or_else(|| {
+        let key = hex::decode(self.export_key(env)?).ok();
+        let key = key.and_then(|key| cipher(&key.try_into().ok()?));
+        key.ok_or_else(|| {
+            let message = format!("the secret key of environment `{env}` is malformed");
+            Failure::new(ErrorCode::SysErr, message, Retry::Never)
+        })
+    }
+
+    /// The key of `env` in hexadecimal, for a backup.
+    pub fn export_key(&self, env: &str) -> Result<String, Failure> {
+        let lifecycle = self.map.lifecycle();
+        let restored = lifecycle.restored.get(env).filter(|_| env != CLUSTER_ENV);
+        if let Some(stored) = restored.and_then(|last| last.secret_key.as_ref()) {
+            return self.decrypt(CLUSTER_ENV, &key_place(env), stored);
+        }
+        let key = self.signer.key(Kind::FunctionSecret, env, b"");
+        key.map(hex::encode).ok_or_else(|| {
             let message = "this node has not loaded the cluster configuration yet; retry later";
             Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
         })
+    }
+
+    /// The form in which to store an exported key as the key of `env`.
+    pub fn stored_key(&self, env: &str, exported: &str) -> Result<String, Failure> {
+        self.encrypt(CLUSTER_ENV, &key_place(env), exported)
     }
 
     /// Encrypts `value`.
@@ -50,6 +81,10 @@ impl SecretBox {
             Failure::new(ErrorCode::SysErr, message, Retry::Never)
         })
     }
+}
+
+fn key_place(env: &str) -> String {
+    format!("secret-key:{env}")
 }
 
 pub(crate) type Cipher = LessSafeKey;

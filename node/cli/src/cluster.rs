@@ -1,6 +1,7 @@
 //! `yunbase cluster`: adding and removing nodes, leadership, and replica consistency checks.
 
 mod token;
+mod upgrade;
 
 use std::time::{Duration, Instant};
 
@@ -56,6 +57,14 @@ enum Verb {
         #[command(flatten)]
         change: ChangeArgs,
     },
+    /// Check that stopping a node keeps everything available; exits with 6 if it would not
+    CanStop {
+        /// Node id
+        node: u64,
+    },
+    /// Show or finalize a rolling upgrade
+    #[command(subcommand)]
+    Upgrade(upgrade::Verb),
     /// Compare the state digests of all replicas at the same log index
     Digest {
         /// Compare only this group
@@ -85,6 +94,8 @@ impl ClusterCommand {
 async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, CliError> {
     match verb {
         Verb::Token(token) => token.carry_out(management).await,
+        Verb::CanStop { node } => upgrade::can_stop(management, node).await,
+        Verb::Upgrade(verb) => verb.run(management).await,
         Verb::Transfer {
             group,
             node,

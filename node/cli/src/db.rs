@@ -1,5 +1,7 @@
 //! `yunbase db`: documents and indexes from the shell.
 
+mod dropped;
+
 use std::io::{IsTerminal, Read};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -256,7 +258,7 @@ enum CollectionVerb {
         #[arg(long, default_value = "strict")]
         level: LevelArg,
     },
-    /// Drop a collection and all its documents
+    /// Drop a collection and all its documents; it can be restored for a week
     Drop {
         /// Collection name
         collection: String,
@@ -264,6 +266,8 @@ enum CollectionVerb {
         #[arg(long)]
         yes: bool,
     },
+    #[command(flatten)]
+    Dropped(dropped::Verb),
 }
 
 impl DbCommand {
@@ -565,6 +569,10 @@ impl Session {
                 self.shared
                     .output
                     .value(&json!({ "collection": collection, "level": level.as_str_name().to_lowercase() }))
+            }
+            CollectionVerb::Dropped(verb) => {
+                let printed = verb.run(&self.target, self.shared.dry_run).await?;
+                self.shared.output.printed(printed)
             }
             CollectionVerb::Drop { collection, yes } => {
                 if self.only_say(&format!("remove collection {collection}"))? {

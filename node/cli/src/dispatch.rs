@@ -4,7 +4,9 @@ use clap::ArgMatches;
 use futures::future::LocalBoxFuture;
 
 use crate::exit::Exit;
-use crate::{cluster, db, doctor, env, key, operators, policy, rules, status, storage, users};
+use crate::{
+    backup, cluster, db, doctor, env, key, operators, policy, rules, status, storage, users,
+};
 
 /// Runs the client command `name`.
 pub fn run(name: &str, matches: &ArgMatches) -> Exit {
@@ -17,6 +19,7 @@ pub fn run(name: &str, matches: &ArgMatches) -> Exit {
         "status" => parsed(matches, status::StatusCommand::run),
         "doctor" => parsed(matches, doctor::DoctorCommand::run),
         "policy" => parsed(matches, policy::PolicyCommand::run),
+        "backup" => parsed(matches, backup::BackupCommand::run),
         "cluster" => parsed(matches, cluster::ClusterCommand::run),
         "env" => parsed(matches, env::EnvCommand::run),
         "key" => parsed(matches, key::KeyCommand::run),

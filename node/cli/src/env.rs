@@ -1,6 +1,7 @@
 //! `yunbase env`: environments of a cluster.
 
 mod alias;
+mod deletion;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -34,6 +35,8 @@ enum Verb {
     List,
     /// Manage other names of an environment, such as the one it had on the vendor's cloud
     Alias(alias::AliasArgs),
+    #[command(flatten)]
+    Deletion(deletion::Verb),
 }
 
 impl EnvCommand {
@@ -72,6 +75,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
             })))
         }
         Verb::Alias(alias) => alias.carry_out(management).await,
+        Verb::Deletion(verb) => verb.run(management).await,
         Verb::List => {
             let rows = environments(management).await?.into_iter();
             Ok(Printed::Rows(

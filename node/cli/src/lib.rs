@@ -4,6 +4,7 @@
 //! This crate reaches a cluster only through `yunbase-client`. It must never link the server or RocksDB, and never
 //! prompts when standard input is not a terminal.
 
+pub mod backup;
 pub mod cluster;
 pub mod connect;
 pub mod db;

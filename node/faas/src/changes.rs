@@ -74,7 +74,7 @@ pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
 }
 
 /// Where the change log of an environment is now: a new trigger begins there.
-pub(crate) async fn position(
+pub async fn position(
     execute: &dyn Execute,
     env: &str,
     deadline: Instant,

@@ -152,13 +152,12 @@ impl Engine {
 
     async fn start(&self) -> Result<Runner, String> {
         let options = &self.0.options;
-        let program = std::env::current_exe()
-            .map_err(|error| format!("failed to determine the path of the executable: {error}"))?;
         let shared = Some(options.runtime.clone());
         let shared = shared.filter(|folder| folder.join("node_modules").is_dir());
         let launcher = Launcher::new(SandboxOptions {
             node: options.node_binary(),
-            launcher: vec![program.into(), crate::SANDBOX_COMMAND.into()],
+            // Not the path of the program, which an upgrade replaces while this process runs.
+            launcher: vec!["/proc/self/exe".into(), crate::SANDBOX_COMMAND.into()],
             scripts: options.folder.join("scripts"),
             shared: shared.clone(),
             packages: options.packages(),

@@ -37,6 +37,7 @@ mod timers;
 #[cfg(test)]
 mod trigger_fixture;
 
+pub use changes::position as change_log_position;
 pub use engine::{EngineConfig, EngineOptions};
 pub use peer_client::PeerFunctions;
 pub use service::FunctionService;

@@ -51,6 +51,16 @@ pub(crate) enum Ran {
     Unable(String),
 }
 
+const NO_NODE: &str = "no node can run functions";
+
+/// Makes it final that no node can run functions. Timers and triggers retry until one can, but a client should not wait for that.
+pub(crate) fn without_waiting(mut failure: Failure) -> Failure {
+    if failure.code == ErrorCode::FunctionStatusAbnormal && failure.message.starts_with(NO_NODE) {
+        failure.retry = Retry::Never;
+    }
+    failure
+}
+
 /// A function with a version that is about to become live.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Prepared {
@@ -142,7 +152,7 @@ impl PeerClient {
                 }
             }
         }
-        let message = format!("no node can run functions ({})", reasons.join("; "));
+        let message = format!("{NO_NODE} ({})", reasons.join("; "));
         Err(Failure::new(
             ErrorCode::FunctionStatusAbnormal,
             message,

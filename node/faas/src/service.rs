@@ -391,6 +391,7 @@ impl Functions for FunctionService {
         });
         let answer = outcome
             .await
+            .map_err(crate::peer_client::without_waiting)
             .map_err(|failure| status_of(failure, &request_id))?;
         let entry = self.entry(&admitted.scope, &asked.name, &request_id).await;
         Ok(Response::new(proto::InvokeFunctionResponse {

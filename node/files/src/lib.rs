@@ -14,6 +14,7 @@
 
 pub mod access;
 pub mod address;
+pub mod backup;
 pub mod blobs;
 mod deleted;
 mod detail;

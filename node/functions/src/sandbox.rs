@@ -26,6 +26,7 @@ mod wire;
 pub use inside::inside;
 use inside::root::SHARED;
 pub(crate) use locked::open_to_workers;
+pub use protections::namespaces_forbidden;
 
 use std::ffi::OsString;
 use std::io;

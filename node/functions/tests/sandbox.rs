@@ -37,6 +37,11 @@ struct Machine {
 }
 
 async fn machine(isolation: Isolation) -> Machine {
+    machine_behind(Vec::new(), isolation).await
+}
+
+/// `wrapper` is a command that gets the launcher as its last argument.
+async fn machine_behind(mut wrapper: Vec<OsString>, isolation: Isolation) -> Machine {
     let folder = TempDir::new().unwrap();
     for (name, text) in [
         ("scripts/worker.js", WORKER),
@@ -48,9 +53,10 @@ async fn machine(isolation: Isolation) -> Machine {
         fs::write(file, text).unwrap();
     }
     let program = std::env::var_os(LAUNCHER);
+    wrapper.push(program.unwrap_or(env!("CARGO_BIN_EXE_yunbase-inside").into()));
     let options = SandboxOptions {
         node: PathBuf::from("/usr/bin/node"),
-        launcher: vec![program.unwrap_or(env!("CARGO_BIN_EXE_yunbase-inside").into())],
+        launcher: wrapper,
         scripts: folder.path().join("scripts"),
         packages: folder.path().join("packages"),
         shared: None,
@@ -166,6 +172,24 @@ async fn a_worker_gets_one_package_and_two_doors() {
     assert!(worker.memory_kib() > 10_000);
     // It ends by that.
     assert!(worker.assign("one", 256).await.is_err());
+}
+
+#[tokio::test]
+async fn a_level_whose_sandbox_is_killed_gives_way_to_the_next() {
+    // Each level is tried twice: with and without control groups.
+    let script = r#"for n in 1 2; do /bin/mkdir "$0/$n" 2>/dev/null && /bin/sleep 0.2 && kill -KILL $$; done; exec "$1""#;
+    let attempts = TempDir::new().unwrap();
+    let wrapper = vec![
+        "/bin/sh".into(),
+        "-c".into(),
+        script.into(),
+        attempts.path().into(),
+    ];
+    let launcher = machine_behind(wrapper, Isolation::Namespaces)
+        .await
+        .launcher;
+    assert_eq!(launcher.isolation(), Isolation::Process);
+    assert!(format!("{:?}", launcher.protections()).contains("SystemCallFilter="));
 }
 
 #[tokio::test]

@@ -4,13 +4,14 @@
 //! `/`-separated, and the top folder is the empty path. Symbolic links are never followed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File, Permissions};
+use std::fs;
 use std::io::{self, Write as _};
+#[cfg(unix)]
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-use yunbase_base::lenient_json;
+use yunbase_base::{files, lenient_json};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 
@@ -171,20 +172,22 @@ impl Tree {
             folders.insert(folder);
         }
         folders.into_iter().try_for_each(|folder| {
-            let synced = File::open(self.folder.join(folder)).and_then(|folder| folder.sync_all());
+            let synced = files::sync_folder(&self.folder.join(folder));
             synced.map_err(|error| failed(folder, error))
         })
     }
 
     fn replace(&self, folder: &str, change: &Change) -> io::Result<()> {
         let path = self.folder.join(&change.path);
-        let mut file = tempfile::Builder::new()
-            .permissions(Permissions::from_mode(0o666))
-            .tempfile_in(self.folder.join(folder))?;
+        let builder = &mut tempfile::Builder::new();
+        #[cfg(unix)]
+        builder.permissions(fs::Permissions::from_mode(0o666));
+        let mut file = builder.tempfile_in(self.folder.join(folder))?;
         file.write_all(change.after.as_bytes())?;
         if change.before.is_some() {
             let old = fs::symlink_metadata(&path)?;
             // Only root may give a file away; anyone else becomes its owner, as with any editor.
+            #[cfg(unix)]
             let _ = fchown(file.as_file(), Some(old.uid()), Some(old.gid()));
             file.as_file().set_permissions(old.permissions())?;
         }

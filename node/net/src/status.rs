@@ -14,6 +14,9 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
             Code::InvalidArgument
         }
         Some(ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist) => Code::NotFound,
+        Some(ErrorCode::ObjectAlreadyExist | ErrorCode::DatabaseCollectionAlreadyExist) => {
+            Code::AlreadyExists
+        }
         Some(ErrorCode::InvalidAccessToken | ErrorCode::AccessTokenExpired) => {
             Code::Unauthenticated
         }

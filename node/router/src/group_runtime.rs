@@ -173,7 +173,7 @@ impl GroupRuntime {
 
     /// Whether this node holds a replica that can serve reads.
     pub fn is_replica(&self) -> bool {
-        self.group.is_member()
+        self.group.is_member() && !self.group.is_quarantined()
     }
 
     /// Returns when the leader has changed, at the latest after `pause`.

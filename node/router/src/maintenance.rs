@@ -3,10 +3,12 @@
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use yunbase_base::clock::now_ms;
+use yunbase_docdb_core::manage::Management;
 
 use futures::future::BoxFuture;
 use tokio::sync::watch;
-use yunbase_consensus::{LogEngine, Role};
+use yunbase_consensus::{DiskRoom, LogEngine, Role};
 
 use crate::Router;
 use crate::group_runtime::{Attempt, GroupRuntime};
@@ -46,6 +48,7 @@ pub fn run(
                     return;
                 }
                 if group.is_leader() {
+                    raise_level(&group, router.map.lifecycle().level()).await;
                     builds |= build_indexes(&group).await;
                     if expires {
                         expire_documents(&group, turn).await;
@@ -82,9 +85,7 @@ async fn build_indexes(group: &GroupRuntime) -> bool {
     let until = Instant::now() + BUILD_TURN;
     let lines = (0..BUILD_STEPS).map(|_| async {
         loop {
-            let pending = group
-                .database()
-                .pending_builds(yunbase_base::clock::now_ms());
+            let pending = group.database().pending_builds(now_ms());
             if !propose(group, "index build", pending).await {
                 return false;
             }
@@ -98,10 +99,18 @@ async fn build_indexes(group: &GroupRuntime) -> bool {
 
 /// Takes one step of each time-to-live index that has expired documents.
 async fn expire_documents(group: &GroupRuntime, turn: usize) {
-    let pending = group
-        .database()
-        .pending_expirations(yunbase_base::clock::now_ms(), turn);
+    let pending = group.database().pending_expirations(now_ms(), turn);
     propose(group, "removal of expired documents", pending).await;
+    let pending = group.database().pending_purges(now_ms());
+    propose(group, "removal of dropped collections", pending).await;
+}
+
+/// Records the cluster's feature level in the group's own log, so that every replica changes its behavior at the same entry.
+async fn raise_level(group: &GroupRuntime, level: u32) {
+    if group.database().level() < level && group.group().disk_room() == DiskRoom::Enough {
+        let command = Management::RaiseLevel(level).encode("", now_ms());
+        propose(group, "feature level change", command.map(|one| vec![one])).await;
+    }
 }
 
 /// Proposes commands one after the other; says whether there were any and all were carried out.

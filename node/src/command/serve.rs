@@ -1,5 +1,6 @@
 //! `yunbase serve`: runs one node until it receives a signal to stop.
 
+use crate::recovery::Refused;
 use std::io::{ErrorKind, IsTerminal as _};
 use std::net::SocketAddr;
 
@@ -93,13 +94,18 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
 }
 
 /// Chooses the exit code, so that supervisors can recognize errors that a restart will not fix.
-fn exit_of(error: &anyhow::Error) -> Exit {
+pub(super) fn exit_of(error: &anyhow::Error) -> Exit {
     let log_lost = matches!(
         error.downcast_ref(),
         Some(LogLost::Lost { .. } | LogLost::Foreign { .. })
     );
     if error.is::<WasRemoved>() || error.is::<NewerFormat>() || log_lost {
         return Exit::Unsafe;
+    }
+    match error.downcast_ref() {
+        Some(Refused::NoNode(_)) => return Exit::NotFound,
+        Some(Refused::NoMember | Refused::Unfinished(_)) => return Exit::Unsafe,
+        None => {}
     }
     if error.is::<JoinRefused>() {
         return Exit::Auth;
@@ -155,7 +161,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
 /// An ordinary exit destroys the globals of RocksDB, on which a thread that still closes a database aborts, and waits for
 /// its threads, which may wait for a disk that does not answer.
 #[allow(unsafe_code)]
-fn end_as_it_is(exit: Exit) -> ! {
+pub(super) fn end_as_it_is(exit: Exit) -> ! {
     // SAFETY: it takes any number and runs no code of this process.
     unsafe { libc::_exit(exit as i32) }
 }

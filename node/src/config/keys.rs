@@ -189,6 +189,11 @@ pub const KEYS: &[Key] = &[
         "retention of audit log entries in days, 1 to 36500",
     ),
     key(
+        "replica_check_interval_s",
+        "86400",
+        "seconds between two comparisons of the replicas of a group; 0 turns them off",
+    ),
+    key(
         "log_level",
         "info,openraft=error",
         "log filter, for example `info,yunbase_consensus=debug,openraft=warn`",

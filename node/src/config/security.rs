@@ -1,4 +1,4 @@
-//! The keys that protect a node: HTTPS, the master key, secrets in files, and access to metrics.
+//! The keys that protect a node: HTTPS, the master key, secrets in files, access to metrics, and checks of replicas.
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
@@ -37,6 +37,8 @@ pub struct Security {
     pub metrics_token: Option<String>,
     /// Most connections from one address; 0 = no limit.
     pub connections_per_address_max: usize,
+    /// The time between two comparisons of replicas; 0 = none.
+    pub replica_check_interval_s: u64,
     /// The preset of `bootstrap_env`.
     pub bootstrap_preset: Preset,
     /// The secret keys of the configuration that were given as flags, where other users can see them.
@@ -60,6 +62,7 @@ impl Security {
             metrics_address: layers.optional("metrics_address"),
             metrics_token: layers.secret("metrics_token")?,
             connections_per_address_max: layers.parse("connections_per_address_max")?,
+            replica_check_interval_s: layers.parse("replica_check_interval_s")?,
             bootstrap_preset: Preset::parse(layers.text("bootstrap_preset"))
                 .map_err(|reason| layers.invalid("bootstrap_preset", reason))?,
             secrets_in_flags: secrets

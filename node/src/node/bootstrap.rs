@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use yunbase_base::cluster::lifecycle::supported_level;
+use yunbase_docdb::rocks_options::RocksShared;
 
 use anyhow::Context as _;
 use yunbase_base::clock::now_ms;
@@ -83,6 +85,23 @@ pub(super) fn start_host(
     Ok(Host::start(options, log)?)
 }
 
+/// Opens the state of a group.
+pub(crate) async fn open_database(
+    data: &DataDir,
+    group: u32,
+    shared: &RocksShared,
+) -> anyhow::Result<Arc<Database>> {
+    let (folder, shared) = (data.state(group), shared.clone());
+    let opened = tokio::task::spawn_blocking(move || {
+        let store = RocksStore::open(&folder, shared)
+            .with_context(|| format!("failed to open {}", folder.display()))?;
+        let database = Database::open(Box::new(store), DatabaseOptions::default())?;
+        database.support_level(supported_level())?;
+        Ok(Arc::new(database))
+    });
+    opened.await?
+}
+
 /// Opens all groups, group 0 first, since the map of everything else comes from it.
 pub(super) async fn open_groups(node: &Replication, opened: &mut Opened) -> anyhow::Result<()> {
     let Replication {
@@ -99,15 +118,7 @@ pub(super) async fn open_groups(node: &Replication, opened: &mut Opened) -> anyh
     let spill = SpillFolder::open(data.spill())
         .with_context(|| format!("failed to create folder {}", data.spill().display()))?;
     for id in 0..identity.groups {
-        let folder = data.state(id);
-        let shared = shared.clone();
-        let database = tokio::task::spawn_blocking(move || {
-            let store = RocksStore::open(&folder, shared)
-                .with_context(|| format!("failed to open {}", folder.display()))?;
-            anyhow::Ok(Database::open(Box::new(store), DatabaseOptions::default())?)
-        })
-        .await??;
-        let database = Arc::new(database);
+        let database = open_database(data, id, shared).await?;
         let state = Arc::new(DatabaseState::new(database.clone()));
         let applied = state.watch_applied();
         let group = host

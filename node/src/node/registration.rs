@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use yunbase_base::cluster::lifecycle::{DELETED, DeletedEnv, supported_level};
 
 use yunbase_api::cluster::founding;
 use yunbase_api::cluster::node_report::{Issue, NodeReport};
@@ -98,6 +99,7 @@ async fn try_register(registration: &Registration) -> anyhow::Result<()> {
         node: own.id,
         master_key: map.master_key().map(|key| key.fingerprint().to_owned()),
         issues: issues.clone(),
+        level: supported_level(),
     };
     report.store(store).await?;
     // Before key and environment, which readiness waits for.
@@ -118,7 +120,10 @@ async fn try_register(registration: &Registration) -> anyhow::Result<()> {
         revoked = Some(id);
     }
     key_is_settled.store(true, Ordering::Release);
-    if let Some(env) = &config.bootstrap_env {
+    // A deleted environment stays deleted.
+    if let Some(env) = &config.bootstrap_env
+        && store.kept_one::<DeletedEnv>(DELETED, env).await?.is_none()
+    {
         let preset = config.security.bootstrap_preset;
         // Before the environment, which must never be open.
         if preset != Preset::Open

@@ -1,6 +1,7 @@
 //! The first stage of a start: the node's identity, its Raft log, its chunk store and the router.
 
 use std::sync::Arc;
+use yunbase_base::leadership::{Lead, Unpaused};
 
 use anyhow::Context as _;
 use tokio::sync::watch;
@@ -118,6 +119,14 @@ impl Replication {
             stopping,
         };
         Ok((replication, opened))
+    }
+
+    /// The environments whose timers, triggers and payment notices this node runs.
+    pub(super) fn unpaused(&self) -> Arc<dyn Lead> {
+        Arc::new(Unpaused {
+            lead: self.router.clone(),
+            map: self.map.clone(),
+        })
     }
 
     pub(super) fn handle(&self) -> RouterHandle {

@@ -1,6 +1,9 @@
 //! The last stage of a start: the routes of the HTTP port, and the S3 port.
 
 use std::sync::Arc;
+use yunbase_api::backups::{BackupDataService, BackupService};
+use yunbase_api::cluster::upgrade::UpgradeService;
+use yunbase_api::deletions::DeletionService;
 
 use tokio::task::JoinHandle;
 use tonic::service::Routes;
@@ -22,7 +25,6 @@ use yunbase_auth::service::AuthService;
 use yunbase_base::call::KeyDirectory;
 use yunbase_base::clock::{SystemClock, now_ms};
 use yunbase_base::signed_token::TokenSigner;
-use yunbase_base::system_store::{Layout, SystemStore};
 use yunbase_files::links::Links;
 use yunbase_files::transfer::{self, TransferState};
 use yunbase_files::{FileService, StorageAccess};
@@ -213,13 +215,29 @@ fn grpc_services(node: &Replication, services: &Services, links: Links) -> GrpcS
             now_ms,
         ),
         join_tokens: JoinTokenService::new(store.clone(), map.clone(), authenticator()),
+        backups: BackupService {
+            cluster: services.backups.clone(),
+            authenticator: authenticator(),
+        },
+        backup_data: BackupDataService {
+            cluster: services.backups.clone(),
+            authenticator: authenticator(),
+        },
+        deletions: DeletionService {
+            store: store.clone(),
+            documents: services.documents.clone(),
+            map: map.clone(),
+            authenticator: authenticator(),
+        },
+        upgrades: UpgradeService {
+            store: store.clone(),
+            map: map.clone(),
+            peers: peers.clone(),
+            authenticator: authenticator(),
+        },
         doctor: DoctorService {
             cluster: store.clone(),
-            environments: SystemStore::new(
-                execute.clone(),
-                timeout,
-                Arc::new(|_| Layout::default()),
-            ),
+            environments: services.documents.clone(),
             map: map.clone(),
             peers: peers.clone(),
             authenticator: authenticator(),
@@ -285,6 +303,7 @@ fn node_health(node: &Replication, services: &Services) -> NodeHealth {
             reachability: services.reachability.subscribe(),
         },
         chunks: services.chunk_status.clone(),
+        backup_ages: services.backup_ages.subscribe(),
         key_is_settled: services.key_is_settled.clone(),
         wanted: Wanted {
             env: node.config.bootstrap_env.clone(),

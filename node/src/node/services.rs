@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use yunbase_api::backups::{Age, LocalCluster};
+use yunbase_base::system_store::{Layout, SystemStore};
 
 use tokio::sync::watch;
 use yunbase_api::cluster::monitor::Reachability;
@@ -51,6 +53,10 @@ pub(super) struct Services {
     pub(super) connections: Arc<Connections>,
     pub(super) port_metrics: PortMetrics,
     pub(super) reachability: watch::Sender<Reachability>,
+    /// The system collections of all environments.
+    pub(super) documents: SystemStore,
+    pub(super) backups: Arc<LocalCluster>,
+    pub(super) backup_ages: watch::Sender<Vec<Age>>,
     /// Set once the bootstrap key has been created, or found to be revoked.
     pub(super) key_is_settled: Arc<AtomicBool>,
 }
@@ -121,7 +127,19 @@ impl Services {
         ));
         let keys: Arc<dyn KeyDirectory> = Arc::new(Directory::new(map.clone(), router.clone()));
         let realtime = watches(node, &keys, &auth);
+        let layouts = Arc::new(|_: &str| Layout::default());
+        let backups = Arc::new(LocalCluster {
+            execute: execute.clone(),
+            sources: Arc::new(node.handle()),
+            files: files.clone(),
+            map: map.clone(),
+            keys: keys.clone(),
+            timeout,
+        });
         Ok(Self {
+            documents: SystemStore::new(execute.clone(), timeout, layouts),
+            backups,
+            backup_ages: watch::Sender::default(),
             store,
             files,
             chunk_status,
@@ -152,7 +170,7 @@ fn functions(
     NodeFunctions::new(FunctionDependencies {
         node: node.identity.node_id,
         execute: node.execute.clone(),
-        lead: node.router.clone(),
+        lead: node.unpaused(),
         recorder: node.router.recorder().clone(),
         map: node.map.clone(),
         endpoints: node.endpoints.clone(),

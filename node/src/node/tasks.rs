@@ -1,6 +1,9 @@
 //! The long-running tasks of a node: the peer port, and all background work.
 
 use std::sync::Arc;
+use yunbase_api::backups::Scheduler;
+use yunbase_api::cluster::divergence::Checker;
+use yunbase_api::deletions::purge::Purger;
 
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -88,7 +91,27 @@ pub(super) fn start(
         chunks: services.chunk_status.clone(),
         realtime: services.realtime.counters(),
     };
+    let scheduler = Scheduler {
+        cluster: services.backups.clone(),
+        lead: router.clone(),
+        ages: services.backup_ages.clone(),
+    };
+    let purger = Purger {
+        store: store.clone(),
+        documents: services.documents.clone(),
+        map: map.clone(),
+        lead: router.clone(),
+    };
+    let checker = Checker {
+        peers: peers.clone(),
+        host: node.host.clone(),
+        audit: services.audit.clone(),
+        interval_s: config.security.replica_check_interval_s,
+    };
     let jobs = [
+        checker.run(stop()),
+        scheduler.run(stop()),
+        purger.run(stop()),
         disk_space::run(
             config.data_dir.clone(),
             reserve,

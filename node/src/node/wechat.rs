@@ -30,7 +30,7 @@ pub(super) fn mount(
         clock: Arc::new(SystemClock),
         public_url: config.public_url.clone().or(own_url),
     })?);
-    let delivery = deliver_notices(wechat.clone(), node.router.clone(), node.stopping.clone());
+    let delivery = deliver_notices(wechat.clone(), node.unpaused(), node.stopping.clone());
     Ok(Mounted {
         routes: routes
             .layer(axum::Extension(wechat.clone()))

@@ -10,7 +10,7 @@ const { run, scratch, start, succeed, write } = require('./programs');
 const BINARY = process.env.YUNBASE_BIN || 'yunbase';
 const ENV = 'prod';
 
-/** @typedef {{http: number, peer: number, s3: number, config: string, server: ReturnType<typeof start>}} Node */
+/** @typedef {{http: number, peer: number, s3: number, data: string, config: string, server: ReturnType<typeof start>}} Node */
 
 class Cluster {
   env = ENV;
@@ -19,6 +19,8 @@ class Cluster {
   metricsToken = randomBytes(16).toString('hex');
   /** @type {Node[]} */
   nodes = [];
+  /** More variables for the command line. @type {NodeJS.ProcessEnv} */
+  variables = {};
   /** The authority that the command line is given. @type {string | undefined} */
   caFile;
 
@@ -33,26 +35,30 @@ class Cluster {
     this.settings = {
       groups: 1,
       chunk_reserve_mib: 16,
-      master_key_file: write('master.key', randomBytes(32).toString('hex')),
-      metrics_token_file: write('metrics.token', this.metricsToken),
+      master_key_file: write(`${port}/master.key`, randomBytes(32).toString('hex')),
+      metrics_token_file: write(`${port}/metrics.token`, this.metricsToken),
       ...settings,
     };
   }
 
-  /** Starts the first node, which creates the cluster. */
-  bootstrap() {
+  /**
+   * Starts the first node, which creates the cluster.
+   * @param {Record<string, unknown>} [settings] More configuration keys for it.
+   */
+  bootstrap(settings) {
     return this.#add({
       bootstrap: true,
       bootstrap_env: ENV,
       bootstrap_preset: 'production',
       bootstrap_secret_id: this.secretId,
-      bootstrap_secret_key_file: write('secret.key', this.secretKey),
+      bootstrap_secret_key_file: write(`${this.port}/secret.key`, this.secretKey),
+      ...settings,
     });
   }
 
   /** Adds two nodes, and waits until each group has three voters. */
   async grow() {
-    const token = write('join.token', await this.cli('cluster', 'token', '--expires', '1h'));
+    const token = write(`${this.port}/join.token`, await this.cli('cluster', 'token', '--expires', '1h'));
     const settings = { join: [`127.0.0.1:${this.nodes[0].peer}`], join_token_file: token };
     await this.#add(settings);
     await this.#add(settings);
@@ -67,22 +73,27 @@ class Cluster {
     const number = this.nodes.length + 1;
     const [http, peer, s3] = [0, 1, 2].map((offset) => this.port + 10 * number + offset);
     const addresses = { http_address: `127.0.0.1:${http}`, peer_address: `127.0.0.1:${peer}`, s3_address: `127.0.0.1:${s3}` };
-    const settings = { data_dir: path.join(scratch, `node${number}`), ...addresses, ...this.settings, ...own };
-    const config = write(`node${number}.toml`, Object.entries(settings).map(([key, value]) => `${key} = ${JSON.stringify(value)}\n`).join(''));
-    const node = { http, peer, s3, config, server: start(BINARY, ['serve', '--config', config]) };
+    const data = path.join(scratch, `${this.port}/node${number}`);
+    const settings = { data_dir: data, ...addresses, ...this.settings, ...own };
+    const config = write(`${this.port}/node${number}.toml`, Object.entries(settings).map(([key, value]) => `${key} = ${JSON.stringify(value)}\n`).join(''));
+    const node = { http, peer, s3, data, config, server: start(BINARY, ['serve', '--config', config]) };
     this.nodes.push(node);
     await ready(node);
     return node;
   }
 
-  /** Starts a node again after it was killed. @param {Node} node */
-  async restart(node) {
-    node.server = start(BINARY, ['serve', '--config', node.config]);
+  /**
+   * Starts a node again after it was killed.
+   * @param {Node} node
+   * @param {NodeJS.ProcessEnv} [env]
+   */
+  async restart(node, env) {
+    node.server = start(BINARY, ['serve', '--config', node.config], env);
     await ready(node);
   }
 
   get #variables() {
-    return { YUNBASE_TARGET: this.url, YUNBASE_ENV: ENV, YUNBASE_SECRET_ID: this.secretId, YUNBASE_SECRET_KEY: this.secretKey };
+    return { YUNBASE_TARGET: this.url, YUNBASE_ENV: ENV, YUNBASE_SECRET_ID: this.secretId, YUNBASE_SECRET_KEY: this.secretKey, ...this.variables };
   }
 
   /**
@@ -115,4 +126,4 @@ async function ready({ http, server }) {
   assert.equal(server.child.exitCode, null, server.log);
 }
 
-module.exports = { Cluster };
+module.exports = { BINARY, Cluster };

@@ -8,7 +8,7 @@ const { before, test } = require('node:test');
 const { until } = require('../mini-program/client-phone');
 const { nodeSdk, rclone } = require('./clients');
 const { Cluster } = require('./cluster');
-const { createCertificate, succeed, write } = require('./programs');
+const { createCertificate, scratch, succeed, write } = require('./programs');
 
 const PORT = 19300;
 const url = `https://localhost:${PORT + 10}`;
@@ -23,6 +23,7 @@ const matches = (text, pattern) => [...text.matchAll(pattern)].map(([, found]) =
 before(async () => {
   cluster.caFile = certificate.ca;
   await cluster.bootstrap();
+  await cluster.cli('backup', 'schedule', 'set', '--repo', path.join(scratch, 'backups'), '--password-file', write('password', 'long enough'));
   await cluster.deploy({ hello: { source: 'exports.main = async () => 1' } });
   const app = nodeSdk(cluster);
   await app.callFunction({ name: 'hello' });

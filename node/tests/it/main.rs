@@ -10,6 +10,7 @@ mod t20_cities;
 mod t25_movement;
 mod t30_cluster;
 mod t35_removal;
+mod t36_divergence;
 mod t40_files;
 mod t45_departure;
 mod t50_kill;

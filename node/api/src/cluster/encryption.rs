@@ -130,7 +130,7 @@ mod tests {
             let report = NodeReport {
                 node,
                 master_key: Some(fingerprint.to_owned()),
-                issues: Vec::new(),
+                ..NodeReport::default()
             };
             report.store(&store).await.unwrap();
             for _ in 0..2 {

@@ -25,6 +25,21 @@ pub struct FilesLeft {
 /// regardless of which node reports it, even one that no longer leads the group: uploads that the check could not see do
 /// not count any copy on the leaving node (`yunbase_files::blobs::departures`).
 pub fn files_left(map: &ClusterMap, statements: &Statements, node: NodeId) -> FilesLeft {
+    files_left_in(
+        map.environments.values().copied().collect(),
+        map,
+        statements,
+        node,
+    )
+}
+
+/// The same for the files of `groups`.
+pub(super) fn files_left_in(
+    groups: BTreeSet<GroupId>,
+    map: &ClusterMap,
+    statements: &Statements,
+    node: NodeId,
+) -> FilesLeft {
     let reports = |id: &NodeId| statements.get(id)?.as_ref()?.chunks.as_ref();
     let mut looks: BTreeMap<u32, Vec<&GroupFiles>> = BTreeMap::new();
     for look in map
@@ -36,7 +51,7 @@ pub fn files_left(map: &ClusterMap, statements: &Statements, node: NodeId) -> Fi
         looks.entry(look.group).or_default().push(look);
     }
     let mut left = FilesLeft::default();
-    for group in map.environments.values().copied().collect::<BTreeSet<_>>() {
+    for group in groups {
         let looks = looks.get(&group.0).map(Vec::as_slice).unwrap_or_default();
         if looks.iter().any(|look| look.without.contains(&node)) {
             continue;

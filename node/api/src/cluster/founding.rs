@@ -4,13 +4,15 @@
 
 use yunbase_auth::keys;
 use yunbase_base::audit::record::Entry;
-use yunbase_base::call::Failure;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::lifecycle::{DELETED, DeletedEnv, Deletion, OpenRestore, RESTORES};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{
     ENVIRONMENTS, EnvRecord, KEYS, KeyRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
 };
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::collections::check_env_name;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::master_key::{is_encrypted, key_place};
 use yunbase_base::policy::{POLICIES, PolicyRecord, Preset};
 use yunbase_base::system_store::Changes;
@@ -33,20 +35,49 @@ pub async fn ensure_env(
     {
         return Ok((false, u32::try_from(present.group).unwrap_or(0)));
     }
-    let group = map.get().emptiest_group().0;
+    let mut changes = Changes::default();
+    let group = claim_name(store, map, name, &mut changes).await?;
     let record = EnvRecord {
         name: name.to_owned(),
         group: i64::from(group),
         created_at_ms: now_ms,
         signing_keys: Vec::new(),
     };
-    let mut changes = Changes::default();
     changes.add(ENVIRONMENTS, name, &record)?;
+    changes.remove(DELETED, name);
     if let Some(entry) = entry {
         changes.tell(entry);
     }
     let created = store.commit(changes).await?;
     Ok((created, group))
+}
+
+/// Chooses the group for a new environment, and makes `changes` depend on its name being free.
+pub(crate) async fn claim_name(
+    store: &ClusterStore,
+    map: &SharedMap,
+    name: &str,
+    changes: &mut Changes,
+) -> Result<u32, Failure> {
+    match store.kept_one::<DeletedEnv>(DELETED, name).await? {
+        None => changes.expect_none(DELETED, name),
+        Some(kept) if kept.record.state == Deletion::Purged => {
+            changes.expect_id(DELETED, name, &kept);
+        }
+        Some(_) => {
+            let message = format!(
+                "the name `{name}` belongs to a deleted environment; run `yunbase env restore {name}` or `yunbase env purge {name} --yes`"
+            );
+            return Err(Failure::new(
+                ErrorCode::ObjectAlreadyExist,
+                message,
+                Retry::Never,
+            ));
+        }
+    }
+    // An unfinished restore has already written to a group.
+    let restore = store.kept_one::<OpenRestore>(RESTORES, name).await?;
+    Ok(restore.map_or_else(|| map.get().emptiest_group().0, |kept| kept.record.group))
 }
 
 /// Creates a key unless one with its public half exists.

@@ -239,7 +239,7 @@ fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
     let leaderless = groups.iter().filter(|group| group.leader == 0).count();
     let sentence = if !without_quorum.is_empty() {
         format!(
-            "unavailable: no quorum in {}; start {}",
+            "unavailable: no quorum in {}; start {}, or run `yunbase cluster recover` on a surviving node if the loss is permanent",
             named("group", &without_quorum),
             named("node", &down)
         )

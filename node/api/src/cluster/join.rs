@@ -1,6 +1,7 @@
 //! Joining a cluster: the server side on every member, and the client side on a new node.
 
 use std::sync::Arc;
+use yunbase_base::cluster::lifecycle::{FIRST_LEVEL, supported_level};
 
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status};
@@ -38,7 +39,7 @@ pub struct JoinRefused(pub String);
 pub struct MembershipService {
     store: ClusterStore,
     map: SharedMap,
-    peers: Arc<PeerCalls>,
+    pub(crate) peers: Arc<PeerCalls>,
     peer_auth: PeerAuth,
     audit: Arc<Audit>,
     now_ms: fn() -> i64,
@@ -147,6 +148,7 @@ impl Membership for MembershipService {
             ));
         }
         check_protocol(&metadata)?;
+        check_level(&metadata, self.map.lifecycle().level())?;
         check_master_key(&metadata, self.map.active_master_key())?;
         let removed = bson::doc! { "disk_id": &request.disk_id };
         let removed = self.store.kept::<RemovedNode>(REMOVED_NODES, removed);
@@ -211,8 +213,26 @@ impl Membership for MembershipService {
 /// The metadata key under which both sides of a join state their peer protocol. Release 0.1.0 does not send it.
 const PROTOCOL_KEY: &str = "yunbase-protocol";
 
-/// States this node's peer protocol in a join request or response.
+/// The metadata key under which a node states the highest feature level that it supports.
+const LEVEL_KEY: &str = "yunbase-feature-level";
+
+/// Refuses a node that could not apply the cluster's logs.
+#[allow(clippy::result_large_err)] // The error type of tonic's services.
+fn check_level(metadata: &MetadataMap, active: u32) -> Result<(), Status> {
+    let stated = metadata
+        .get(LEVEL_KEY)
+        .and_then(|value| value.to_str().ok()?.parse().ok());
+    match stated.unwrap_or(FIRST_LEVEL) {
+        theirs if theirs >= active => Ok(()),
+        theirs => Err(Status::permission_denied(format!(
+            "the cluster is at feature level {active}, but the new node supports levels up to {theirs}; upgrade it"
+        ))),
+    }
+}
+
+/// States this node's peer protocol and feature level in a join request or response.
 pub fn add_protocol(metadata: &mut MetadataMap) {
+    metadata.insert(LEVEL_KEY, supported_level().into());
     metadata.insert(PROTOCOL_KEY, PROTOCOL.into());
 }
 

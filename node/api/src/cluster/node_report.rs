@@ -52,6 +52,9 @@ pub struct NodeReport {
     pub master_key: Option<String>,
     /// What is wrong with its configuration.
     pub issues: Vec<Issue>,
+    /// The highest feature level that it supports.
+    #[serde(default)]
+    pub level: u32,
 }
 
 impl NodeReport {

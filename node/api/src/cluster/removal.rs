@@ -23,7 +23,7 @@ use yunbase_base::system_store::{Changes, Kept};
 use yunbase_consensus::{GroupId, NodeId};
 use yunbase_router::Router;
 
-use super::files_left::{FilesLeft, files_left, room_lacking};
+use super::files_left::{FilesLeft, files_left, files_left_in, room_lacking};
 use super::inspect::{Statements, best_views, own_views_of_leaders};
 use crate::peer::PeerCalls;
 
@@ -299,7 +299,10 @@ pub fn run(
             }
             let statements = peers.inspect_all().await;
             for node in leaving {
-                if !may_finish(&current, &statements, node) {
+                // A group may have files although it has only deleted environments.
+                let groups = map.with_chunks().into_iter().map(|(_, group)| group);
+                let hidden = files_left_in(groups.collect(), &current, &statements, node);
+                if !may_finish(&current, &statements, node) || !hidden.groups.is_empty() {
                     continue;
                 }
                 match finish(&store, node, now_ms()).await {

@@ -151,6 +151,7 @@ fn status_of(failure: Failure) -> Status {
     let text = failure.to_string();
     match failure.known_code() {
         Some(ErrorCode::InvalidParam) => Status::invalid_argument(text),
+        Some(ErrorCode::ObjectAlreadyExist) => Status::already_exists(text),
         Some(
             ErrorCode::ServerTimeout
             | ErrorCode::ResourceNotInitial

@@ -3,6 +3,7 @@
 //! The map is replaced as a whole whenever group 0 applies a change, and is read without a lock. It can lag behind the
 //! leader of group 0 by the replication delay. A request based on a stale entry is answered by a node with newer state.
 
+use super::lifecycle::Lifecycle;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -187,6 +188,7 @@ pub struct SharedMap {
     current: Arc<ArcSwap<ClusterMap>>,
     aliases: Arc<ArcSwap<Aliases>>,
     policies: Arc<ArcSwap<HashMap<String, Arc<Policy>>>>,
+    lifecycle: Arc<ArcSwap<Lifecycle>>,
     encryption: Arc<Encryption>,
     changes: watch::Sender<u64>,
     refreshes: Arc<Refreshes>,
@@ -213,6 +215,7 @@ impl Default for SharedMap {
             current: Arc::new(ArcSwap::default()),
             aliases: Arc::default(),
             policies: Arc::default(),
+            lifecycle: Arc::default(),
             encryption: Arc::default(),
             changes: watch::Sender::new(0),
             refreshes: Arc::default(),
@@ -238,6 +241,7 @@ impl SharedMap {
             mut map,
             aliases,
             policies,
+            lifecycle,
         } = loaded;
         let settings = map.settings.as_ref();
         let is_active = settings.is_some_and(|s| master_key::is_encrypted(&s.authority_key));
@@ -248,6 +252,7 @@ impl SharedMap {
         (self.encryption.is_active).store(is_active, Ordering::Release);
         self.aliases.store(Arc::new(aliases));
         self.policies.store(Arc::new(policies));
+        self.lifecycle.store(Arc::new(lifecycle));
         self.set(map);
     }
 
@@ -263,6 +268,24 @@ impl SharedMap {
             }
         }
         Ok(())
+    }
+
+    /// Deleted environments, restores and the feature level.
+    pub fn lifecycle(&self) -> Arc<Lifecycle> {
+        self.lifecycle.load_full()
+    }
+
+    /// Every environment and area that may reference chunks, with its group, in the order in which to read them.
+    pub fn with_chunks(&self) -> Vec<(String, GroupId)> {
+        self.lifecycle().with_chunks(&self.get())
+    }
+
+    /// A cache key for `env` that changes when the environment is restored, or deleted and created again.
+    pub fn incarnation(&self, env: &str) -> String {
+        let created_ms = self.env_created_at_ms(env).unwrap_or(0);
+        let lifecycle = self.lifecycle.load();
+        let restored_ms = lifecycle.restored.get(env).map_or(0, |last| last.at_ms);
+        format!("{env}/{created_ms}/{restored_ms}")
     }
 
     /// The policy of `env`; `None` if it has never had one, which means the open preset.

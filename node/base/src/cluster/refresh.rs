@@ -1,7 +1,11 @@
 //! Rebuilds the cluster map from this node's replica of group 0. This happens whenever the group applies a change, and
 //! when a caller must see a write that another node has just acknowledged.
 
-use std::collections::HashMap;
+use super::lifecycle::{
+    DELETED, DeletedEnv, FEATURE_LEVEL, FinishedRestore, LevelRecord, Lifecycle, OpenRestore,
+    RECOVERIES, RESTORED, RESTORES,
+};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -14,11 +18,15 @@ use super::map::{ClusterMap, SharedMap, records};
 use super::records::{CLUSTER_ENV, ENVIRONMENTS, KEYS, NODES, REMOVED_NODES, SETTINGS};
 use crate::policy::{POLICIES, Policy, PolicyRecord};
 
+/// Reads of the map while group 0 keeps changing. The change that spoils the last one starts another refresh.
+const LOADS_MAX: usize = 4;
+
 /// Everything that a node keeps in memory of group 0, with secrets as they are stored.
 pub(crate) struct Loaded {
     pub(crate) map: ClusterMap,
     pub(crate) aliases: Aliases,
     pub(crate) policies: HashMap<String, Arc<Policy>>,
+    pub(crate) lifecycle: Lifecycle,
 }
 
 /// Runs until `stop` says so or group 0 has closed.
@@ -54,6 +62,23 @@ pub async fn refresh(database: &Arc<Database>, map: &SharedMap) {
 
 /// Reads the map from a replica of group 0.
 pub(crate) fn load(database: &Database) -> Result<Loaded, String> {
+    // Each collection is read from its own view, so a record that moves between two could be missed in both.
+    let position = || database.last_change().map_err(|error| error.to_string());
+    for _ in 1..LOADS_MAX {
+        let (before, loaded) = (position()?, load_once(database)?);
+        if position()? == before {
+            return Ok(loaded);
+        }
+    }
+    load_once(database)
+}
+
+fn by_name<T>(records: Vec<T>, name: fn(&T) -> &String) -> BTreeMap<String, T> {
+    let named = records.into_iter();
+    named.map(|one| (name(&one).clone(), one)).collect()
+}
+
+fn load_once(database: &Database) -> Result<Loaded, String> {
     let all = |collection: &str| {
         let mut documents = Vec::new();
         let mut after = Vec::new();
@@ -94,7 +119,17 @@ pub(crate) fn load(database: &Database) -> Result<Loaded, String> {
     )?;
     let policies = records::<PolicyRecord>(&all(POLICIES)?)?.into_iter();
     let policies = policies.map(|record| (record.env.clone(), Arc::new(record.into())));
+    let level = records::<LevelRecord>(&all(FEATURE_LEVEL)?)?.pop();
+    let lifecycle = Lifecycle {
+        deleted: by_name::<DeletedEnv>(records(&all(DELETED)?)?, |one| &one.name),
+        restores: by_name::<OpenRestore>(records(&all(RESTORES)?)?, |one| &one.env),
+        restored: by_name::<FinishedRestore>(records(&all(RESTORED)?)?, |one| &one.env),
+        level: level.map(|record| record.level),
+        recoveries: all(RECOVERIES)?.len(),
+        active: map.environments.clone(),
+    };
     Ok(Loaded {
+        lifecycle,
         map,
         aliases: Aliases::new(records(&all(ALIASES)?)?),
         policies: policies.collect(),

@@ -2,13 +2,12 @@
 //!
 //! Changes are made under a lock, so that concurrent commands do not overwrite each other's tokens.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use yunbase_base::durable_file;
+use yunbase_base::{durable_file, files};
 
 use crate::failure::CliError;
 
@@ -61,8 +60,7 @@ impl CredentialsFile {
             return Ok(Self(path.into()));
         }
         let folder = variable("XDG_CONFIG_HOME").map(PathBuf::from);
-        let folder =
-            folder.or_else(|| variable("HOME").map(|home| Path::new(&home).join(".config")));
+        let folder = folder.or_else(|| std::env::home_dir().map(|home| home.join(".config")));
         let folder = folder.ok_or_else(|| {
             CliError::usage("cannot locate the credentials file; set HOME or YUNBASE_CREDENTIALS")
         })?;
@@ -124,8 +122,7 @@ impl CredentialsFile {
             .parent()
             .filter(|folder| !folder.as_os_str().is_empty());
         if let Some(folder) = folder {
-            let mut builder = fs::DirBuilder::new();
-            let made = builder.recursive(true).mode(0o700).create(folder);
+            let made = files::create_private_folder(folder);
             made.map_err(|error| self.broken(&error))?;
         }
         let _lock = self.lock().map_err(|error| self.broken(&error))?;
@@ -140,12 +137,7 @@ impl CredentialsFile {
     }
 
     fn lock(&self) -> io::Result<File> {
-        let file = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .mode(0o600)
-            .open(self.0.with_extension("lock"))?;
+        let file = files::private().open(self.0.with_extension("lock"))?;
         file.lock()?;
         Ok(file)
     }
@@ -156,7 +148,7 @@ impl CredentialsFile {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Content::default()),
             Err(error) => return Err(self.broken(&error)),
         };
-        if meta.permissions().mode() & 0o077 != 0 {
+        if files::mode(&meta) & 0o077 != 0 {
             return Err(CliError::failed(format!(
                 "{0} contains tokens and is readable by other users; run `chmod 600 {0}`, and sign in again if it may have been read",
                 self.0.display()

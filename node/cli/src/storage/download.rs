@@ -1,10 +1,9 @@
 //! Downloads one file. Received data is kept in a partial file next to the destination until it is complete. An
 //! interrupted download resumes where it stopped, provided that the content in the cluster has not changed.
 
-use std::fs::File;
 use std::io::{self, Seek as _, SeekFrom};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
+use yunbase_base::files;
 
 use futures::StreamExt as _;
 use serde::{Deserialize, Serialize};
@@ -107,13 +106,8 @@ impl<'a> Arriving<'a> {
             )));
         }
         let path = landing.part();
-        let mut part = File::options()
+        let mut part = files::without_link()
             .read(true)
-            .write(true)
-            .create(true)
-            .truncate(false)
-            // A link that another user has put there must not lead what is written elsewhere.
-            .custom_flags(libc::O_NOFOLLOW)
             .open(&path)
             .map_err(|error| failed(&path, &error))?;
         // What cannot be read says nothing, which is what a new download knows.
@@ -225,5 +219,5 @@ fn sync_folder(path: &Path) -> io::Result<()> {
         Some(folder) if !folder.as_os_str().is_empty() => folder,
         _ => Path::new("."),
     };
-    File::open(folder)?.sync_all()
+    files::sync_folder(folder)
 }

@@ -23,6 +23,20 @@ pub(super) struct Landing {
     names: Vec<String>,
 }
 
+/// Windows would store other names under a different one, in a hidden stream, or in a device.
+fn is_windows_name(name: &str) -> bool {
+    let stem = name
+        .split('.')
+        .next()
+        .unwrap_or(name)
+        .trim_end()
+        .to_ascii_uppercase();
+    let port = stem.strip_prefix("COM").or(stem.strip_prefix("LPT"));
+    let is_device = ["CON", "PRN", "AUX", "NUL"].contains(&&*stem)
+        || port.is_some_and(|number| matches!(number.as_bytes(), [b'1'..=b'9']));
+    !is_device && !name.contains(['<', '>', ':', '"', '|', '?', '*']) && !name.ends_with(['.', ' '])
+}
+
 impl Landing {
     /// The place of the file `path` below `root`; one that would be elsewhere is refused.
     pub(super) fn below(root: &Path, path: &str) -> Result<Self, CliError> {
@@ -45,6 +59,9 @@ impl Landing {
             }
             if name.chars().any(char::is_control) {
                 return refuse("its name contains control characters");
+            }
+            if cfg!(windows) && !is_windows_name(name) {
+                return refuse("Windows does not allow its name");
             }
             if is_part(name) {
                 return refuse("its name is reserved for partial downloads");
@@ -145,6 +162,16 @@ pub(super) fn is_part(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn windows_refuses_devices_streams_and_names_that_it_would_shorten() {
+        for name in ["nul", "NUL.txt", "com1.tar.gz", "a:b", "a?", "a.", "a "] {
+            assert!(!is_windows_name(name), "{name}");
+        }
+        for name in ["null", "com10", "a.b", ".a", "照片.png"] {
+            assert!(is_windows_name(name), "{name}");
+        }
+    }
 
     #[test]
     fn names_of_a_server_cannot_lead_out_of_the_folder() {

@@ -82,6 +82,7 @@ impl Deployer {
         }
         let mut warnings = here.warnings;
         warnings.extend(others.warnings);
+        warnings.dedup();
         Ok(warnings)
     }
 
@@ -95,7 +96,8 @@ impl Deployer {
         let runner = match self.0.engine.runner().await {
             Ok(runner) => runner,
             Err(why) => {
-                said.warnings.push(why);
+                said.warnings
+                    .push(format!("a node cannot run functions: {why}"));
                 return said;
             }
         };

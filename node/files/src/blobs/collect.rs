@@ -301,8 +301,7 @@ impl Collector {
             return Ok(candidates);
         }
         let mut lost = 0_u64;
-        let environments: Vec<String> = self.map.get().environments.keys().cloned().collect();
-        for env in environments {
+        for (env, _) in self.map.with_chunks() {
             let mut contents = self.manifests.contents(&env);
             while let Some(page) = contents.next().await? {
                 for (_, content) in page {

@@ -231,9 +231,8 @@ impl Auditor {
 
     /// The groups that this node leads and that have environments.
     fn led(&self, lead: &dyn Lead) -> BTreeSet<GroupId> {
-        let groups: BTreeSet<GroupId> = self.map.get().environments.values().copied().collect();
-        let leads = |id: &GroupId| lead.leads_group(*id);
-        groups.into_iter().filter(leads).collect()
+        let groups = self.map.with_chunks().into_iter().map(|(_, group)| group);
+        groups.filter(|id| lead.leads_group(*id)).collect()
     }
 
     /// One audit of the environments whose groups this node leads.
@@ -249,8 +248,7 @@ impl Auditor {
             .into_iter()
             .map(|group| (group, Some(0)))
             .collect();
-        let environments = self.map.get().environments.clone();
-        for (env, group) in environments {
+        for (env, group) in self.map.with_chunks() {
             let Some(unmade) = unmade.get_mut(&group) else {
                 continue;
             };

@@ -2,7 +2,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Read, Write};
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
+#[cfg(unix)]
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
@@ -53,7 +53,7 @@ pub(super) fn list(
         let failed = |error| io(format_args!("list {}", list.display()))(error);
         for entry in std::fs::read_dir(&list).map_err(failed)? {
             let entry = entry.map_err(failed)?;
-            let raw = [above.as_bytes(), entry.file_name().as_bytes()].join(&b'/');
+            let raw = [above.as_bytes(), entry.file_name().as_encoded_bytes()].join(&b'/');
             // The name of something at the top has no folder before it.
             let raw = raw.strip_prefix(b"/").unwrap_or(&raw);
             let facts = entry.metadata().map_err(failed)?;
@@ -66,10 +66,19 @@ pub(super) fn list(
                 Kind::Folder
             } else if facts.is_symlink() {
                 let target = std::fs::read_link(entry.path()).map_err(failed)?;
-                let target = names::link_target(&path, &target.into_os_string().into_vec())?;
+                let mut target = target.into_os_string().into_encoded_bytes();
+                let separators = target
+                    .iter_mut()
+                    .filter(|byte| std::path::is_separator(char::from(**byte)));
+                separators.for_each(|byte| *byte = b'/');
+                let target = names::link_target(&path, &target)?;
                 Kind::Link { target }
             } else if facts.is_file() {
-                Kind::file(&path, facts.mode())?
+                #[cfg(unix)]
+                let mode = facts.mode();
+                #[cfg(windows)]
+                let mode = 0o644;
+                Kind::file(&path, mode)?
             } else {
                 return Err(refused(&path, "is not a file, folder or symbolic link"));
             };
@@ -81,8 +90,10 @@ pub(super) fn list(
 
 /// Without waiting, and without following a link, should the file have been changed for something else.
 pub(super) fn open(path: &Path) -> std::io::Result<File> {
-    let flags = libc::O_NOFOLLOW | libc::O_NONBLOCK;
-    OpenOptions::new().read(true).custom_flags(flags).open(path)
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    options.custom_flags(libc::O_NOFOLLOW | libc::O_NONBLOCK);
+    options.read(true).open(path)
 }
 
 pub(super) fn ignore_file(folder: &Path) -> Result<String, PackageError> {

@@ -1,8 +1,11 @@
 //! From a package to a folder, all or nothing.
 
-use std::fs::{File, OpenOptions, Permissions};
+use std::fs::OpenOptions;
 use std::io::{ErrorKind, Read, Write};
+#[cfg(unix)]
 use std::os::unix::fs::{PermissionsExt, symlink};
+#[cfg(windows)]
+use std::os::windows::fs::symlink_dir as symlink;
 use std::path::Path;
 
 use tar::EntryType;
@@ -42,13 +45,11 @@ pub fn unpack(
         .map_err(failed)?;
     let summary = fill(package, unfinished.path(), limits)?;
     set_mode(unfinished.path(), Kind::Folder.mode()).map_err(failed)?;
-    let folder = File::open(unfinished.path()).map_err(failed)?;
-    nix::unistd::syncfs(&folder).map_err(|error| failed(error.into()))?;
+    sync(unfinished.path(), true).map_err(failed)?;
     std::fs::rename(unfinished.path(), into).map_err(failed)?;
     // Gone from there: nothing to remove.
     let _ = unfinished.keep();
-    let named = File::open(parent).and_then(|parent| parent.sync_all());
-    named.map_err(|error| {
+    sync(parent, false).map_err(|error| {
         // Best effort: the first error is the one to tell.
         let _ = std::fs::remove_dir_all(into);
         failed(error)
@@ -148,10 +149,32 @@ fn write_file(
         file.write_all(bytes)?;
     }
     // Whatever the process's umask is.
-    file.set_permissions(Permissions::from_mode(mode))?;
+    set_mode(path, mode)?;
     Ok(hasher.finalize())
 }
 
+#[cfg(unix)]
 fn set_mode(path: &Path, mode: u32) -> std::io::Result<()> {
-    std::fs::set_permissions(path, Permissions::from_mode(mode))
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))
+}
+
+#[cfg(windows)]
+fn set_mode(_: &Path, _: u32) -> std::io::Result<()> {
+    Ok(())
+}
+
+/// Syncs a folder, or its whole file system.
+#[cfg(target_os = "linux")]
+fn sync(folder: &Path, is_whole: bool) -> std::io::Result<()> {
+    let folder = std::fs::File::open(folder)?;
+    match is_whole {
+        true => Ok(nix::unistd::syncfs(&folder)?),
+        false => folder.sync_all(),
+    }
+}
+
+/// Only nodes, which run on Linux, keep what they unpack.
+#[cfg(not(target_os = "linux"))]
+fn sync(_: &Path, _: bool) -> std::io::Result<()> {
+    Ok(())
 }

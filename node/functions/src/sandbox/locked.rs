@@ -131,7 +131,7 @@ async fn start(
 
     let mut inbox = Inbox::default();
     let tree = if namespaces {
-        match hear(&control, &mut inbox).await? {
+        match hear(&control, &mut inbox).await.map_err(killed)? {
             Said::Born => Tree::Init(Arc::new(inbox.take_file().map_err(socket)?)),
             said => return Err(unexpected(said)),
         }
@@ -151,7 +151,10 @@ async fn start(
         inbox,
         child,
     };
-    let found = match hear(&locked.control, &mut locked.inbox).await? {
+    let found = match hear(&locked.control, &mut locked.inbox)
+        .await
+        .map_err(killed)?
+    {
         Said::Ready(found) => found,
         said => return Err(unexpected(said)),
     };
@@ -208,6 +211,22 @@ async fn hear<T: DeserializeOwned>(
         }
         let fill = control.async_io(Interest::READABLE, || inbox.fill(control));
         fill.await.map_err(lost)?;
+    }
+}
+
+/// A sandbox that ends without a message while it is set up has met a filter that kills. A lower level may still work.
+fn killed(error: SandboxError) -> SandboxError {
+    match &error {
+        SandboxError::Io { error, .. }
+            if matches!(
+                error.kind(),
+                ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset
+            ) =>
+        {
+            let why = "the sandbox was killed while it started, probably by a system call filter such as systemd's `SystemCallFilter=`";
+            SandboxError::Refused(why.to_owned())
+        }
+        _ => error,
     }
 }
 

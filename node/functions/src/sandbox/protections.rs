@@ -162,23 +162,34 @@ fn system_calls(facts: Facts<'_>) -> ProtectionState {
     }
 }
 
-/// What lets this process make namespaces. `settings`: `/proc/sys`.
-fn remedy(settings: &Path) -> String {
+/// The remedy, if a kernel setting keeps this user from making namespaces. It starts no sandbox, and so misses other causes.
+pub fn namespaces_forbidden() -> Option<String> {
+    forbidding_setting(Path::new("/proc/sys")).filter(|_| !rustix::process::geteuid().is_root())
+}
+
+fn forbidding_setting(settings: &Path) -> Option<String> {
     let is = |name: &str, value: &str| {
         let setting = fs::read_to_string(settings.join(name));
         setting.is_ok_and(|setting| setting.trim() == value)
     };
     if is("user/max_user_namespaces", "0") {
-        return "sysctl -w user.max_user_namespaces=10000".to_owned();
+        return Some("sysctl -w user.max_user_namespaces=10000".to_owned());
     }
     if is("kernel/unprivileged_userns_clone", "0") {
-        return "sysctl -w kernel.unprivileged_userns_clone=1".to_owned();
+        return Some("sysctl -w kernel.unprivileged_userns_clone=1".to_owned());
     }
-    if is("kernel/apparmor_restrict_unprivileged_userns", "1") {
-        return "sysctl -w kernel.apparmor_restrict_unprivileged_userns=0, or, to allow only yunbase, add the AppArmor profile \
+    is("kernel/apparmor_restrict_unprivileged_userns", "1").then(|| {
+        "sysctl -w kernel.apparmor_restrict_unprivileged_userns=0, or, to allow only yunbase, add the AppArmor profile \
             `profile yunbase /path/to/yunbase flags=(unconfined) { userns, }` to /etc/apparmor.d/yunbase, then run \
             `apparmor_parser -r /etc/apparmor.d/yunbase`"
-            .to_owned();
+            .to_owned()
+    })
+}
+
+/// What lets this process make namespaces. `settings`: `/proc/sys`.
+fn remedy(settings: &Path) -> String {
+    if let Some(remedy) = forbidding_setting(settings) {
+        return remedy;
     }
     if Path::new("/.dockerenv").exists() || Path::new("/run/.containerenv").exists() {
         return "start the container with --security-opt seccomp=unconfined --security-opt apparmor=unconfined \

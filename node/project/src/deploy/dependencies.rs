@@ -1,11 +1,11 @@
 //! Completes a function with the dependencies that it declares and does not include. Its directory is never changed: the
 //! packages are added to a copy, after `ignore` has been applied to the function's own files.
 
-use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use tempfile::TempDir;
+use yunbase_base::files::symlink;
 use yunbase_functions::package::{Ignored, needed_dependencies};
 
 use super::asked::Asked;

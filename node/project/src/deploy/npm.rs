@@ -12,6 +12,18 @@ use yunbase_cli::failure::CliError;
 /// Longest that npm may take: a slow line and many packages.
 pub(super) const NPM_TIMEOUT: Duration = Duration::from_secs(600);
 
+pub(super) const PROGRAM: &str = if cfg!(windows) { "npm.cmd" } else { "npm" };
+/// What programs need on Windows, besides [`VARIABLES`].
+const WINDOWS_VARIABLES: [&str; 8] = [
+    "systemroot",
+    "comspec",
+    "pathext",
+    "userprofile",
+    "appdata",
+    "localappdata",
+    "temp",
+    "tmp",
+];
 /// What npm gets of the environment, in small letters: who the user is, where packages are, the way there, and whom to trust.
 /// Tokens are those that a user's own `.npmrc` names; a function's cannot.
 const VARIABLES: [&str; 21] = [
@@ -53,6 +65,7 @@ fn environment() -> impl Iterator<Item = (OsString, OsString)> {
     std::env::vars_os().filter(|(name, _)| {
         let name = name.to_string_lossy().to_ascii_lowercase();
         VARIABLES.contains(&name.as_str())
+            || (cfg!(windows) && WINDOWS_VARIABLES.contains(&name.as_str()))
     })
 }
 
@@ -96,6 +109,12 @@ pub(super) async fn install(
         let running = tokio::process::Command::new(npm)
             .arg(verb)
             .args(FLAGS)
+            // Functions run on Linux, wherever they are deployed from.
+            .args(
+                ["--os=linux", "--libc=glibc"]
+                    .iter()
+                    .filter(|_| !cfg!(target_os = "linux")),
+            )
             .args(ignores_peers.then_some("--legacy-peer-deps"))
             // Without it npm looks in the folders above for a project that this one may belong to.
             .arg("--prefix")

@@ -24,7 +24,7 @@ pub(super) fn cache() -> PathBuf {
             .map(PathBuf::from)
     };
     named("XDG_CACHE_HOME")
-        .or_else(|| Some(named("HOME")?.join(".cache")))
+        .or_else(|| Some(std::env::home_dir()?.join(".cache")))
         .unwrap_or_else(std::env::temp_dir)
         .join("yunbase/node_modules")
 }

@@ -281,7 +281,7 @@ impl Rollout<'_> {
 
 async fn packed(function: &LocalFunction) -> Result<Package, CliError> {
     check_main(function)?;
-    Package::of(complete(function, &cache(), "npm").await?).await
+    Package::of(complete(function, &cache(), super::npm::PROGRAM).await?).await
 }
 
 fn by_name(functions: Vec<FunctionInfo>) -> BTreeMap<String, FunctionInfo> {

@@ -1,7 +1,6 @@
 //! `yunbase deploy --upload`: uploads the Mini Program to WeChat with the project's own `miniprogram-ci`.
 
 use std::ffi::OsString;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -15,7 +14,10 @@ use super::settings::Members;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 
-const PROGRAM: &str = "node_modules/.bin/miniprogram-ci";
+const PROGRAM: &str = match cfg!(windows) {
+    true => r"node_modules\.bin\miniprogram-ci.cmd",
+    false => "node_modules/.bin/miniprogram-ci",
+};
 
 #[derive(Debug, Args)]
 pub(super) struct UploadArgs {
@@ -69,7 +71,9 @@ impl UploadArgs {
         };
         let program = project.join(PROGRAM);
         let facts = program.metadata();
-        if !facts.is_ok_and(|facts| facts.is_file() && facts.permissions().mode() & 0o111 != 0) {
+        if !facts
+            .is_ok_and(|facts| facts.is_file() && yunbase_base::files::mode(&facts) & 0o111 != 0)
+        {
             return Err(missing(format!(
                 "miniprogram-ci is not installed; run `npm install --save-dev miniprogram-ci` in {}",
                 project.display()

@@ -65,6 +65,7 @@ pub(super) async fn run(args: StartArgs) -> Result<Exit, Problem> {
         }
     };
     announce(&layout, &json);
+    warn_about_functions(&layout, &args);
     let environment = environment(&json);
     if args.detach {
         // The cluster runs on, also when this fails.
@@ -372,6 +373,24 @@ fn environment(json: &DevJson) -> Environment {
     Environment {
         cluster,
         env: json.env.clone(),
+    }
+}
+
+/// Says at the start what would otherwise show only at the first call of a function.
+fn warn_about_functions(layout: &Layout, args: &StartArgs) {
+    let is_set = |name| std::env::var_os(name).is_some();
+    if let Some(remedy) = yunbase_functions::sandbox::namespaces_forbidden()
+        && !is_set("YUNBASE_FUNCTIONS_ISOLATION")
+    {
+        eprintln!(
+            "warning: functions cannot run, because this user may not create namespaces; set YUNBASE_FUNCTIONS_ISOLATION=process for a weaker sandbox, or as root run {remedy}"
+        );
+    }
+    if !is_set("YUNBASE_FUNCTIONS_RUNTIME") && !layout.path().join(RUNTIME_FOLDER).exists() {
+        eprintln!(
+            "before the first function call, install its runtime: yunbase fn setup --target {}",
+            args.dir.display()
+        );
     }
 }
 

@@ -1,0 +1,86 @@
+//! The cluster's side of backups. `yunbase-backup` has the repository and the algorithms.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `source`, `target` | reads an environment for a backup; writes a restore |
+//! | `settings` | the parts of an environment that are stored in group 0 |
+//! | `data_service` | offers both to the command line |
+//! | `schedule`, `scheduler`, `service` | the backups that the cluster takes by itself |
+
+mod data_service;
+mod schedule;
+mod scheduler;
+mod service;
+mod settings;
+mod source;
+mod target;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tonic::Status;
+use yunbase_base::call::{Execute, Failure, KeyDirectory, Retry};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::system_store::{Layout, Scope, SystemStore};
+use yunbase_files::{Files, StorageError};
+use yunbase_net::status::status_of;
+use yunbase_realtime::source::Sources;
+
+pub use self::data_service::BackupDataService;
+pub use self::scheduler::{Age, Scheduler};
+pub use self::service::BackupService;
+
+/// Backs up and restores the environments of this cluster. It checks no permissions.
+pub struct LocalCluster {
+    /// Executes operations on documents.
+    pub execute: Arc<dyn Execute>,
+    /// Reads the change logs.
+    pub sources: Arc<dyn Sources>,
+    /// Stores the chunks.
+    pub files: Files,
+    /// This node's view of the cluster.
+    pub map: SharedMap,
+    /// Brings that view up to date.
+    pub keys: Arc<dyn KeyDirectory>,
+    /// The limit for each operation.
+    pub timeout: Duration,
+}
+
+impl LocalCluster {
+    fn documents(&self) -> SystemStore {
+        let layouts = Arc::new(|_: &str| Layout::default());
+        SystemStore::new(self.execute.clone(), self.timeout, layouts)
+    }
+
+    fn store(&self) -> ClusterStore {
+        ClusterStore::new(self.execute.clone(), self.timeout)
+    }
+
+    fn deadline(&self) -> Instant {
+        Instant::now() + self.timeout
+    }
+
+    async fn catch_up(&self) {
+        self.keys.catch_up(self.deadline()).await;
+    }
+}
+
+fn scope(env: &str) -> Scope {
+    Scope {
+        env: env.to_owned(),
+        request_id: "backup".to_owned(),
+    }
+}
+
+/// Every call of a backup can be repeated, so whatever may succeed later is `Unavailable`.
+fn failed(failure: Failure) -> Status {
+    match failure.retry {
+        Retry::Never => status_of(failure, ""),
+        Retry::Safe | Retry::SameSequence => Status::unavailable(failure.message),
+    }
+}
+
+fn storage_failed(error: StorageError) -> Status {
+    failed(error.into())
+}

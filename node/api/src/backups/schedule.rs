@@ -1,0 +1,112 @@
+//! The stored backup schedule, and the state of each environment that it covers.
+
+use serde::{Deserialize, Serialize};
+use tonic::Status;
+use yunbase_backup::{CLUSTER, Error, Location, Repository, S3Key};
+use yunbase_base::call::Failure;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::secret_box::SecretBox;
+
+use super::failed;
+
+/// One document, [`Schedule`], whose `_id` is the same.
+pub(super) const SCHEDULE: &str = "backup_schedule";
+/// A [`State`] for each environment.
+pub(super) const STATES: &str = "backup_states";
+const SECRETS_PLACE: &str = "backup:secrets";
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Schedule {
+    #[serde(rename = "_id")]
+    pub(super) id: String,
+    pub(super) repository: String,
+    /// Makes a node notice that its folder is not the one that the other nodes have.
+    pub(super) fingerprint: String,
+    pub(super) environments: Vec<String>,
+    pub(super) every_s: u32,
+    pub(super) keep_s: u32,
+    pub(super) continuous: bool,
+    pub(super) encrypted_secrets: String,
+    pub(super) set_at_ms: i64,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Secrets {
+    pub(super) password: String,
+    pub(super) s3_id: String,
+    pub(super) s3_secret: String,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct State {
+    #[serde(rename = "_id")]
+    pub(super) env: String,
+    /// The repository that the state refers to.
+    pub(super) fingerprint: String,
+    pub(super) until_ms: i64,
+    pub(super) error: String,
+}
+
+impl Secrets {
+    pub(super) fn encrypt(&self, map: &SharedMap) -> Result<String, Failure> {
+        let text = serde_json::to_string(self).expect("strings are JSON");
+        SecretBox::of_cluster(map.clone()).encrypt(CLUSTER_ENV, SECRETS_PLACE, &text)
+    }
+
+    pub(super) fn location(&self, address: &str) -> Location {
+        let key = S3Key {
+            id: self.s3_id.clone(),
+            secret: self.s3_secret.clone(),
+        };
+        Location {
+            address: address.to_owned(),
+            s3_key: Some(key).filter(|key| !key.id.is_empty()),
+        }
+    }
+}
+
+impl Schedule {
+    pub(super) fn secrets(&self, map: &SharedMap) -> Result<Secrets, Status> {
+        let secrets = SecretBox::of_cluster(map.clone());
+        let text = secrets.decrypt(CLUSTER_ENV, SECRETS_PLACE, &self.encrypted_secrets);
+        serde_json::from_str(&text.map_err(failed)?)
+            .map_err(|_| Status::internal("the secrets of the backup schedule are malformed"))
+    }
+
+    pub(super) async fn open(&self, map: &SharedMap) -> Result<Repository, Error> {
+        let secrets = self.secrets(map)?;
+        let unshared = || {
+            Error::NotFound(format!(
+                "this node does not find the scheduled repository at `{}`; a folder must be shared by all nodes",
+                self.repository
+            ))
+        };
+        match Repository::open(&secrets.location(&self.repository), &secrets.password).await {
+            Ok(repository) if repository.fingerprint() == self.fingerprint => Ok(repository),
+            Ok(_) | Err(Error::NotFound(_)) => Err(unshared()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The environments that it covers and that exist.
+    pub(super) fn covered(&self, map: &SharedMap) -> Vec<String> {
+        let map = map.get();
+        let mut all: Vec<String> = map.environments.keys().cloned().collect();
+        match self.environments.is_empty() {
+            true => all.push(CLUSTER.to_owned()),
+            false => all.retain(|env| self.environments.contains(env)),
+        }
+        all
+    }
+
+    /// The state of `env` under this schedule.
+    pub(super) fn state(&self, env: &str, stored: Option<State>) -> State {
+        let stored = stored.filter(|state| state.fingerprint == self.fingerprint);
+        stored.unwrap_or_else(|| State {
+            env: env.to_owned(),
+            fingerprint: self.fingerprint.clone(),
+            ..State::default()
+        })
+    }
+}

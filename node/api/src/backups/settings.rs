@@ -1,0 +1,145 @@
+//! The parts of a backup that are stored in group 0. Secrets are in plain form here, because only the repository's password
+//! may be needed to restore them.
+
+use bson::doc;
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use yunbase_auth::keys::was_revoked;
+use yunbase_auth::operators::records::{OPERATORS, OperatorRecord};
+use yunbase_backup::CLUSTER;
+use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::aliases::{ALIASES, AliasRecord};
+use yunbase_base::cluster::records::{KEYS, KeyRecord};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::names::TRIGGERS;
+use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
+use yunbase_base::secret_box::SecretBox;
+use yunbase_base::system_store::{Changes, raw};
+
+use super::LocalCluster;
+
+/// Stored in repositories as BSON, so a new field needs a default.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Settings {
+    cluster_id: String,
+    /// Permanent keys: those of the environment, or those for all environments.
+    keys: Vec<KeyRecord>,
+    policy: PolicyRecord,
+    aliases: Vec<String>,
+    /// Decrypts the secrets in the environment's documents.
+    pub(super) secret_key: String,
+    operators: Vec<OperatorRecord>,
+}
+
+fn invalid(message: String) -> Failure {
+    Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
+}
+
+impl Settings {
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self, Failure> {
+        bson::deserialize_from_slice(bytes)
+            .map_err(|_| invalid("the settings of the backup are malformed".to_owned()))
+    }
+}
+
+impl LocalCluster {
+    pub(super) fn cluster_id(&self) -> String {
+        let settings = self.map.get().settings.clone();
+        settings.map(|one| one.cluster_id).unwrap_or_default()
+    }
+
+    pub(super) async fn export_settings(&self, env: &str) -> Result<Bytes, Failure> {
+        let map = self.map.get();
+        let is_own = |key: &&KeyRecord| {
+            key.env.as_deref().unwrap_or(CLUSTER) == env && key.expires_at_ms.is_none()
+        };
+        let mut settings = Settings {
+            cluster_id: self.cluster_id(),
+            keys: map.keys.values().filter(is_own).cloned().collect(),
+            ..Settings::default()
+        };
+        settings.keys.sort_by(|a, b| a.id.cmp(&b.id));
+        if env == CLUSTER {
+            let operators = self.store().kept(OPERATORS, doc! {}).await?;
+            settings.operators = operators.into_iter().map(|kept| kept.record).collect();
+        } else {
+            settings.policy = self.map.policy(env).unwrap_or_default().record(env);
+            settings.aliases = self.map.aliases_of(env);
+            settings.secret_key = SecretBox::of_cluster(self.map.clone()).export_key(env)?;
+        }
+        Ok(raw(&settings)?.into_bytes().into())
+    }
+
+    /// Adds the keys that neither exist nor were revoked.
+    async fn import_keys(
+        &self,
+        keys: Vec<KeyRecord>,
+        changes: &mut Changes,
+    ) -> Result<(), Failure> {
+        let store = self.store();
+        for key in keys {
+            let exists = store.kept_one::<KeyRecord>(KEYS, &key.id).await?.is_some();
+            if !exists && !was_revoked(&store, &key.id).await? {
+                let key = key.encrypted(self.map.active_master_key());
+                changes.add(KEYS, &key.id, &key)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the operators and keys of another cluster. In the cluster that they came from, a missing one has been removed
+    /// on purpose.
+    pub(super) async fn import_cluster(
+        &self,
+        settings: Settings,
+        changes: &mut Changes,
+    ) -> Result<(), Failure> {
+        if settings.cluster_id == self.cluster_id() {
+            return Ok(());
+        }
+        let store = self.store();
+        for operator in &settings.operators {
+            let present = store.kept_one::<OperatorRecord>(OPERATORS, &operator.name);
+            if present.await?.is_none() {
+                changes.add(OPERATORS, &operator.name, operator)?;
+            }
+        }
+        self.import_keys(settings.keys, changes).await
+    }
+
+    /// Gives `env` the settings that `source` had. A new environment starts with its triggers paused.
+    pub(super) async fn import_settings(
+        &self,
+        (source, env): (&str, &str),
+        is_new: bool,
+        settings: Settings,
+        changes: &mut Changes,
+    ) -> Result<(), Failure> {
+        let mut policy = Policy::from(settings.policy);
+        if is_new || source != env {
+            policy.set(TRIGGERS, "false").map_err(invalid)?;
+        }
+        changes.put(POLICIES, env, &policy.record(env))?;
+
+        // The old name stays in file ids and in code.
+        let mut aliases = settings.aliases;
+        aliases.push(source.to_owned());
+        let present = self.map.aliases_of(env);
+        aliases.retain(|alias| alias != env && !present.contains(alias));
+        for alias in aliases {
+            let record = AliasRecord {
+                id: format!("{env}/{alias}"),
+                env: env.to_owned(),
+                alias,
+                added_at_ms: now_ms(),
+            };
+            changes.put(ALIASES, &record.id, &record)?;
+        }
+        // A key belongs to one environment, so a copy gets none.
+        if source == env {
+            self.import_keys(settings.keys, changes).await?;
+        }
+        Ok(())
+    }
+}

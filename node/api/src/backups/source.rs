@@ -1,0 +1,211 @@
+//! Reads an environment for a backup. Reads go through the router, so any node can serve them.
+
+use bson::{RawDocumentBuf, rawdoc};
+use bytes::Bytes;
+use tonic::Status;
+use yunbase_auth::records::KEYS as SIGNING_KEYS;
+use yunbase_backup::CLUSTER;
+use yunbase_base::call::{KeyDirectory as _, ReadLevel};
+use yunbase_base::clock::now_ms;
+use yunbase_base::system_store::unexpected;
+use yunbase_client::proto::backup_change::Kind;
+use yunbase_client::proto::{self, BackupChange, BackupDocument, ChangePosition};
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::change_log::{Change, ChangeKind, Changes, ChangesError};
+use yunbase_docdb_core::definition::DEFINITIONS;
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_files::StorageError;
+use yunbase_files::backup::extents;
+use yunbase_realtime::limits::Limits;
+
+use super::{LocalCluster, failed, scope, storage_failed};
+
+const CHANGES_MAX: usize = 10_000;
+const CHANGE_BYTES_MAX: usize = 4 << 20;
+
+fn wire(Position { log_index, op }: Position) -> Option<ChangePosition> {
+    Some(ChangePosition { log_index, op })
+}
+
+fn bytes_of(document: RawDocumentBuf) -> Bytes {
+    document.into_bytes().into()
+}
+
+impl LocalCluster {
+    /// Identifies the change log of `env`. A recovery can rewind a log, so it changes the origin too.
+    async fn origin(&self, env: &str) -> Result<String, Status> {
+        if !self.map.has_env(env) {
+            self.catch_up().await;
+        }
+        let map = self.map.get();
+        let missing = || Status::not_found(format!("environment `{env}` does not exist"));
+        let (group, settings) = map
+            .group_of(env)
+            .zip(map.settings.as_ref())
+            .ok_or_else(missing)?;
+        let created_ms = self.map.env_created_at_ms(env).unwrap_or(0);
+        let (cluster, recoveries) = (&settings.cluster_id, self.map.lifecycle().recoveries);
+        Ok(format!("{cluster}/{recoveries}/{}/{created_ms}", group.0))
+    }
+
+    pub(super) async fn begin_backup(
+        &self,
+        proto::BeginBackupRequest { env }: proto::BeginBackupRequest,
+    ) -> Result<proto::BeginBackupResponse, Status> {
+        self.catch_up().await;
+        let mut begun = proto::BeginBackupResponse {
+            origin: self.origin(&env).await?,
+            ..Default::default()
+        };
+        if env == CLUSTER {
+            return Ok(begun);
+        }
+        let list = Op::Positioned(Box::new(Op::ListCollections));
+        let listed = self.documents().run(&scope(&env), list).await;
+        let OpReply::Positioned { reply, as_of, .. } = listed.map_err(failed)? else {
+            return Err(failed(unexpected()));
+        };
+        let OpReply::Described { mut documents } = *reply else {
+            return Err(failed(unexpected()));
+        };
+        // A restore must not bring back a withdrawn signing key. Clients renew their tokens under the current one.
+        documents.retain(|one| one.get_str("name").is_ok_and(|name| name != SIGNING_KEYS));
+        begun.position = wire(as_of);
+        begun.collections = documents.into_iter().map(bytes_of).collect();
+        Ok(begun)
+    }
+
+    pub(super) async fn read_documents(
+        &self,
+        request: proto::ReadDocumentsRequest,
+    ) -> Result<proto::ReadDocumentsResponse, Status> {
+        let (env, collection) = (&request.env, &request.collection);
+        self.origin(env).await?;
+        if env == CLUSTER || collection == SIGNING_KEYS {
+            let message = format!("`{collection}` of `{env}` is not part of a backup");
+            return Err(Status::invalid_argument(message));
+        }
+        let find = FindOp {
+            after: request.after.to_vec(),
+            ..FindOp::default()
+        };
+        let (store, scope) = (self.documents(), scope(env));
+        let found = store.find(&scope, collection, find, ReadLevel::Linearizable);
+        let (documents, next) = found.await.map_err(failed)?;
+        let documents = documents.into_iter().map(|one| document(collection, one));
+        Ok(proto::ReadDocumentsResponse {
+            documents: documents
+                .collect::<Result<_, _>>()
+                .map_err(storage_failed)?,
+            next: next.into(),
+        })
+    }
+
+    pub(super) async fn read_changes(
+        &self,
+        request: proto::ReadChangesRequest,
+    ) -> Result<proto::ReadChangesResponse, Status> {
+        let env = &request.env;
+        let mut response = proto::ReadChangesResponse {
+            began_ms: now_ms(),
+            is_lost: self.origin(env).await? != request.origin,
+            next: request.after,
+            ..Default::default()
+        };
+        if env != CLUSTER && !response.is_lost {
+            let ChangePosition { log_index, op } = request.after.unwrap_or_default();
+            match self.changes(env, Position { log_index, op }).await? {
+                None => response.is_lost = true,
+                Some(read) => {
+                    (response.next, response.has_more) = (wire(read.next), read.has_more);
+                    for (position, one) in read.changes {
+                        if one.env == *env {
+                            let change = change(position, one).map_err(storage_failed)?;
+                            response.changes.extend(change);
+                        }
+                    }
+                }
+            }
+        }
+        response.settings = self.export_settings(env).await.map_err(failed)?;
+        response.ended_ms = now_ms();
+        Ok(response)
+    }
+
+    /// Changes of the whole group, including all that were acknowledged before the call. `None` if they were trimmed.
+    async fn changes(&self, env: &str, after: Position) -> Result<Option<Changes>, Status> {
+        let (_, source) = self.sources.of_env(env).map_err(failed)?;
+        source.barrier(self.deadline()).await.map_err(failed)?;
+        let limits = Limits {
+            changes_max: CHANGES_MAX,
+            changes_bytes_max: CHANGE_BYTES_MAX,
+            ..Limits::default()
+        };
+        match tokio::task::spawn_blocking(move || source.changes(after, &limits)).await {
+            Ok(Ok(changes)) => Ok(Some(changes)),
+            Ok(Err(ChangesError::TooOld { .. })) => Ok(None),
+            Ok(Err(error)) => Err(Status::unavailable(error.to_string())),
+            Err(error) => Err(Status::unavailable(error.to_string())),
+        }
+    }
+
+    pub(super) async fn read_block(
+        &self,
+        request: proto::ReadBlockRequest,
+    ) -> Result<proto::ReadBlockResponse, Status> {
+        let extent = request.extent.unwrap_or_default();
+        let (chunks, is_lost) = match self.files.read_block(&extent, request.block).await {
+            Ok(chunks) => (chunks, false),
+            Err(StorageError::Damaged(_)) => (Vec::new(), true),
+            Err(error) => return Err(storage_failed(error)),
+        };
+        Ok(proto::ReadBlockResponse { chunks, is_lost })
+    }
+}
+
+fn document(collection: &str, document: RawDocumentBuf) -> Result<BackupDocument, StorageError> {
+    Ok(BackupDocument {
+        extents: extents(collection, &document)?,
+        document: bytes_of(document),
+    })
+}
+
+/// `None` for a change that a backup does not need.
+fn change(position: Position, change: Change) -> Result<Option<BackupChange>, StorageError> {
+    let text = |field: &str| {
+        let after = change.after.as_ref();
+        let value = after.and_then(|after| after.get_str(field).ok());
+        value.unwrap_or_default().to_owned()
+    };
+    let is_definition = change.collection == DEFINITIONS;
+    let collection = match is_definition {
+        true => text("name"),
+        false => change.collection.clone(),
+    };
+    let kind = match change.kind {
+        _ if collection == SIGNING_KEYS => return Ok(None),
+        // The new definition follows.
+        ChangeKind::SetAccess => return Ok(None),
+        ChangeKind::CreateCollection => Kind::Created(true),
+        ChangeKind::DropCollection => Kind::Dropped(true),
+        ChangeKind::RenameCollection if text("to") == collection => Kind::Replaced(true),
+        ChangeKind::RenameCollection => Kind::RenamedTo(text("to")),
+        ChangeKind::Remove => {
+            let id = change.id().map(bson::RawBson::from);
+            Kind::Removed(bytes_of(rawdoc! { "": id.unwrap_or(bson::RawBson::Null) }))
+        }
+        ChangeKind::Insert | ChangeKind::Update | ChangeKind::Replace => {
+            let after = change.after.unwrap_or_default();
+            match is_definition {
+                true => Kind::Defined(bytes_of(after)),
+                false => Kind::Put(document(&collection, after)?),
+            }
+        }
+    };
+    Ok(Some(BackupChange {
+        position: wire(position),
+        at_ms: change.now_ms,
+        collection,
+        kind: Some(kind),
+    }))
+}

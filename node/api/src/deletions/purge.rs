@@ -1,0 +1,185 @@
+//! Frees deleted environments and abandoned restores, on the leader of group 0.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bson::doc;
+use futures::future::BoxFuture;
+use tokio::sync::watch;
+use yunbase_base::call::Failure;
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::aliases::ALIASES;
+use yunbase_base::cluster::lifecycle::{
+    DELETED, DeletedEnv, Deletion, OpenRestore, RESTORED, RESTORES,
+};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::records::KEYS;
+use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::leadership::Lead;
+use yunbase_base::policy::POLICIES;
+use yunbase_base::system_store::{Changes, Scope, SystemStore, unexpected};
+use yunbase_consensus::GroupId;
+use yunbase_docdb_core::limits::DROPPED_LIFE_MS;
+use yunbase_docdb_core::manage::{self, Management, dropped_area, restore_area};
+use yunbase_docdb_core::op::{Op, OpReply};
+
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// The collections that an environment or an area had when it was read.
+pub(crate) struct Contents {
+    scope: Scope,
+    created_until_ms: i64,
+}
+
+impl Contents {
+    pub(crate) async fn of(store: &SystemStore, name: &str) -> Result<Self, Failure> {
+        let scope = |env: &str| Scope {
+            env: env.to_owned(),
+            request_id: "purge".to_owned(),
+        };
+        let mut parts = vec![name.to_owned()];
+        if manage::owner_of(name).is_none() {
+            parts.extend([dropped_area(name), restore_area(name)]);
+        }
+        let mut created_until_ms = i64::MIN;
+        for part in parts {
+            let listed = store.run(&scope(&part), Op::ListCollections).await?;
+            let OpReply::Described { documents } = listed else {
+                return Err(unexpected());
+            };
+            for created in documents
+                .iter()
+                .flat_map(|one| one.get_datetime("createdAt"))
+            {
+                created_until_ms = created_until_ms.max(created.timestamp_millis());
+            }
+        }
+        let scope = scope(name);
+        Ok(Self {
+            scope,
+            created_until_ms,
+        })
+    }
+
+    /// Deletes them. Newer collections stay, so a delayed command cannot harm a successor of the same name.
+    pub(crate) async fn erase(self, store: &SystemStore) -> Result<(), Failure> {
+        let created_until_ms = self.created_until_ms;
+        let erase = Management::Erase { created_until_ms }.into_op()?;
+        store.run(&self.scope, erase).await.map(drop)
+    }
+}
+
+/// The job.
+pub struct Purger {
+    /// The cluster's documents.
+    pub store: ClusterStore,
+    /// The documents of environments.
+    pub documents: SystemStore,
+    /// Lists what is due.
+    pub map: SharedMap,
+    /// Whether this node leads group 0.
+    pub lead: Arc<dyn Lead>,
+}
+
+fn is_over(since_ms: i64) -> bool {
+    now_ms().saturating_sub(since_ms) > DROPPED_LIFE_MS
+}
+
+fn is_due(deleted: &DeletedEnv) -> bool {
+    match deleted.state {
+        Deletion::Retained => is_over(deleted.deleted_at_ms),
+        Deletion::Purging => true,
+        Deletion::Purged => false,
+    }
+}
+
+impl Purger {
+    /// Runs until `stop` is set.
+    pub fn run(self, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let work = async {
+                loop {
+                    tokio::time::sleep(INTERVAL).await;
+                    if self.lead.leads_group(GroupId(0)) {
+                        self.pass().await;
+                    }
+                }
+            };
+            tokio::select! {
+                () = work => {}
+                _ = stop.wait_for(|stopping| *stopping) => {}
+            }
+        })
+    }
+
+    async fn pass(&self) {
+        let lifecycle = self.map.lifecycle();
+        for (env, deleted) in &lifecycle.deleted {
+            if is_due(deleted)
+                && let Err(error) = self.purge(env).await
+            {
+                tracing::debug!(env, %error, "failed to purge a deleted environment");
+            }
+        }
+        for (env, restore) in &lifecycle.restores {
+            if is_over(restore.began_at_ms)
+                && let Err(error) = self.abandon(env).await
+            {
+                tracing::debug!(env, %error, "failed to delete an abandoned restore");
+            }
+        }
+    }
+
+    /// Takes the next step. The contents are read before the record, which proves that they are the deleted environment's.
+    async fn purge(&self, env: &str) -> Result<(), Failure> {
+        let contents = Contents::of(&self.documents, env).await?;
+        let kept = self.store.kept_one::<DeletedEnv>(DELETED, env).await?;
+        let Some(kept) = kept.filter(|kept| is_due(&kept.record)) else {
+            return Ok(());
+        };
+        let (mut changes, mut record) = (Changes::default(), kept.record.clone());
+        changes.expect_id(DELETED, env, &kept);
+        if record.state == Deletion::Retained {
+            record.state = Deletion::Purging;
+        } else {
+            contents.erase(&self.documents).await?;
+            for collection in [KEYS, ALIASES] {
+                let owned = self
+                    .store
+                    .kept::<bson::Document>(collection, doc! { "env": env });
+                for one in owned.await? {
+                    changes.remove(collection, one.record.get_str("_id").unwrap_or_default());
+                }
+            }
+            for collection in [POLICIES, RESTORES, RESTORED] {
+                changes.remove(collection, env);
+            }
+            record.state = Deletion::Purged;
+            record.record.signing_keys.clear();
+        }
+        changes.put(DELETED, env, &record)?;
+        if self.store.commit(changes).await? && record.state == Deletion::Purged {
+            tracing::info!(env, "purged a deleted environment");
+        }
+        Ok(())
+    }
+
+    /// Takes the next step. Clearing the plan first keeps the restore from finishing with an emptied area.
+    async fn abandon(&self, env: &str) -> Result<(), Failure> {
+        let contents = Contents::of(&self.documents, &restore_area(env)).await?;
+        let kept = self.store.kept_one::<OpenRestore>(RESTORES, env).await?;
+        let Some(kept) = kept.filter(|kept| is_over(kept.record.began_at_ms)) else {
+            return Ok(());
+        };
+        let (mut changes, mut record) = (Changes::default(), kept.record.clone());
+        changes.expect_id(RESTORES, env, &kept);
+        if record.plan.is_empty() {
+            contents.erase(&self.documents).await?;
+            changes.remove(RESTORES, env);
+        } else {
+            record.plan.clear();
+            changes.put(RESTORES, env, &record)?;
+        }
+        self.store.commit(changes).await.map(drop)
+    }
+}

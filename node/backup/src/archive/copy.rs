@@ -1,0 +1,179 @@
+//! Copies documents and their chunks to a repository, unless it has them already.
+
+use std::sync::Arc;
+
+use bson::RawDocument;
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use serde_bytes::{ByteBuf, Bytes};
+use tokio::sync::Semaphore;
+use yunbase_client::proto::{BackupDocument, Extent, ReadBlockRequest, ReadDocumentsRequest};
+
+use crate::cluster::Retrying;
+use crate::error::Result;
+use crate::format::{Content, Id, Item, Page, encode, object_path};
+use crate::repository::Repository;
+
+/// A page ends after one document in this many, chosen by its `_id`. A write therefore changes one page, and the next
+/// backup shares all others.
+const PAGE_DOCUMENTS_AVERAGE: u16 = 2048;
+const PAGE_BYTES_MAX: usize = 4 << 20;
+const PAGES_AT_ONCE: usize = 4;
+const BLOCKS_AT_ONCE: usize = 8;
+
+#[derive(Clone)]
+pub(super) struct Copier {
+    repository: Repository,
+    pub(super) cluster: Retrying,
+    env: String,
+    blocks: Arc<Semaphore>,
+}
+
+impl Copier {
+    pub(super) fn new(repository: &Repository, cluster: Retrying, env: &str) -> Self {
+        Self {
+            repository: repository.clone(),
+            cluster,
+            env: env.to_owned(),
+            blocks: Arc::new(Semaphore::new(BLOCKS_AT_ONCE)),
+        }
+    }
+
+    /// Copies a collection.
+    pub(super) async fn collection(&self, name: &str) -> Result<Vec<Page>> {
+        let first = ReadDocumentsRequest {
+            env: self.env.clone(),
+            collection: name.to_owned(),
+            after: bytes::Bytes::new(),
+        };
+        let reads = stream::try_unfold((Some(first), Cutter::default()), |state| self.read(state));
+        let pages = reads
+            .map_ok(|pages| stream::iter(pages).map(Ok))
+            .try_flatten()
+            .boxed();
+        // In tasks, so that the next read proceeds while they are hashed and encrypted.
+        let stored = pages.map_ok(|page| {
+            let task = tokio::spawn(self.clone().page(page));
+            async {
+                task.await
+                    .map_err(|error| tonic::Status::internal(error.to_string()))?
+            }
+        });
+        stored
+            .try_buffered(PAGES_AT_ONCE)
+            .boxed()
+            .try_collect()
+            .await
+    }
+
+    async fn read(&self, (request, mut cutter): Reading) -> Result<Option<(Pages, Reading)>> {
+        let Some(request) = request else {
+            return Ok(None);
+        };
+        let read = self.cluster.read_documents(request.clone()).await?;
+        let (after, is_last) = (read.next.clone(), read.next.is_empty());
+        let next = (!is_last).then_some(ReadDocumentsRequest { after, ..request });
+        Ok(Some((cutter.cut(read.documents, is_last), (next, cutter))))
+    }
+
+    async fn page(self, documents: Vec<BackupDocument>) -> Result<Page> {
+        let items = self.items(documents).await?;
+        Ok(Page {
+            documents: items.len() as u64,
+            has_contents: items.iter().any(|item| !item.contents.is_empty()),
+            damaged_files: items.iter().filter(|item| item.is_damaged()).count() as u64,
+            id: self.object("page", encode(&items)).await?,
+        })
+    }
+
+    /// Stores an encoded record under the hash of its content.
+    pub(super) async fn object(&self, kind: &str, record: Vec<u8>) -> Result<Id> {
+        let id = self.repository.id(kind, &record);
+        let path = object_path(&self.env, &id);
+        if !self.repository.has(&path).await? {
+            self.repository.put(&path, record).await?;
+        }
+        Ok(id)
+    }
+
+    /// Copies the chunks that documents reference.
+    pub(super) async fn items(&self, documents: Vec<BackupDocument>) -> Result<Vec<Item>> {
+        let extents = documents.iter().flat_map(|one| one.extents.clone());
+        let copies = stream::iter(extents.collect::<Vec<_>>()).map(|extent| self.extent(extent));
+        let contents: Vec<Content> = copies.buffered(BLOCKS_AT_ONCE).try_collect().await?;
+        let mut contents = contents.into_iter();
+        let items = documents.into_iter().map(|one| Item {
+            contents: contents.by_ref().take(one.extents.len()).collect(),
+            document: ByteBuf::from(one.document),
+        });
+        Ok(items.collect())
+    }
+
+    async fn extent(&self, extent: Extent) -> Result<Content> {
+        let kind = if extent.is_list { "list" } else { "chunks" };
+        let content = Content {
+            id: self.repository.id(kind, &extent.pieces),
+            blocks: extent.blocks,
+            is_lost: false,
+        };
+        let blocks = stream::iter(0..extent.blocks);
+        let copies = blocks.map(|block| self.block(&extent, block, content.block(block)));
+        let copied: Vec<bool> = copies.buffered(BLOCKS_AT_ONCE).try_collect().await?;
+        let is_lost = copied.contains(&false);
+        Ok(Content { is_lost, ..content })
+    }
+
+    /// Returns `false` if the cluster has lost the block.
+    async fn block(&self, extent: &Extent, block: u32, id: Id) -> Result<bool> {
+        let _turn = self.blocks.acquire().await;
+        let path = object_path(&self.env, &id);
+        if self.repository.has(&path).await? {
+            return Ok(true);
+        }
+        let extent = Some(extent.clone());
+        let request = ReadBlockRequest { extent, block };
+        let read = self.cluster.read_block(request).await?;
+        if !read.is_lost {
+            let chunks: Vec<&Bytes> = read.chunks.iter().map(|one| Bytes::new(one)).collect();
+            self.repository.put(&path, encode(&chunks)).await?;
+        }
+        Ok(!read.is_lost)
+    }
+}
+
+type Pages = Vec<Vec<BackupDocument>>;
+type Reading = (Option<ReadDocumentsRequest>, Cutter);
+
+/// Cuts the documents of a collection into pages.
+#[derive(Default)]
+struct Cutter {
+    open: Vec<BackupDocument>,
+    bytes: usize,
+}
+
+impl Cutter {
+    fn cut(&mut self, documents: Vec<BackupDocument>, is_last: bool) -> Pages {
+        let mut pages = Vec::new();
+        for document in documents {
+            self.bytes += document.document.len();
+            let ends = self.bytes >= PAGE_BYTES_MAX || ends_page(&document.document);
+            self.open.push(document);
+            if ends {
+                pages.push(std::mem::take(self).open);
+            }
+        }
+        if is_last && !self.open.is_empty() {
+            pages.push(std::mem::take(self).open);
+        }
+        pages
+    }
+}
+
+fn ends_page(document: &[u8]) -> bool {
+    let id = RawDocument::from_bytes(document)
+        .ok()
+        .and_then(crate::restore::wrapped_id);
+    id.is_some_and(|id| {
+        let [a, b, ..] = *blake3::hash(id.as_bytes()).as_bytes();
+        u16::from_le_bytes([a, b]).is_multiple_of(PAGE_DOCUMENTS_AVERAGE)
+    })
+}

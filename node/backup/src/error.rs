@@ -1,0 +1,67 @@
+//! The errors of backups.
+
+use tonic::Status;
+
+/// The result of a backup operation.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Why a backup operation failed.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// An argument is not valid.
+    #[error("{0}")]
+    Invalid(String),
+    /// The repository, the backup or the moment does not exist.
+    #[error("{0}")]
+    NotFound(String),
+    /// The password does not open the repository.
+    #[error("the password does not open the repository; use the one that it was created with")]
+    WrongPassword,
+    /// An object is missing or altered.
+    #[error(
+        "the repository is damaged: `{path}` {problem}; restore from another backup or a copy of the repository"
+    )]
+    Damaged {
+        /// The object.
+        path: String,
+        /// What is wrong with it.
+        problem: &'static str,
+    },
+    /// A backup and a prune exclude each other.
+    #[error("{0}")]
+    Busy(String),
+    /// The changes since the full backup cannot be followed any further.
+    #[error("the backup cannot continue because {0}; take a new one")]
+    Interrupted(&'static str),
+    /// The folder or the S3 service failed.
+    #[error("cannot access the repository: {0}")]
+    Store(#[from] object_store::Error),
+    /// The cluster refused or failed.
+    #[error("{}", .0.message())]
+    Cluster(Box<Status>),
+}
+
+impl From<Status> for Error {
+    fn from(status: Status) -> Self {
+        Self::Cluster(Box::new(status))
+    }
+}
+
+impl From<Error> for Status {
+    fn from(error: Error) -> Self {
+        let message = error.to_string();
+        match error {
+            Error::Invalid(_) | Error::WrongPassword => Self::invalid_argument(message),
+            Error::NotFound(_) => Self::not_found(message),
+            Error::Busy(_) | Error::Interrupted(_) => Self::aborted(message),
+            Error::Damaged { .. } | Error::Store(_) => Self::data_loss(message),
+            Error::Cluster(status) => *status,
+        }
+    }
+}
+
+/// A moment in the form that `--at` accepts.
+pub fn shown(ms: i64) -> String {
+    let time = bson::DateTime::from_millis(ms).try_to_rfc3339_string();
+    time.unwrap_or_else(|_| ms.to_string())
+}

@@ -1,0 +1,312 @@
+//! An open repository: a store of compressed, encrypted and authenticated objects.
+//!
+//! `config` holds a random key, encrypted with a key that Argon2id derives from the password. Every other object is
+//! `salt || ChaCha20-Poly1305(zstd(record))` under a key of its own, with its path as associated data. An object that is
+//! altered, truncated or moved therefore fails to open.
+
+use std::sync::Arc;
+
+use argon2::{Algorithm, Argon2, Params, Version};
+use bytes::Bytes;
+use futures::TryStreamExt as _;
+use object_store::path::Path;
+use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt as _, PutMode};
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::error::{Error, Result};
+use crate::format::{Id, VERSION};
+use crate::location::Location;
+
+/// Twice the largest record, which is a segment with one change of the largest document.
+pub(crate) const OBJECT_BYTES_MAX: usize = 128 << 20;
+const CONFIG: &str = "config";
+const PASSWORD_CHARACTERS_MIN: usize = 8;
+const SALT_BYTES: usize = 24;
+/// Higher levels cost more time than the smaller objects save on a fast network.
+const COMPRESSION_LEVEL: i32 = 1;
+/// The second recommendation of RFC 9106, with one lane.
+const ARGON2_MEMORY_KIB: u32 = 64 << 10;
+const ARGON2_PASSES: u32 = 3;
+
+#[derive(Serialize, Deserialize)]
+struct Config {
+    version: u32,
+    salt: String,
+    key: String,
+}
+
+/// An open repository. Clones are the same.
+#[derive(Clone)]
+pub struct Repository {
+    pub(crate) store: Arc<dyn ObjectStore>,
+    key: [u8; 32],
+}
+
+impl Repository {
+    /// Opens an existing repository.
+    pub async fn open(location: &Location, password: &str) -> Result<Self> {
+        let store = location.open(false)?;
+        let config = read(&*store, CONFIG).await?;
+        Self::unlock(store, &config.ok_or_else(|| location.missing())?, password).await
+    }
+
+    /// Opens a repository, or creates one if the location is empty.
+    pub async fn open_or_create(location: &Location, password: &str) -> Result<Self> {
+        let store = location.open(true)?;
+        if let Some(config) = read(&*store, CONFIG).await? {
+            return Self::unlock(store, &config, password).await;
+        }
+        if password.chars().count() < PASSWORD_CHARACTERS_MIN {
+            return Err(Error::Invalid(format!(
+                "the password of a new repository must have at least {PASSWORD_CHARACTERS_MIN} characters"
+            )));
+        }
+        // A new key would make the backups of a repository that has lost its `config` unreadable for good.
+        let environments = Path::from("environments");
+        if store.list(Some(&environments)).try_next().await?.is_some() {
+            return Err(damaged(CONFIG, "is missing"));
+        }
+        let (key, salt): ([u8; 32], [u8; SALT_BYTES]) = rand::random();
+        let config = Config {
+            version: VERSION,
+            salt: hex::encode(salt),
+            key: hex::encode(encrypt(&stretch(password, &salt).await, CONFIG, &key)),
+        };
+        let config = serde_json::to_vec_pretty(&config).expect("strings and numbers are JSON");
+        let (path, mode) = (Path::from(CONFIG), PutMode::Create.into());
+        match store.put_opts(&path, config.clone().into(), mode).await {
+            Ok(_) => return Ok(Self { store, key }),
+            // Another process was faster, or the service has no conditional writes.
+            Err(_) if read(&*store, CONFIG).await?.is_some() => {}
+            Err(_) => drop(store.put(&path, config.into()).await?),
+        }
+        Self::open(location, password).await
+    }
+
+    async fn unlock(store: Arc<dyn ObjectStore>, config: &[u8], password: &str) -> Result<Self> {
+        let malformed = || damaged(CONFIG, "is malformed");
+        let config: Config = serde_json::from_slice(config).map_err(|_| malformed())?;
+        if config.version > VERSION {
+            return Err(Error::Invalid(format!(
+                "the repository has format {}, but this release reads formats up to {VERSION}; use a newer release",
+                config.version
+            )));
+        }
+        let salt = hex::decode(&config.salt).ok();
+        let salt = salt.and_then(|salt| salt.try_into().ok());
+        let outer = stretch(password, &salt.ok_or_else(malformed)?).await;
+        let encrypted = hex::decode(&config.key).map_err(|_| malformed())?;
+        let key = decrypt(&outer, CONFIG, &encrypted).ok_or(Error::WrongPassword)?;
+        let key = key.try_into().map_err(|_| malformed())?;
+        Ok(Self { store, key })
+    }
+
+    /// Distinguishes this repository from all others, without revealing its key.
+    pub fn fingerprint(&self) -> String {
+        hex::encode(blake3::derive_key(
+            "yunbase 2026-12 backup fingerprint v1",
+            &self.key,
+        ))
+    }
+
+    /// The name of an object with this content. It is keyed, so that it reveals nothing about the content.
+    pub(crate) fn id(&self, kind: &str, content: &[u8]) -> Id {
+        let key = blake3::derive_key("yunbase 2026-12 backup names v1", &self.key);
+        let mut hasher = blake3::Hasher::new_keyed(&key);
+        hasher.update(kind.as_bytes()).update(b"\0").update(content);
+        hasher.finalize().into()
+    }
+
+    /// Stores an encoded record durably.
+    pub(crate) async fn put(&self, path: &str, record: Vec<u8>) -> Result<()> {
+        let (key, name) = (self.key, path.to_owned());
+        let sealed = blocking(move || encrypt(&key, &name, &compress(&record))).await;
+        self.store.put(&Path::from(path), sealed.into()).await?;
+        Ok(())
+    }
+
+    /// Reads and authenticates a record that must exist.
+    pub(crate) async fn get<T>(&self, path: &str) -> Result<T>
+    where
+        T: DeserializeOwned + Send + 'static,
+    {
+        let found = self.find(path).await?;
+        found.ok_or_else(|| damaged(path, "is missing"))
+    }
+
+    pub(crate) async fn find<T>(&self, path: &str) -> Result<Option<T>>
+    where
+        T: DeserializeOwned + Send + 'static,
+    {
+        let Some(sealed) = read(&*self.store, path).await? else {
+            return Ok(None);
+        };
+        let (key, name) = (self.key, path.to_owned());
+        let opened = blocking(move || {
+            let record = decompress(&decrypt(&key, &name, &sealed)?)?;
+            bincode::deserialize(&record).ok()
+        });
+        let record = opened.await.ok_or_else(|| damaged(path, "is corrupt"))?;
+        Ok(Some(record))
+    }
+
+    pub(crate) async fn has(&self, path: &str) -> Result<bool> {
+        match self.store.head(&Path::from(path)).await {
+            Ok(_) => Ok(true),
+            Err(object_store::Error::NotFound { .. }) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    pub(crate) async fn delete(&self, path: &Path) -> Result<()> {
+        match self.store.delete(path).await {
+            Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// All objects below a folder.
+    pub(crate) async fn files(&self, folder: &str) -> Result<Vec<ObjectMeta>> {
+        let listed = self.store.list(Some(&Path::from(folder)));
+        Ok(listed.try_collect().await?)
+    }
+
+    /// The names of the folders in a folder, sorted.
+    pub(crate) async fn folders(&self, folder: &str) -> Result<Vec<String>> {
+        let folder = Path::from(folder);
+        let listed = self.store.list_with_delimiter(Some(&folder)).await?;
+        let names = listed.common_prefixes.iter().filter_map(Path::filename);
+        let mut names: Vec<String> = names.map(str::to_owned).collect();
+        names.sort();
+        Ok(names)
+    }
+
+    /// The environments that the repository has anything of, [`CLUSTER`](crate::CLUSTER) included.
+    pub async fn environments(&self) -> Result<Vec<String>> {
+        self.folders("environments").await
+    }
+}
+
+pub(crate) fn damaged(path: &str, problem: &'static str) -> Error {
+    let path = path.to_owned();
+    Error::Damaged { path, problem }
+}
+
+async fn read(store: &dyn ObjectStore, path: &str) -> Result<Option<Bytes>> {
+    match store.get(&Path::from(path)).await {
+        Ok(found) if found.meta.size > OBJECT_BYTES_MAX as u64 => Err(damaged(path, "is corrupt")),
+        Ok(found) => Ok(Some(found.bytes().await?)),
+        Err(object_store::Error::NotFound { .. }) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    match tokio::task::spawn_blocking(work).await {
+        Ok(result) => result,
+        Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+        // The runtime is shutting down, and drops this task too.
+        Err(_) => std::future::pending().await,
+    }
+}
+
+async fn stretch(password: &str, salt: &[u8; SALT_BYTES]) -> [u8; 32] {
+    let (password, salt) = (password.to_owned(), *salt);
+    blocking(move || {
+        let params = Params::new(ARGON2_MEMORY_KIB, ARGON2_PASSES, 1, None);
+        let params = params.expect("the parameters are constants");
+        let mut key = [0; 32];
+        Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
+            .hash_password_into(password.as_bytes(), &salt, &mut key)
+            .expect("the salt and the output have valid lengths");
+        key
+    })
+    .await
+}
+
+/// Each object has its own key, so the nonce can be constant however many objects there are.
+fn cipher(key: &[u8; 32], salt: &[u8]) -> (LessSafeKey, Nonce) {
+    let own = blake3::keyed_hash(key, salt);
+    let own = UnboundKey::new(&CHACHA20_POLY1305, own.as_bytes()).expect("the key has 32 bytes");
+    (LessSafeKey::new(own), Nonce::assume_unique_for_key([0; 12]))
+}
+
+fn encrypt(key: &[u8; 32], path: &str, plain: &[u8]) -> Vec<u8> {
+    let salt: [u8; SALT_BYTES] = rand::random();
+    let mut sealed = Vec::with_capacity(SALT_BYTES + plain.len() + CHACHA20_POLY1305.tag_len());
+    sealed.extend_from_slice(&salt);
+    sealed.extend_from_slice(plain);
+    let (cipher, nonce) = cipher(key, &salt);
+    let tag = cipher.seal_in_place_separate_tag(nonce, Aad::from(path), &mut sealed[SALT_BYTES..]);
+    sealed.extend_from_slice(tag.expect("objects are far below 256 GiB").as_ref());
+    sealed
+}
+
+fn decrypt(key: &[u8; 32], path: &str, sealed: &[u8]) -> Option<Vec<u8>> {
+    let (salt, body) = sealed.split_at_checked(SALT_BYTES)?;
+    let ((cipher, nonce), mut body) = (cipher(key, salt), body.to_vec());
+    let length = (cipher
+        .open_in_place(nonce, Aad::from(path), &mut body)
+        .ok()?)
+    .len();
+    body.truncate(length);
+    Some(body)
+}
+
+fn compress(plain: &[u8]) -> Vec<u8> {
+    let mut compressed = vec![0; zstd_safe::compress_bound(plain.len())];
+    let length = zstd_safe::compress(&mut compressed[..], plain, COMPRESSION_LEVEL);
+    compressed.truncate(length.expect("the buffer has the worst-case size"));
+    compressed
+}
+
+fn decompress(compressed: &[u8]) -> Option<Vec<u8>> {
+    let length = zstd_safe::get_frame_content_size(compressed).ok()??;
+    let mut plain = vec![0; usize::try_from(length).ok()?];
+    zstd_safe::decompress(&mut plain[..], compressed).ok()?;
+    Some(plain)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::encode;
+
+    #[tokio::test]
+    async fn only_the_password_opens_an_object_and_only_as_it_was_written() {
+        let folder = tempfile::tempdir().unwrap();
+        let location = Location {
+            address: folder.path().to_str().unwrap().to_owned(),
+            s3_key: None,
+        };
+        let absent = Repository::open(&location, "password").await;
+        assert!(matches!(absent, Err(Error::NotFound(_))));
+        let short = Repository::open_or_create(&location, "short").await;
+        assert!(matches!(short, Err(Error::Invalid(_))));
+        let created = Repository::open_or_create(&location, "password").await;
+        let (path, record) = ("environments/a", encode(&"plain text"));
+        created.unwrap().put(path, record).await.unwrap();
+
+        let wrong = Repository::open_or_create(&location, "Password").await;
+        assert!(matches!(wrong, Err(Error::WrongPassword)));
+        let repository = Repository::open(&location, "password").await.unwrap();
+        assert_eq!(repository.get::<String>(path).await.unwrap(), "plain text");
+
+        let stored = std::fs::read(folder.path().join(path)).unwrap();
+        assert!(!stored.windows(5).any(|window| window == b"plain"));
+        let mut flipped = stored.clone();
+        flipped[30] ^= 1;
+        let cut = &stored[..stored.len() - 1];
+        for (path, bytes) in [("moved", &stored[..]), (path, &flipped), (path, cut)] {
+            std::fs::write(folder.path().join(path), bytes).unwrap();
+            let read = repository.get::<String>(path).await;
+            assert!(matches!(read, Err(Error::Damaged { .. })), "{path}");
+        }
+
+        std::fs::remove_file(folder.path().join(CONFIG)).unwrap();
+        let keyless = Repository::open_or_create(&location, "password").await;
+        assert!(matches!(keyless, Err(Error::Damaged { .. })));
+    }
+}

@@ -1,0 +1,149 @@
+//! Writes documents and their chunks to the restore area of a cluster.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use bson::RawDocument;
+use bytes::Bytes;
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use serde_bytes::ByteBuf;
+use yunbase_client::proto::{
+    RestoreId, RestoredDocument, WriteChunksRequest, WriteDocumentsRequest,
+};
+use yunbase_docdb_core::transaction::id_key;
+
+use super::wrapped_id;
+use crate::chain::Chain;
+use crate::cluster::Retrying;
+use crate::error::{Error, Result};
+use crate::format::{Id, Item, Kind, object_path};
+use crate::repository::damaged;
+
+/// The limits of one commit, which stay below those of a transaction.
+const BATCH_DOCUMENTS_MAX: usize = 1000;
+const BATCH_BYTES_MAX: usize = 2 << 20;
+/// Chunks must be referenced within the grace period, so their documents follow after at most about 1 GiB.
+const BATCH_BLOCKS_MAX: usize = 256;
+const BLOCKS_AT_ONCE: usize = 4;
+
+pub(super) struct Loader<'a> {
+    pub(super) chain: &'a Chain,
+    pub(super) cluster: &'a Retrying,
+    pub(super) id: &'a RestoreId,
+    pub(super) sequence: AtomicU64,
+}
+
+#[derive(Default)]
+struct Batch {
+    documents: Vec<RestoredDocument>,
+    bytes: usize,
+    blocks: Vec<Id>,
+}
+
+impl Loader<'_> {
+    fn malformed(&self) -> Error {
+        damaged(&self.chain.path(""), "has a document without a valid _id")
+    }
+
+    /// Loads a page of the full backup, and returns how many of its files are damaged.
+    pub(super) async fn page(&self, collection: &str, id: Id) -> Result<u64> {
+        let path = object_path(&self.chain.env, &id);
+        let items: Vec<Item> = self.chain.repository.get(&path).await?;
+        let writes = items.into_iter().map(|item| (collection, Kind::Put(item)));
+        self.write(writes.collect()).await
+    }
+
+    /// Loads changes. Only the last one of each document is written, because a commit takes each document once.
+    pub(super) async fn changes(&self, changes: Vec<(&str, Kind)>) -> Result<u64> {
+        let mut last = BTreeMap::new();
+        for (collection, kind) in changes {
+            let id = self.id_of(&kind)?;
+            let key = RawDocument::from_bytes(&id)
+                .ok()
+                .and_then(|id| id_key(id).ok());
+            last.insert((collection, key.ok_or_else(|| self.malformed())?), kind);
+        }
+        let writes = last.into_iter().map(|((name, _), kind)| (name, kind));
+        self.write(writes.collect()).await
+    }
+
+    fn id_of(&self, kind: &Kind) -> Result<Bytes> {
+        let id = match kind {
+            Kind::Put(item) => {
+                let document = RawDocument::from_bytes(&item.document).ok();
+                document.and_then(wrapped_id).map(|id| id.into_bytes())
+            }
+            Kind::Remove(id) => Some(id.to_vec()),
+            _ => None,
+        };
+        Ok(id.ok_or_else(|| self.malformed())?.into())
+    }
+
+    async fn write(&self, writes: Vec<(&str, Kind)>) -> Result<u64> {
+        let (mut batch, mut damaged_files) = (Batch::default(), 0);
+        for (collection, kind) in writes {
+            let mut document = RestoredDocument {
+                collection: collection.to_owned(),
+                id: self.id_of(&kind)?,
+                ..RestoredDocument::default()
+            };
+            let mut contents = Vec::new();
+            if let Kind::Put(item) = kind {
+                document.is_damaged = item.is_damaged();
+                (document.document, contents) = (item.document.into_vec().into(), item.contents);
+            }
+            if batch.documents.len() >= BATCH_DOCUMENTS_MAX
+                || batch.bytes + document.document.len() > BATCH_BYTES_MAX
+                || batch.blocks.len() >= BATCH_BLOCKS_MAX
+            {
+                self.send(std::mem::take(&mut batch)).await?;
+            }
+            let intact = contents.into_iter().filter(|content| !content.is_lost);
+            batch.blocks.extend(intact.flat_map(|one| one.all_blocks()));
+            batch.bytes += document.document.len();
+            damaged_files += u64::from(document.is_damaged);
+            batch.documents.push(document);
+        }
+        self.send(batch).await?;
+        Ok(damaged_files)
+    }
+
+    async fn send(&self, batch: Batch) -> Result<()> {
+        if batch.documents.is_empty() {
+            return Ok(());
+        }
+        let blocks = stream::iter(batch.blocks).map(|id| self.block(id));
+        blocks
+            .buffer_unordered(BLOCKS_AT_ONCE)
+            .try_collect::<()>()
+            .await?;
+        self.commit(batch.documents, 0).await
+    }
+
+    async fn block(&self, id: Id) -> Result<()> {
+        let path = object_path(&self.chain.env, &id);
+        let chunks: Vec<ByteBuf> = self.chain.repository.get(&path).await?;
+        let chunks = chunks
+            .into_iter()
+            .map(|one| one.into_vec().into())
+            .collect();
+        self.cluster
+            .write_chunks(WriteChunksRequest { chunks })
+            .await?;
+        Ok(())
+    }
+
+    pub(super) async fn commit(
+        &self,
+        documents: Vec<RestoredDocument>,
+        steps_done: u64,
+    ) -> Result<()> {
+        let request = WriteDocumentsRequest {
+            restore: Some(self.id.clone()),
+            documents,
+            steps_done,
+            sequence: self.sequence.fetch_add(1, Ordering::Relaxed),
+        };
+        self.cluster.write_documents(request).await.map(drop)
+    }
+}

@@ -1,0 +1,58 @@
+//! The service `BackupData` over the network. After a failure, the next call goes to the next node of the target.
+
+use std::sync::Arc;
+
+use tokio::sync::Mutex;
+use tonic::{Code, Status};
+use yunbase_backup::{Cluster, MESSAGE_BYTES_MAX, with_backup_methods};
+use yunbase_client::proto;
+use yunbase_client::proto::backup_data_client::BackupDataClient;
+
+use crate::failure::CliError;
+use crate::management::Management;
+use crate::target::Target;
+
+pub(super) struct Remote(Mutex<(Target, Option<Arc<Management>>)>);
+
+impl Remote {
+    pub(super) async fn connect(target: Target) -> Result<Arc<Self>, CliError> {
+        let management = Arc::new(Management::of(&target).await?);
+        Ok(Arc::new(Self(Mutex::new((target, Some(management))))))
+    }
+
+    async fn connection(&self) -> Result<Arc<Management>, Status> {
+        let (target, connection) = &mut *self.0.lock().await;
+        if let Some(connection) = connection {
+            return Ok(connection.clone());
+        }
+        target.endpoints.rotate_left(1);
+        let management = Management::of(target).await;
+        let management = management.map_err(|error| Status::unavailable(error.message))?;
+        Ok(connection.insert(Arc::new(management)).clone())
+    }
+
+    async fn forget(&self, failed: &Arc<Management>) {
+        let (_, connection) = &mut *self.0.lock().await;
+        connection.take_if(|current| Arc::ptr_eq(current, failed));
+    }
+}
+
+macro_rules! implement {
+    ($($name:ident($method:literal): $request:ident => $response:ident;)*) => {
+        #[tonic::async_trait]
+        impl Cluster for Remote {
+            $(async fn $name(&self, message: proto::$request) -> Result<proto::$response, Status> {
+                let management = self.connection().await?;
+                let request = management.signed(concat!("BackupData/", $method), message)?;
+                let mut client = BackupDataClient::new(management.channel()).max_decoding_message_size(MESSAGE_BYTES_MAX);
+                let outcome = client.$name(request).await;
+                if outcome.as_ref().is_err_and(|status| status.code() != Code::NotFound) {
+                    self.forget(&management).await;
+                }
+                outcome.map(tonic::Response::into_inner)
+            })*
+        }
+    };
+}
+
+with_backup_methods!(implement);

@@ -1,0 +1,136 @@
+//! `yunbase backup schedule`.
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use serde_json::{Value, json};
+use yunbase_backup::shown;
+use yunbase_client::proto::backups_client::BackupsClient;
+use yunbase_client::proto::{
+    BackupSchedule, GetBackupScheduleRequest, RemoveBackupScheduleRequest, SetBackupScheduleRequest,
+};
+
+use super::{RepositoryArgs, Shared};
+use crate::exit::Exit;
+use crate::failure::CliError;
+use crate::management::Management;
+use crate::moment::parse_length;
+use crate::output::{ChangeArgs, Printed, would};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Verb {
+    /// Set the schedule, replacing any other; a folder must be an absolute path that all nodes share
+    Set {
+        #[command(flatten)]
+        repository: RepositoryArgs,
+        /// Time between full backups
+        #[arg(long, default_value = "1d", value_name = "DURATION", value_parser = parse_length)]
+        every: Duration,
+        /// Keep every moment of this period
+        #[arg(long, default_value = "7d", value_name = "DURATION", value_parser = parse_length)]
+        keep: Duration,
+        /// Take only the full backups, without the changes between them
+        #[arg(long)]
+        full_only: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Show the schedule, and the last restorable moment of each environment
+    Show,
+    /// Stop taking backups; the repository is left as it is
+    Remove(ChangeArgs),
+}
+
+fn seconds(flag: &str, length: Duration) -> Result<u32, CliError> {
+    u32::try_from(length.as_secs())
+        .map_err(|_| CliError::usage(format!("{flag} exceeds the limit of {} s", u32::MAX)))
+}
+
+impl Verb {
+    pub(super) async fn run(self, shared: &Shared) -> Result<Printed, CliError> {
+        let management = Management::of(&shared.target.resolve()?).await?;
+        let mut client = BackupsClient::new(management.channel());
+        match self {
+            Self::Set {
+                repository,
+                every,
+                keep,
+                full_only,
+                change,
+            } => {
+                let key = repository.location().s3_key;
+                let (s3_access_key_id, s3_secret_access_key) =
+                    key.map(|key| (key.id, key.secret)).unwrap_or_default();
+                let (password, one) = (repository.password()?, shared.one()?);
+                let schedule = Some(BackupSchedule {
+                    repository: repository.repo.clone(),
+                    environments: one.iter().cloned().collect(),
+                    every_s: seconds("--every", every)?,
+                    keep_s: seconds("--keep", keep)?,
+                    continuous: !full_only,
+                });
+                if change.dry_run {
+                    let what = one.as_deref().unwrap_or("all environments");
+                    return Ok(would(format!(
+                        "schedule backups of {what} to {}",
+                        repository.repo
+                    )));
+                }
+                let request = SetBackupScheduleRequest {
+                    schedule,
+                    password,
+                    s3_access_key_id,
+                    s3_secret_access_key,
+                };
+                client
+                    .set_backup_schedule(management.signed("Backups/SetBackupSchedule", request)?)
+                    .await?;
+                show(&management).await
+            }
+            Self::Show => show(&management).await,
+            Self::Remove(change) if change.dry_run => show(&management)
+                .await
+                .map(|_| would("remove the backup schedule")),
+            Self::Remove(_) => {
+                let request = management.signed(
+                    "Backups/RemoveBackupSchedule",
+                    RemoveBackupScheduleRequest {},
+                )?;
+                let removed = client
+                    .remove_backup_schedule(request)
+                    .await?
+                    .into_inner()
+                    .removed;
+                Ok(Printed::Value(json!({ "removed": removed })))
+            }
+        }
+    }
+}
+
+async fn show(management: &Management) -> Result<Printed, CliError> {
+    let request = management.signed("Backups/GetBackupSchedule", GetBackupScheduleRequest {})?;
+    let mut client = BackupsClient::new(management.channel());
+    let response = client.get_backup_schedule(request).await?.into_inner();
+    let none = || {
+        CliError::new(
+            Exit::NotFound,
+            "there is no backup schedule; run `yunbase backup schedule set`",
+        )
+    };
+    let schedule = response.schedule.ok_or_else(none)?;
+    let states = response.states.iter().map(|state| {
+        json!({
+            "environment": state.env,
+            "until": (state.until_ms > 0).then(|| shown(state.until_ms)),
+            "error": (!state.error.is_empty()).then_some(&state.error),
+        })
+    });
+    Ok(Printed::Value(json!({
+        "repository": schedule.repository,
+        "all": schedule.environments.is_empty(),
+        "continuous": schedule.continuous,
+        "every_s": schedule.every_s,
+        "keep_s": schedule.keep_s,
+        "environments": states.collect::<Vec<Value>>(),
+    })))
+}
