@@ -2,6 +2,7 @@
 import type { Page, Route } from '@playwright/test';
 import type { Methods, SignInResponse, StatusResponse, StreamMethods } from '../src/api/types.ts';
 import { series } from './figures.ts';
+import { upgrade } from './lifecycle.ts';
 import { policy } from './policy.ts';
 
 type Unary = { [M in keyof Methods]?: (request: Methods[M]['request']) => Methods[M]['answer'] | Failure };
@@ -52,6 +53,11 @@ const node = (id: number): StatusResponse['nodes'][number] => ({
 
 const defaults: Answers = {
   'Aliases/ListAliases': () => ({ aliases: [] }),
+  'Backups/GetBackupSchedule': () => ({ states: [] }),
+  'Backups/ListRestores': () => ({ restores: [] }),
+  'Deletions/ListDeletedEnvironments': () => ({ environments: [] }),
+  'Deletions/ListDroppedCollections': () => ({ collections: [] }),
+  'Upgrades/GetUpgradeStatus': () => upgrade(1, [1, 1, 1]),
   'Doctor/Diagnose': () => ({ findings: [] }),
   'JoinTokens/ListJoinTokens': () => ({ tokens: [{ id: 'permanent', createdAtMs: 0, expiresAtMs: 0 }] }),
   'Policies/GetPolicy': () => policy('open'),

@@ -8,6 +8,7 @@ const SETTINGS = [
   ['sign_in.wechat', 'switch', 'true'],
   ['sign_up', 'switch', 'false'],
   ['unsigned_file_urls', 'switch', 'false'],
+  ['triggers', 'switch', 'true'],
   ['invoke_default', 'rule', "auth.loginType != 'ANONYMOUS'"],
   ['invoke_triggered', 'rule', 'false'],
   ['user.file_bytes', 'bytes', '104857600'],

@@ -26,6 +26,7 @@ export interface CallOptions {
 
 /** Methods of which the name does not say that they only look. */
 const OTHER_READS: ReadonlySet<string> = new Set<Method>([
+  'Backups/GetBackupSchedule',
   'Cluster/Digest',
   'Cluster/RecentDenials',
   'Cluster/Status',
@@ -45,6 +46,7 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Storage/Parameters',
   'Storage/Stat',
   'Storage/Usage',
+  'Upgrades/GetUpgradeStatus',
   'Wechat/VerifyAppSecret',
 ]);
 

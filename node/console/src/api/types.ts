@@ -57,6 +57,103 @@ export interface AuditEntry {
   detail: string;
 }
 
+/** At most one of `put`, `removed`, `created`, `dropped`, `renamedTo`, `defined`, `replaced` may be set. */
+export interface BackupChange {
+  position?: ChangePosition | undefined;
+  atMs: number;
+  collection: string;
+  /** A document was inserted or changed. */
+  put?: BackupDocument | undefined;
+  /** BSON `{"": _id}` of a document that was removed. */
+  removed?: string | undefined;
+  created?: boolean | undefined;
+  dropped?: boolean | undefined;
+  renamedTo?: string | undefined;
+  /** BSON: the collection's new indexes, rules and schema. */
+  defined?: string | undefined;
+  /** The collection was restored, with documents that are not in the change log. */
+  replaced?: boolean | undefined;
+}
+
+export interface BackupDocument {
+  /** BSON. */
+  document: string;
+  /** The content that it references. */
+  extents: Extent[];
+}
+
+/** A full backup and the changes that were stored after it. */
+export interface BackupInfo {
+  env: string;
+  id: string;
+  /** The first and the last restorable moment, in milliseconds since 1970. */
+  fromMs: number;
+  untilMs: number;
+  /** Documents in the full backup, including those of system collections. */
+  documents: number;
+  /** Changes stored after it. */
+  changes: number;
+  /** Files that were already damaged in the cluster, and whose content is therefore missing. */
+  damagedFiles: number;
+}
+
+export interface BackupSchedule {
+  /** A folder that all nodes share, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`. */
+  repository: string;
+  /** Empty for all environments, the operators and the keys. */
+  environments: string[];
+  /** Seconds between full backups; at least 60. */
+  everyS: number;
+  /** Seconds for which a backup is kept. The newest is always kept. */
+  keepS: number;
+  /** Whether the changes between full backups are stored too. */
+  continuous: boolean;
+}
+
+export interface BackupScheduleInput {
+  /** A folder that all nodes share, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`. */
+  repository?: string | undefined;
+  /** Empty for all environments, the operators and the keys. */
+  environments?: string[] | undefined;
+  /** Seconds between full backups; at least 60. */
+  everyS?: number | undefined;
+  /** Seconds for which a backup is kept. The newest is always kept. */
+  keepS?: number | undefined;
+  /** Whether the changes between full backups are stored too. */
+  continuous?: boolean | undefined;
+}
+
+export interface BackupState {
+  /** `_cluster` stands for the operators and the keys for all environments. */
+  env: string;
+  /** The last restorable moment, in milliseconds since 1970; 0 if there is none yet. It is updated every 10 seconds. */
+  untilMs: number;
+  /** Why the last attempt failed; empty if it succeeded. */
+  error: string;
+}
+
+export interface BeginBackupRequest {
+  env?: string | undefined;
+}
+
+export interface BeginBackupResponse {
+  /** Positions are comparable only while this stays the same. */
+  origin: string;
+  position?: ChangePosition | undefined;
+  /** BSON, as `ListCollections` describes them. */
+  collections: string[];
+}
+
+export interface BeginRestoreRequest {
+  restore?: RestoreId | undefined;
+  createsEnvironment?: boolean | undefined;
+}
+
+export interface BeginRestoreResponse {
+  /** Steps that an earlier attempt completed. */
+  stepsDone: number;
+}
+
 export interface BeginScanRequest {
   /** A description of the browser, shown to the operator who confirms; at most 200 characters. */
   browser?: string | undefined;
@@ -69,6 +166,16 @@ export interface BeginScanResponse {
   secret: string;
   /** Milliseconds since 1970. */
   untilMs: number;
+}
+
+export interface ChangePosition {
+  logIndex: number;
+  op: number;
+}
+
+export interface ChangePositionInput {
+  logIndex?: number | undefined;
+  op?: number | undefined;
 }
 
 export interface ChangeTrigger {
@@ -133,6 +240,17 @@ export interface ClusterEvent {
   detail: string;
   /** The environment of a deploy. */
   env: string;
+}
+
+export interface CollectionPlan {
+  name: string;
+  /** `create`, `replace` or `drop`. */
+  action: string;
+  /** Documents in the cluster now. */
+  documentsNow: number;
+  /** Documents in the full backup, and the changes that are applied to them. */
+  documentsInBackup: number;
+  changes: number;
 }
 
 export interface ConfigureFunctionRequest {
@@ -252,6 +370,23 @@ export interface CreateUserResponse {
   user?: EndUser | undefined;
 }
 
+export interface DefineCollectionRequest {
+  restore?: RestoreId | undefined;
+  collection?: string | undefined;
+  /** BSON, as `ListCollections` describes a collection. */
+  definition?: string | undefined;
+}
+
+export interface DefineCollectionResponse {
+  isReady: boolean;
+  /** Indexes that could not be built, and why. */
+  problems: string[];
+}
+
+export interface DeleteEnvironmentRequest {
+  name?: string | undefined;
+}
+
 export interface DeleteFileRequest {
   env?: string | undefined;
   path?: string | undefined;
@@ -304,6 +439,13 @@ export interface DeleteUserRequest {
 
 export interface DeleteUserResponse {
   uid: string;
+}
+
+export interface DeletedEnvironment {
+  name: string;
+  /** Milliseconds since 1970. */
+  deletedAtMs: number;
+  expiresAtMs: number;
 }
 
 export interface DeletedFile {
@@ -500,6 +642,17 @@ export interface DropIndex {
   name?: string | undefined;
 }
 
+export interface DroppedCollection {
+  /** Distinguishes collections that had the same name. */
+  id: string;
+  name: string;
+  documents: number;
+  bytes: number;
+  /** Milliseconds since 1970. */
+  droppedAtMs: number;
+  expiresAtMs: number;
+}
+
 export interface EndUser {
   uid: string;
   username: string;
@@ -551,6 +704,24 @@ export interface Explain {
   aggregate?: Aggregate | undefined;
 }
 
+/** Consecutive chunks of a file or a package. */
+export interface Extent {
+  /** The hashes and sizes of the chunks, or of one chunk that lists them. */
+  pieces: string;
+  isList: boolean;
+  /** How many blocks `ReadBlock` returns it in. */
+  blocks: number;
+}
+
+/** Consecutive chunks of a file or a package. */
+export interface ExtentInput {
+  /** The hashes and sizes of the chunks, or of one chunk that lists them. */
+  pieces?: string | undefined;
+  isList?: boolean | undefined;
+  /** How many blocks `ReadBlock` returns it in. */
+  blocks?: number | undefined;
+}
+
 /** A typed failure. `code` is the error code that CloudBase clients recognize. */
 export interface Failure {
   code: string;
@@ -586,6 +757,8 @@ export interface FileUsageResponse {
   unfinishedBytes: number;
 }
 
+export type FinalizeUpgradeRequest = Record<string, never>;
+
 export interface Find {
   collection?: string | undefined;
   filter?: BsonDocument | undefined;
@@ -611,6 +784,18 @@ export interface Finding {
   /** What to do about it, in English. */
   fix: string;
 }
+
+export interface FinishRestoreRequest {
+  restore?: RestoreId | undefined;
+  /** The restore is refused unless that many steps were recorded. */
+  steps?: number | undefined;
+  /** The name of the environment in the backup. */
+  source?: string | undefined;
+  /** As `ReadChanges` returned them. Empty if only one collection is restored. */
+  settings?: string | undefined;
+}
+
+export type FinishRestoreResponse = Record<string, never>;
 
 export type FirstRunRequest = Record<string, never>;
 
@@ -788,6 +973,14 @@ export interface GetAccess {
   collection?: string | undefined;
 }
 
+export type GetBackupScheduleRequest = Record<string, never>;
+
+export interface GetBackupScheduleResponse {
+  /** Absent if there is none. */
+  schedule?: BackupSchedule | undefined;
+  states: BackupState[];
+}
+
 export interface GetFileRequest {
   env?: string | undefined;
   path?: string | undefined;
@@ -807,6 +1000,8 @@ export interface GetFileResponse {
 export interface GetPolicyRequest {
   env?: string | undefined;
 }
+
+export type GetUpgradeStatusRequest = Record<string, never>;
 
 export interface GroupStatus {
   id: number;
@@ -900,7 +1095,20 @@ export interface ListAliasesResponse {
   aliases: string[];
 }
 
+export type ListBackupsRequest = Record<string, never>;
+
+export interface ListBackupsResponse {
+  /** By environment, oldest first. */
+  backups: BackupInfo[];
+}
+
 export type ListCollections = Record<string, never>;
+
+export type ListDeletedEnvironmentsRequest = Record<string, never>;
+
+export interface ListDeletedEnvironmentsResponse {
+  environments: DeletedEnvironment[];
+}
 
 export interface ListDeletedRequest {
   env?: string | undefined;
@@ -916,6 +1124,14 @@ export interface ListDeletedResponse {
   files: DeletedFile[];
   /** Empty = this is the last page. */
   next: string;
+}
+
+export interface ListDroppedCollectionsRequest {
+  env?: string | undefined;
+}
+
+export interface ListDroppedCollectionsResponse {
+  collections: DroppedCollection[];
 }
 
 export type ListEnvironmentsRequest = Record<string, never>;
@@ -1018,6 +1234,12 @@ export interface ListPayNoticesResponse {
   more: boolean;
 }
 
+export type ListRestoresRequest = Record<string, never>;
+
+export interface ListRestoresResponse {
+  restores: RestoreJob[];
+}
+
 export interface ListSessionsRequest {
   env?: string | undefined;
   uid?: string | undefined;
@@ -1108,6 +1330,16 @@ export interface NodeStatus {
   leaving: boolean;
   chunks?: ChunksStatus | undefined;
   functions?: FunctionsStatus | undefined;
+}
+
+export interface NodeUpgrade {
+  id: number;
+  /** Empty if the node is unreachable. */
+  version: string;
+  /** The highest feature level that it supported at its last start. */
+  level: number;
+  /** Why stopping the node now would make something unavailable; empty if it can be stopped. */
+  stopBlockedBy: string;
 }
 
 export interface NoteMovementRequest {
@@ -1233,6 +1465,19 @@ export interface ProtectionStatus {
   fix: string;
 }
 
+export interface PurgeCollectionRequest {
+  env?: string | undefined;
+  id?: string | undefined;
+}
+
+export type PurgeCollectionResponse = Record<string, never>;
+
+export interface PurgeEnvironmentRequest {
+  name?: string | undefined;
+}
+
+export type PurgeEnvironmentResponse = Record<string, never>;
+
 export interface PutChunksRequest {
   env?: string | undefined;
   upload?: string | undefined;
@@ -1273,6 +1518,49 @@ export interface ReadAuditResponse {
   entries: AuditEntry[];
 }
 
+export interface ReadBlockRequest {
+  extent?: ExtentInput | undefined;
+  block?: number | undefined;
+}
+
+export interface ReadBlockResponse {
+  chunks: string[];
+  /** Set if no node has an intact copy of one of them. */
+  isLost: boolean;
+}
+
+export interface ReadChangesRequest {
+  env?: string | undefined;
+  origin?: string | undefined;
+  after?: ChangePositionInput | undefined;
+}
+
+export interface ReadChangesResponse {
+  changes: BackupChange[];
+  next?: ChangePosition | undefined;
+  hasMore: boolean;
+  /** The node's clock before and after the read, in milliseconds since 1970. */
+  beganMs: number;
+  endedMs: number;
+  /** Set if the changes after the position are no longer known. */
+  isLost: boolean;
+  /** BSON: the policy, aliases, keys and secret key of the environment. It contains secrets. */
+  settings: string;
+}
+
+export interface ReadDocumentsRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** `next` of the previous page. */
+  after?: string | undefined;
+}
+
+export interface ReadDocumentsResponse {
+  documents: BackupDocument[];
+  /** Empty at the end, and if the collection no longer exists. */
+  next: string;
+}
+
 /**
  * * `LINEARIZABLE`: Sees every write acknowledged before the read began. The default.
  * * `LEASE`: Served by the leader under its lease. Relies on bounded clock drift and saves a round trip.
@@ -1307,6 +1595,13 @@ export interface RemoveAliasRequest {
 }
 
 export type RemoveAliasResponse = Record<string, never>;
+
+export type RemoveBackupScheduleRequest = Record<string, never>;
+
+export interface RemoveBackupScheduleResponse {
+  /** False if there was no schedule. */
+  removed: boolean;
+}
 
 export interface RemoveNodeRequest {
   node?: number | undefined;
@@ -1458,6 +1753,21 @@ export interface Response {
   leader: string;
 }
 
+export interface RestoreCollectionRequest {
+  env?: string | undefined;
+  id?: string | undefined;
+  /** The name to give it, which must be unused; empty for the one it had. */
+  name?: string | undefined;
+}
+
+export type RestoreCollectionResponse = Record<string, never>;
+
+export interface RestoreEnvironmentRequest {
+  name?: string | undefined;
+}
+
+export type RestoreEnvironmentResponse = Record<string, never>;
+
 export interface RestoreFileRequest {
   env?: string | undefined;
   /** The version of the deleted file. */
@@ -1466,6 +1776,45 @@ export interface RestoreFileRequest {
 
 export interface RestoreFileResponse {
   file?: StoredFile | undefined;
+}
+
+/** Identifies a restore in progress. */
+export interface RestoreId {
+  /** The environment to create or replace. */
+  env?: string | undefined;
+  /** Up to 64 hexadecimal digits that differ for every content. */
+  plan?: string | undefined;
+}
+
+export interface RestoreJob {
+  /** With the moment that was chosen, so that sending it again resumes the restore. */
+  request?: StartRestoreRequest | undefined;
+  /** `running`, `done`, `failed` or `interrupted`. */
+  state: string;
+  stepsDone: number;
+  steps: number;
+  /** The reason for a failure, or what could not be restored. */
+  problems: string[];
+  updatedAtMs: number;
+}
+
+export interface RestorePlan {
+  target: string;
+  /** Whether `target` does not exist yet. */
+  createsEnvironment: boolean;
+  /** The moment that is restored, in milliseconds since 1970. */
+  atMs: number;
+  collections: CollectionPlan[];
+}
+
+export interface RestoredDocument {
+  collection?: string | undefined;
+  /** BSON `{"": _id}`. */
+  id?: string | undefined;
+  /** BSON; empty to remove the document. */
+  document?: string | undefined;
+  /** Set if the backup lacks some of its content. */
+  isDamaged?: boolean | undefined;
 }
 
 /**
@@ -1634,6 +1983,16 @@ export interface SetAccess {
    */
   access?: BsonDocument | undefined;
 }
+
+export interface SetBackupScheduleRequest {
+  schedule?: BackupScheduleInput | undefined;
+  /** Empty to keep the stored one. The same applies to the S3 key. */
+  password?: string | undefined;
+  s3AccessKeyId?: string | undefined;
+  s3SecretAccessKey?: string | undefined;
+}
+
+export type SetBackupScheduleResponse = Record<string, never>;
 
 export interface SetOpenApiMethodRequest {
   env?: string | undefined;
@@ -1835,6 +2194,30 @@ export interface SourceFileInput {
   text?: string | undefined;
 }
 
+export interface StartRestoreRequest {
+  /** The environment in the repository. */
+  env: string;
+  /** The environment to create or replace; empty for `env`. */
+  target: string;
+  /** Milliseconds since 1970; 0 for the last restorable moment. */
+  atMs: number;
+  /** Restores only this collection, into an environment that exists. */
+  collection: string;
+  dryRun: boolean;
+}
+
+export interface StartRestoreRequestInput {
+  /** The environment in the repository. */
+  env?: string | undefined;
+  /** The environment to create or replace; empty for `env`. */
+  target?: string | undefined;
+  /** Milliseconds since 1970; 0 for the last restorable moment. */
+  atMs?: number | undefined;
+  /** Restores only this collection, into an environment that exists. */
+  collection?: string | undefined;
+  dryRun?: boolean | undefined;
+}
+
 export interface StatFileRequest {
   env?: string | undefined;
   path?: string | undefined;
@@ -2023,6 +2406,14 @@ export interface Updated {
   document?: BsonDocument | undefined;
 }
 
+export interface UpgradeStatus {
+  /** The active feature level. */
+  level: number;
+  /** The highest level that all nodes support. If it is above `level`, the upgrade can be finalized. */
+  availableLevel: number;
+  nodes: NodeUpgrade[];
+}
+
 /**
  * * `WARN`: A document that does not satisfy the schema is stored and counted.
  * * `STRICT`: A document that does not satisfy the schema is rejected.
@@ -2132,6 +2523,21 @@ export interface WhoAmIResponse {
   session: string;
 }
 
+export interface WriteChunksRequest {
+  chunks?: string[] | undefined;
+}
+
+export type WriteChunksResponse = Record<string, never>;
+
+export interface WriteDocumentsRequest {
+  restore?: RestoreId | undefined;
+  documents?: RestoredDocument[] | undefined;
+  /** If not 0, recorded in the same commit. */
+  stepsDone?: number | undefined;
+}
+
+export type WriteDocumentsResponse = Record<string, never>;
+
 /** Methods with one answer. */
 export interface Methods {
   /** Lists the aliases of an environment. */
@@ -2172,6 +2578,39 @@ export interface Methods {
   'Auth/ListWechat': { request: ListWechatRequest; answer: ListWechatResponse };
   /** Replaces the key that signs access tokens. All existing access tokens become invalid, and clients must fetch new ones. */
   'Auth/RotateSigningKey': { request: RotateSigningKeyRequest; answer: RotateSigningKeyResponse };
+  /** Returns the collections of an environment, and the position of the change log that they reflect. */
+  'BackupData/BeginBackup': { request: BeginBackupRequest; answer: BeginBackupResponse };
+  /** Reads a page of a collection, in `_id` order. System collections are included. */
+  'BackupData/ReadDocuments': { request: ReadDocumentsRequest; answer: ReadDocumentsResponse };
+  /** Reads the changes of an environment after a position. */
+  'BackupData/ReadChanges': { request: ReadChangesRequest; answer: ReadChangesResponse };
+  /** Reads the chunks of one block of an extent. */
+  'BackupData/ReadBlock': { request: ReadBlockRequest; answer: ReadBlockResponse };
+  /** Opens the hidden area that a restore is written to, or finds it again. */
+  'BackupData/BeginRestore': { request: BeginRestoreRequest; answer: BeginRestoreResponse };
+  /** Stores chunks. */
+  'BackupData/WriteChunks': { request: WriteChunksRequest; answer: WriteChunksResponse };
+  /** Writes documents to the hidden area, and records progress. */
+  'BackupData/WriteDocuments': { request: WriteDocumentsRequest; answer: WriteDocumentsResponse };
+  /** Gives a collection of the hidden area its indexes, rules and schema. Call it until `is_ready` is set. */
+  'BackupData/DefineCollection': { request: DefineCollectionRequest; answer: DefineCollectionResponse };
+  /** Replaces the environment, or one collection, with the content of the hidden area, in one step. */
+  'BackupData/FinishRestore': { request: FinishRestoreRequest; answer: FinishRestoreResponse };
+  /** Returns the schedule, without its secrets, and the state of each environment that it covers. */
+  'Backups/GetBackupSchedule': { request: GetBackupScheduleRequest; answer: GetBackupScheduleResponse };
+  /** Sets the schedule, after opening its repository or creating it. */
+  'Backups/SetBackupSchedule': { request: SetBackupScheduleRequest; answer: SetBackupScheduleResponse };
+  /** Stops taking backups. The repository is left as it is. */
+  'Backups/RemoveBackupSchedule': { request: RemoveBackupScheduleRequest; answer: RemoveBackupScheduleResponse };
+  /** Lists the backups in the schedule's repository. */
+  'Backups/ListBackups': { request: ListBackupsRequest; answer: ListBackupsResponse };
+  /**
+   * Checks a restore from the schedule's repository, and starts it unless `dry_run` is set. Starting an interrupted restore
+   * again, with the same `at_ms`, resumes it.
+   */
+  'Backups/StartRestore': { request: StartRestoreRequestInput; answer: RestorePlan };
+  /** Lists the latest restore that `StartRestore` began for each environment. */
+  'Backups/ListRestores': { request: ListRestoresRequest; answer: ListRestoresResponse };
   /** Returns the cluster status as seen by the receiving node, with the status reported by each reachable member. */
   'Cluster/Status': { request: StatusRequest; answer: StatusResponse };
   /** Returns the token that a new node uses to join the cluster. */
@@ -2194,6 +2633,20 @@ export interface Methods {
   'Cluster/RecentDenials': { request: RecentDenialsRequest; answer: RecentDenialsResponse };
   /** Sends a single request. For callers that make few requests. */
   'Data/Execute': { request: Request; answer: Response };
+  /** Lists the dropped collections of an environment, newest first. */
+  'Deletions/ListDroppedCollections': { request: ListDroppedCollectionsRequest; answer: ListDroppedCollectionsResponse };
+  /** Restores a dropped collection with its documents, indexes, rules and schema. */
+  'Deletions/RestoreCollection': { request: RestoreCollectionRequest; answer: RestoreCollectionResponse };
+  /** Deletes a dropped collection permanently, which frees its space. */
+  'Deletions/PurgeCollection': { request: PurgeCollectionRequest; answer: PurgeCollectionResponse };
+  /** Deletes an environment. It stops serving at once, and its name stays reserved until it is purged. */
+  'Deletions/DeleteEnvironment': { request: DeleteEnvironmentRequest; answer: DeletedEnvironment };
+  /** Lists the deleted environments that can be restored. */
+  'Deletions/ListDeletedEnvironments': { request: ListDeletedEnvironmentsRequest; answer: ListDeletedEnvironmentsResponse };
+  /** Restores a deleted environment. */
+  'Deletions/RestoreEnvironment': { request: RestoreEnvironmentRequest; answer: RestoreEnvironmentResponse };
+  /** Deletes the data, keys, aliases and policy of a deleted environment permanently. */
+  'Deletions/PurgeEnvironment': { request: PurgeEnvironmentRequest; answer: PurgeEnvironmentResponse };
   /** Lists what is unsafe or misconfigured, in the cluster and in the environments that the caller may see. */
   'Doctor/Diagnose': { request: DiagnoseRequest; answer: DiagnoseResponse };
   /** Atomically makes new versions of several functions live. Returns when they are ready on every node that can run them. */
@@ -2314,6 +2767,10 @@ export interface Methods {
   'Storage/Usage': { request: FileUsageRequest; answer: FileUsageResponse };
   /** Returns where a file's content is stored and how much of it is shared. */
   'Storage/Describe': { request: DescribeFileRequest; answer: DescribeFileResponse };
+  /** Returns the feature level of the cluster, what each node supports, and whether each can be stopped. */
+  'Upgrades/GetUpgradeStatus': { request: GetUpgradeStatusRequest; answer: UpgradeStatus };
+  /** Raises the feature level to the highest that all nodes support. No node can return to an earlier release afterwards. */
+  'Upgrades/FinalizeUpgrade': { request: FinalizeUpgradeRequest; answer: UpgradeStatus };
   /** Asks WeChat whether it accepts an AppSecret. Stores nothing, and answers within about three seconds. */
   'Wechat/VerifyAppSecret': { request: VerifyAppSecretRequest; answer: VerifyAppSecretResponse };
   /** Stores the WeChat Pay API v3 credentials of a merchant, encrypted. Replaces any previous ones of that merchant. */

@@ -2,6 +2,7 @@
 import {
   ChartLine,
   Database,
+  DatabaseBackup,
   Files,
   Globe,
   House,
@@ -46,6 +47,7 @@ export type PageId =
   | 'logs'
   | 'metrics'
   | 'cluster'
+  | 'backups'
   | 'doctor'
   | 'access'
   | 'settings';
@@ -73,6 +75,14 @@ const listed: Omit<PageEntry, 'Component'>[] = [
     isOfCluster: true,
     needs: 'cluster.view',
     load: withWords(() => import('@/pages/cluster')),
+  },
+  {
+    id: 'backups',
+    icon: DatabaseBackup,
+    key: 'b',
+    isOfCluster: true,
+    needs: 'cluster.change',
+    load: withWords(() => import('@/pages/backups')),
   },
   {
     id: 'doctor',

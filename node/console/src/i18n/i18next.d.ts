@@ -7,6 +7,7 @@ declare module 'i18next' {
     returnNull: false;
     resources: {
       access: typeof import('./en/access.json');
+      backups: typeof import('./en/backups.json');
       cluster: typeof import('./en/cluster.json');
       common: typeof import('./en/common.json');
       data: typeof import('./en/data.json');

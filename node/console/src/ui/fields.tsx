@@ -50,6 +50,8 @@ export interface TextFieldProps extends FieldProps {
   value: string;
   onChange: (value: string) => void;
   type?: 'text' | 'password' | 'number' | 'date' | 'time' | 'datetime-local' | 'url';
+  /** The precision of a number, or of a time in seconds. */
+  step?: number;
   placeholder?: string;
   autoComplete?: string;
   autoFocus?: boolean;
@@ -64,7 +66,7 @@ export interface TextFieldProps extends FieldProps {
 
 export function TextField({ value, onChange, type = 'text', code, rows, isRequired, isDisabled, ref, ...props }: TextFieldProps) {
   const id = useId();
-  const { placeholder, autoComplete = 'off', autoFocus, name } = props;
+  const { placeholder, autoComplete = 'off', autoFocus, name, step } = props;
   const shared = {
     id,
     value,
@@ -87,6 +89,7 @@ export function TextField({ value, onChange, type = 'text', code, rows, isRequir
           {...shared}
           ref={ref}
           type={type}
+          step={step}
           className={className}
           autoFocus={autoFocus}
           onChange={(event) => onChange(event.target.value)}

@@ -20,6 +20,7 @@ const document = (json: unknown) => quote(stringifyJson(json ?? {}));
 const PLAIN: Record<string, string> = {
   'Audit/ReadAudit': 'audit',
   'Auth/ListUsers': 'user list',
+  'Backups/GetBackupSchedule': 'backup schedule show',
   'Cluster/ListEnvironments': 'env list',
   'Cluster/ListKeys': 'key list',
   'Cluster/RecentDenials': 'rules denials',

@@ -19,6 +19,7 @@ import { Overview } from './Overview';
 import { ReplicaLegend, ReplicaMap } from './ReplicaMap';
 import { SandboxTable } from './Sandbox';
 import { TransferDialog } from './TransferDialog';
+import { Upgrade } from './Upgrade';
 
 /** Often enough to see the leadership move. */
 const EVERY_MS = 1_500;
@@ -71,6 +72,7 @@ function Content({ status, openId }: { status: StatusResponse; openId: string | 
       <Section title={t('sandbox.title')}>
         <SandboxTable nodes={status.nodes} />
       </Section>
+      <Upgrade />
       <JoinTokens />
       <Events />
       {id !== undefined && <NodePanel key={id} status={status} id={id} />}

@@ -2,7 +2,7 @@
 //
 // | folder | has |
 // |---|---|
-// | `collections` | the list, the frame around a collection, create, rename, drop |
+// | `collections` | the list, the frame around a collection, create, rename, drop, restore |
 // | `documents` | the grid, filters, editing, import and export |
 // | `indexes`, `aggregation`, `rules`, `watch` | the other tabs |
 // | `explain` | how a query is carried out |

@@ -6,6 +6,7 @@ import { PRESETS, updatePolicy } from '@/api/policy';
 import { adopt, useSession } from '@/api/session';
 import { post } from '@/api/transport';
 import { useAccess } from '@/app/access';
+import { Link } from '@/app/Link';
 import { go } from '@/app/place';
 import { text, useUrlState } from '@/app/urlState';
 import { Button } from '@/ui/Button';
@@ -116,8 +117,9 @@ function FirstOperator() {
 function FirstEnvironment() {
   const { t } = useTranslation('enter');
   const [, setProgress] = useUrlState(PROGRESS);
-  const { whyNot } = useAccess();
+  const { can, whyNot } = useAccess();
   const { data } = useCall('Cluster/ListEnvironments', {});
+  const deleted = useCall('Deletions/ListDeletedEnvironments', can('environment.change') ? {} : undefined).data?.environments[0];
   const present = data?.environments[0]?.name;
   const [typed, setTyped] = useState<string>();
   const [hasSample, setSample] = useState(true);
@@ -135,6 +137,17 @@ function FirstEnvironment() {
   return (
     <form className={styles.form} onSubmit={form.onSubmit}>
       <p className={styles.lead}>{t('environmentText')}</p>
+      {deleted && (
+        <Note
+          actions={
+            <Link to={['settings']} env={deleted.name}>
+              {t('showDeleted')}
+            </Link>
+          }
+        >
+          {t('hasDeleted')}
+        </Note>
+      )}
       <TextField
         label={t('environmentName')}
         code

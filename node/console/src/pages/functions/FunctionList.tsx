@@ -19,6 +19,7 @@ import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import { useFunctionColumns } from './columns';
 import { NewFunction } from './NewFunction';
+import { PausedNote } from './PausedNote';
 import { rowsOf, SORT_KEYS, type SortKey } from './rows';
 import { type Picked, pickedIn } from './upload/picked';
 import { UploadDialog } from './upload/UploadDialog';
@@ -73,6 +74,7 @@ export function FunctionList() {
         </>
       }
     >
+      <PausedNote env={env} />
       <DropArea
         label={t('upload.here')}
         isDisabled={refusal !== undefined}

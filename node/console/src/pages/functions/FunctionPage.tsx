@@ -17,6 +17,7 @@ import { useDraft } from './code/drafts';
 import { useFunction } from './deploy';
 import styles from './FunctionPage.module.css';
 import { LogsTab } from './logs/LogsTab';
+import { PausedNote } from './PausedNote';
 import { SettingsTab } from './settings/SettingsTab';
 import { TestTab } from './test/TestTab';
 import { TriggersTab } from './triggers/TriggersTab';
@@ -66,6 +67,7 @@ export function FunctionPage({ name }: { name: string }) {
   const fills = FILLING.has(tab);
   return (
     <Page fills title={name} trail={trail} actions={copied && <CopyAs of={copied} />}>
+      <PausedNote env={env} />
       <Tabs
         fills={fills}
         label={t('tabsLabel')}

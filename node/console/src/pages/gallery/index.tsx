@@ -208,7 +208,7 @@ function Controls() {
         title="Drop the collection todos?"
         name="todos"
         losses={['12,034 documents', '3 indexes']}
-        remedy="This cannot be undone."
+        remedy="You can restore it for a week."
         action="Drop"
         onConfirm={() => Promise.reject(new ApiError({ code: 'unavailable', message: 'No leader', requestId: 'r-1' }))}
       />

@@ -1,4 +1,5 @@
-import { Plug, Plus } from 'lucide-react';
+import { Plug, Plus, Trash2 } from 'lucide-react';
+import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
 import type { Environment } from '@/api/types';
@@ -9,12 +10,13 @@ import { Section } from '@/app/Page';
 import { go, usePlace } from '@/app/place';
 import { useShortcut } from '@/app/shortcuts';
 import { Badge } from '@/ui/Badge';
-import { Button } from '@/ui/Button';
+import { Button, IconButton } from '@/ui/Button';
 import { useFormat } from '@/ui/format';
 import { EmptyState, ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
+import { DeleteEnvironment } from './DeleteEnvironment';
 
 /** All environments that the operator may see. */
 export function Environments({ openName }: { openName: string | undefined }) {
@@ -22,6 +24,7 @@ export function Environments({ openName }: { openName: string | undefined }) {
   const { env: current } = usePlace();
   const { whyNot } = useAccess();
   const { data, error, refetch } = useCall('Cluster/ListEnvironments', {});
+  const [deleting, setDeleting] = useState<string>();
   const closed = whyNot('environment.change');
   const create = () => go(['settings', 'new']);
   useShortcut('n', t('create.title'), () => closed === undefined && create());
@@ -59,11 +62,27 @@ export function Environments({ openName }: { openName: string | undefined }) {
             { id: 'place', title: t('place'), isExtra: true, render: (environment) => <Copies of={environment} /> },
           ]}
           actions={({ name }) => (
-            <Button small icon={Plug} onPress={() => go(['settings', 'connect', name])}>
-              {t('connect.open')}
-              <span className="visually-hidden"> {name}</span>
-            </Button>
+            <>
+              <Button small icon={Plug} onPress={() => go(['settings', 'connect', name])}>
+                {t('connect.open')}
+                <span className="visually-hidden"> {name}</span>
+              </Button>{' '}
+              <IconButton
+                small
+                icon={Trash2}
+                label={t('delete.title', { name })}
+                whyNot={closed}
+                onPress={() => setDeleting(name)}
+              />
+            </>
           )}
+        />
+      )}
+      {deleting && (
+        <DeleteEnvironment
+          name={deleting}
+          fallback={data?.environments.find(({ name }) => name !== deleting)?.name}
+          onClose={() => setDeleting(undefined)}
         />
       )}
     </Section>

@@ -7,15 +7,16 @@ import type { AuditEntry } from '@/api/types';
 export const CLUSTER_ACTS = {
   operator: ['add', 'role', 'password', 'remove', 'sign_in', 'sign_out', 'session_end', 'scan_confirm', 'scan_refuse', 'refused'],
   key: ['create', 'delete'],
-  env: ['create'],
-  cluster: ['join_token', 'revoke_join_token', 'join', 'remove', 'transfer_leader'],
+  env: ['create', 'delete', 'restore', 'purge'],
+  cluster: ['join_token', 'revoke_join_token', 'join', 'remove', 'transfer_leader', 'recover', 'finalize_upgrade'],
+  backup: ['schedule', 'unschedule', 'read', 'restore'],
 } as const;
 
 /** Acts in the log of an environment. */
 export const ENVIRONMENT_ACTS = {
   user: ['create', 'disable', 'enable', 'reset_password', 'revoke_sessions', 'delete'],
   login: ['set_wechat', 'remove_wechat', 'create_ticket_key', 'delete_ticket_key', 'rotate_signing_key'],
-  collection: ['create', 'rename', 'validator', 'drop'],
+  collection: ['create', 'rename', 'validator', 'drop', 'restore', 'purge'],
   index: ['create', 'drop'],
   rules: ['set'],
   policy: ['update'],

@@ -5,8 +5,8 @@ const MINUTE_MS = 60_000;
 /** How many milliseconds the clock of the reader is before UTC at a moment. */
 const offset = (ms: number, isUtc: boolean) => (isUtc ? 0 : -new Date(ms).getTimezoneOffset() * MINUTE_MS);
 
-export function toField(ms: number, isUtc: boolean): string {
-  return new Date(ms + offset(ms, isUtc)).toISOString().slice(0, 16);
+export function toField(ms: number, isUtc: boolean, precision: 'minute' | 'second' = 'minute'): string {
+  return new Date(ms + offset(ms, isUtc)).toISOString().slice(0, precision === 'minute' ? 16 : 19);
 }
 
 /** Milliseconds since 1970; undefined while the field is not filled in. */

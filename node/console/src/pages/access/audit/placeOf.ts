@@ -6,7 +6,7 @@ const USER_ID = /^[0-9a-f]{32}$/;
 /** Where the console shows what an entry is about; undefined where it has no place of its own, or is gone. */
 export function placeOf({ action, target }: Pick<AuditEntry, 'action' | 'target'>): Target | undefined {
   const [kind, act] = action.split('.');
-  if (!target || act === 'delete' || act === 'drop' || act === 'remove') return undefined;
+  if (!target || act === 'delete' || act === 'drop' || act === 'remove' || act === 'purge') return undefined;
   switch (kind) {
     case 'user':
       return USER_ID.test(target) ? ['users', target] : undefined;
@@ -19,6 +19,8 @@ export function placeOf({ action, target }: Pick<AuditEntry, 'action' | 'target'
     case 'function':
       // Several that were deployed together stand with commas between them.
       return target.includes(',') ? undefined : ['functions', target];
+    case 'backup':
+      return ['backups'];
     case 'key':
       return ['access', 'keys'];
     case 'policy':

@@ -21,6 +21,7 @@ import { Text } from '@/ui/Text';
 import { useCollectionActions } from './actions';
 import { type Collection, type CollectionOrder, listed } from './collection';
 import styles from './collections.module.css';
+import { DroppedCollections } from './DroppedCollections';
 import { useCollections } from './useCollections';
 
 const VIEW = { find: text(), order: oneOf('name', 'documents', 'size') };
@@ -148,6 +149,7 @@ export function CollectionList() {
           </Button>
         </div>
       )}
+      {collections && <DroppedCollections find={view.find} existing={collections} />}
       {actions.dialog}
     </Page>
   );

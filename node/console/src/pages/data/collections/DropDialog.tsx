@@ -15,7 +15,7 @@ export function DropDialog({ collection, onClose }: { collection: Collection; on
   const format = useFormat();
   const { name, documents, bytes, indexes } = collection;
   const drop = useChange(() => database(env).dropCollection({ collection: name }), {
-    refreshes: ['Data/Execute'],
+    refreshes: ['Data/Execute', 'Deletions/ListDroppedCollections'],
     quiet: true,
     onDone: () => {
       notify(t('dropped', { name }));

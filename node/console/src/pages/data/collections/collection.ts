@@ -21,6 +21,8 @@ export interface Collection {
 const SYSTEM_PREFIX = '_sys.';
 const NAME_BYTES_MAX = 255;
 
+export const isSystem = (name: string): boolean => name.startsWith(SYSTEM_PREFIX);
+
 export function collectionOf(described: BsonDocument): Collection {
   const value = decode(described);
   const text = (path: string) => {
@@ -42,7 +44,7 @@ export function collectionOf(described: BsonDocument): Collection {
 
 /** The collections that are there for people. */
 export function collectionsOf(described: readonly BsonDocument[]): Collection[] {
-  return described.map(collectionOf).filter(({ name }) => !name.startsWith(SYSTEM_PREFIX));
+  return described.map(collectionOf).filter(({ name }) => !isSystem(name));
 }
 
 /** Why a collection cannot have this name; a key of `data:nameProblem`. */
@@ -51,7 +53,7 @@ export type NameProblem = 'taken' | 'dollar' | 'system' | 'long' | 'nul';
 export function nameProblem(name: string, others: readonly Collection[]): NameProblem | undefined {
   if (others.some((other) => other.name === name)) return 'taken';
   if (name.startsWith('$')) return 'dollar';
-  if (name.startsWith(SYSTEM_PREFIX)) return 'system';
+  if (isSystem(name)) return 'system';
   if (name.includes('\0')) return 'nul';
   return new TextEncoder().encode(name).length > NAME_BYTES_MAX ? 'long' : undefined;
 }

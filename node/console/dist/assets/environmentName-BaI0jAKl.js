@@ -1,0 +1,1 @@
+function e(e,t){return e?e.length>64?`long`:/^[A-Za-z0-9-][\w-]*$/.test(e)?t.includes(e)?`taken`:void 0:`letters`:`empty`}export{e as t};

@@ -1,0 +1,1 @@
+var e=(e,t)=>t?0:-new Date(e).getTimezoneOffset()*6e4;function t(t,n,r=`minute`){return new Date(t+e(t,n)).toISOString().slice(0,r===`minute`?16:19)}function n(e,t){let n=Date.parse(t?`${e}Z`:e);return Number.isNaN(n)?void 0:n}export{t as n,n as t};

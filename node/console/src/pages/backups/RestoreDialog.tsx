@@ -1,0 +1,179 @@
+import { type FormEvent, useEffect, useState } from 'react';
+import { useTranslation } from 'react-i18next';
+import { call } from '@/api/call';
+import { queryClient, useCall, useChange } from '@/api/hooks';
+import type { StartRestoreRequestInput } from '@/api/types';
+import { Button } from '@/ui/Button';
+import { Dialog } from '@/ui/Dialog';
+import { Select, TextField } from '@/ui/fields';
+import { useFormat } from '@/ui/format';
+import { ErrorNote, Note } from '@/ui/notes';
+import { fromField, toField } from '../access/audit/moment';
+import { nameProblem } from '../settings/environmentName';
+import styles from './backups.module.css';
+import { PlanDialog, RESTORE_TIMEOUT_MS } from './PlanDialog';
+import { type Coverage, nearest, restorableIn } from './periods';
+import { useZone } from './useZone';
+
+export interface RestoreDialogProps {
+  /** What the form starts with. If it has a target, it is an earlier restore to resume, and its plan is shown at once. */
+  initial: StartRestoreRequestInput;
+  restorable: readonly Coverage[];
+  onClose: () => void;
+}
+
+/** Asks what to restore, then shows the plan from a dry run. */
+export function RestoreDialog({ initial, restorable, onClose }: RestoreDialogProps) {
+  const { t } = useTranslation(['backups', 'settings', 'common']);
+  const format = useFormat();
+  const { isUtc, zone } = useZone();
+  const existing = useCall('Cluster/ListEnvironments', {}).data?.environments.map(({ name }) => name) ?? [];
+  const [env, setEnv] = useState(initial.env ?? '');
+  const [when, setWhen] = useState<'latest' | 'chosen'>(initial.atMs ? 'chosen' : 'latest');
+  const [typedMoment, setMoment] = useState<string>();
+  const [scope, setScope] = useState<'whole' | 'collection'>('whole');
+  const [collection, setCollection] = useState('');
+  const [where, setWhere] = useState<'elsewhere' | 'inPlace'>('elsewhere');
+  const [target, setTarget] = useState('');
+  const isResuming = Boolean(initial.target);
+
+  const check = useChange(
+    (request: StartRestoreRequestInput) =>
+      call('Backups/StartRestore', { ...request, dryRun: true }, { repeatable: true, timeoutMs: RESTORE_TIMEOUT_MS }),
+    { quiet: true },
+  );
+  const { mutate } = check;
+  useEffect(() => {
+    if (isResuming) mutate(initial);
+    else void queryClient.invalidateQueries({ queryKey: ['Backups/ListBackups'] });
+  }, [isResuming, initial, mutate]);
+
+  const { periods = [], untilMs = 0 } = restorable.find((one) => one.env === env) ?? {};
+  const suggestedMs = initial.atMs ?? untilMs;
+  const moment = typedMoment ?? toField(suggestedMs, isUtc, 'second');
+  // The text of the field is ambiguous in the hour that repeats when daylight saving time ends.
+  const secondMs = typedMoment === undefined ? suggestedMs - (suggestedMs % 1000) : fromField(typedMoment, isUtc);
+  const atMs = secondMs && (restorableIn(periods, secondMs) ?? secondMs);
+
+  const momentProblem = (): string | undefined => {
+    if (!secondMs || secondMs < 0) return t('restore.noMoment');
+    // The list may be older than the newest backup, so the cluster judges the moments after its end.
+    if (restorableIn(periods, secondMs) || secondMs > (periods.at(-1)?.untilMs ?? 0)) return undefined;
+    return t('restore.inGap', { nearest: format.dateTime(nearest(periods, secondMs) ?? 0) });
+  };
+  const targetProblem = (): string | undefined => {
+    if (scope === 'collection') return existing.includes(target) ? undefined : t('restore.noTarget');
+    const problem = nameProblem(target, existing);
+    return problem && t(`settings:create.problems.${problem}`);
+  };
+  const problems = {
+    moment: when === 'chosen' ? momentProblem() : undefined,
+    collection: scope === 'collection' && !collection ? t('restore.noCollection') : undefined,
+    target: where === 'elsewhere' ? targetProblem() : undefined,
+  };
+  const whyNot = Object.values(problems).find(Boolean);
+
+  const submit = (event: FormEvent) => {
+    event.preventDefault();
+    if (whyNot || check.isPending) return;
+    mutate({
+      env,
+      target: where === 'elsewhere' ? target : '',
+      atMs: when === 'chosen' ? atMs : 0,
+      collection: scope === 'collection' ? collection : '',
+    });
+  };
+
+  if (check.data) {
+    return (
+      <PlanDialog request={check.variables} plan={check.data} onBack={isResuming ? undefined : check.reset} onClose={onClose} />
+    );
+  }
+  if (isResuming) {
+    return (
+      <Dialog isOpen width="medium" title={t('plan.title')} onClose={onClose}>
+        {check.error ? (
+          <ErrorNote error={check.error} onRetry={() => mutate(initial)} />
+        ) : (
+          <p role="status">{t('plan.checking')}</p>
+        )}
+      </Dialog>
+    );
+  }
+  return (
+    <Dialog isOpen width="medium" title={t('restore.open')} onClose={onClose}>
+      <form className={styles.form} onSubmit={submit}>
+        <Select
+          label={t('environment')}
+          value={env}
+          onChange={setEnv}
+          options={restorable.map((one) => ({ id: one.env, label: one.env }))}
+        />
+        <div className={styles.pair}>
+          <Select
+            label={t('restore.when')}
+            value={when}
+            onChange={(next) => {
+              setWhen(next);
+              // The last restorable moment advances, which must not change the field.
+              if (!initial.atMs) setMoment(moment);
+            }}
+            options={(['latest', 'chosen'] as const).map((id) => ({ id, label: t(`restore.${id}`) }))}
+          />
+          {when === 'chosen' && (
+            <TextField
+              type="datetime-local"
+              step={1}
+              label={t('restore.time', { zone })}
+              error={problems.moment}
+              value={moment}
+              onChange={setMoment}
+            />
+          )}
+        </div>
+        <div className={styles.pair}>
+          <Select
+            label={t('restore.scope')}
+            value={scope}
+            onChange={setScope}
+            options={[
+              { id: 'whole', label: t('restore.whole') },
+              { id: 'collection', label: t('restore.oneCollection') },
+            ]}
+          />
+          {scope === 'collection' && (
+            <TextField label={t('restore.collection')} code value={collection} onChange={setCollection} />
+          )}
+        </div>
+        <div className={styles.pair}>
+          <Select
+            label={t('restore.where')}
+            value={where}
+            onChange={setWhere}
+            options={[
+              { id: 'elsewhere', label: t(scope === 'whole' ? 'restore.newName' : 'restore.otherEnvironment') },
+              { id: 'inPlace', label: t('restore.inPlace') },
+            ]}
+          />
+          {where === 'elsewhere' && (
+            <TextField
+              label={t(scope === 'whole' ? 'restore.newTarget' : 'restore.existingTarget')}
+              error={target ? problems.target : undefined}
+              code
+              value={target}
+              onChange={setTarget}
+            />
+          )}
+        </div>
+        {scope === 'whole' && where === 'elsewhere' && <Note>{t('plan.paused')}</Note>}
+        {check.error && <ErrorNote error={check.error} />}
+        <div className={styles.formActions}>
+          <Button type="submit" kind="primary" isPending={check.isPending} whyNot={whyNot}>
+            {t('restore.check')}
+          </Button>
+          <Button onPress={onClose}>{t('common:cancel')}</Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,77 @@
+import { Pencil, Trash2 } from 'lucide-react';
+import { useState } from 'react';
+import { useTranslation } from 'react-i18next';
+import { call } from '@/api/call';
+import { useChange } from '@/api/hooks';
+import type { BackupSchedule } from '@/api/types';
+import { notify } from '@/app/notify';
+import { Section } from '@/app/Page';
+import { Button } from '@/ui/Button';
+import { Facts } from '@/ui/Facts';
+import { FormDialog } from '@/ui/FormDialog';
+import { useFormat } from '@/ui/format';
+import { Text } from '@/ui/Text';
+import styles from './backups.module.css';
+import { intervalOf } from './interval';
+
+/** The stored schedule. Its secrets cannot be read. */
+export function Schedule({ schedule, onEdit }: { schedule: BackupSchedule; onEdit: () => void }) {
+  const { t } = useTranslation('backups');
+  const format = useFormat();
+  const [isRemoving, setRemoving] = useState(false);
+  const { repository, environments, everyS, keepS, continuous } = schedule;
+  const length = (seconds: number) => {
+    const { amount, unit } = intervalOf(seconds);
+    return t(`lengths.${unit}`, { count: Number(amount) });
+  };
+  return (
+    <Section
+      title={t('schedule.title')}
+      actions={
+        <div className={styles.buttons}>
+          <Button small icon={Pencil} onPress={onEdit}>
+            {t('schedule.change')}
+          </Button>
+          <Button small icon={Trash2} onPress={() => setRemoving(true)}>
+            {t('schedule.remove')}
+          </Button>
+        </div>
+      }
+    >
+      <Facts
+        facts={[
+          { label: t('schedule.repository'), value: <Text code>{repository}</Text>, copy: repository },
+          {
+            label: t('schedule.scope'),
+            value: environments.length ? <Text>{format.list(environments)}</Text> : t('schedule.everything'),
+          },
+          { label: t('schedule.every'), value: length(everyS) },
+          { label: t('schedule.keep'), value: length(keepS) },
+          { label: t('schedule.continuous'), value: t(continuous ? 'schedule.continuousOn' : 'schedule.continuousOff') },
+        ]}
+      />
+      {isRemoving && <RemoveSchedule onClose={() => setRemoving(false)} />}
+    </Section>
+  );
+}
+
+function RemoveSchedule({ onClose }: { onClose: () => void }) {
+  const { t } = useTranslation('backups');
+  const remove = useChange(() => call('Backups/RemoveBackupSchedule', {}, { repeatable: true }), {
+    refreshes: ['Backups/GetBackupSchedule', 'Doctor/Diagnose', 'Audit/ReadAudit'],
+    onDone: () => notify(t('schedule.removed')),
+    quiet: true,
+  });
+  return (
+    <FormDialog
+      isDanger
+      title={t('schedule.removeQuestion')}
+      action={t('schedule.remove')}
+      onSubmit={() => remove.mutateAsync()}
+      onClose={onClose}
+    >
+      <p>{t('schedule.removeEffect')}</p>
+      <p>{t('schedule.removeSecrets')}</p>
+    </FormDialog>
+  );
+}

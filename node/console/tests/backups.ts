@@ -1,0 +1,72 @@
+// A backup schedule with a gap, a failing environment and one that is no longer scheduled.
+import type { BackupInfo, RestoreJob, RestorePlan, StartRestoreRequestInput } from '../src/api/types.ts';
+import { HOSTILE } from './documents.ts';
+import type { Answers } from './fake.ts';
+
+export const HOUR_MS = 3_600_000;
+/** On a whole minute, so that tests can name exact seconds. */
+export const NOW = Math.floor(Date.now() / 60_000) * 60_000;
+
+const backup = (env: string, fromHoursAgo: number, untilHoursAgo: number): BackupInfo => ({
+  env,
+  id: `${env}-${fromHoursAgo}`,
+  fromMs: NOW - fromHoursAgo * HOUR_MS,
+  untilMs: NOW - untilHoursAgo * HOUR_MS,
+  documents: 1_200,
+  changes: 340,
+  damagedFiles: 0,
+});
+
+export function plan({ env = '', target, atMs, collection }: StartRestoreRequestInput): RestorePlan {
+  const name = target || env;
+  const createsEnvironment = !['demo', 'prod', 'staging'].includes(name);
+  const kept = createsEnvironment ? 'create' : 'replace';
+  const all = [
+    { name: '_sys.users', action: kept, documentsNow: 9, documentsInBackup: 8, changes: 1 },
+    { name: 'orders', action: 'create', documentsNow: 0, documentsInBackup: 48_210, changes: 312 },
+    { name: 'todos', action: kept, documentsNow: 1_200, documentsInBackup: 1_100, changes: 28 },
+    ...(createsEnvironment ? [] : [{ name: HOSTILE, action: 'drop', documentsNow: 34, documentsInBackup: 0, changes: 0 }]),
+  ];
+  const collections = all.filter((one) => !collection || one.name === collection);
+  return { target: name, createsEnvironment, atMs: atMs || NOW, collections };
+}
+
+export const job = (target: string, state: string, rest: Partial<RestoreJob> = {}): RestoreJob => ({
+  request: { env: 'demo', target, atMs: NOW - HOUR_MS + 123, collection: '', dryRun: false },
+  state,
+  stepsDone: 12,
+  steps: 48,
+  problems: [],
+  updatedAtMs: NOW,
+  ...rest,
+});
+
+export const backupAnswers = {
+  'Backups/GetBackupSchedule': () => ({
+    schedule: {
+      repository: 's3://backups/yunbase?endpoint=https://s3.example.com',
+      environments: [],
+      everyS: 86_400,
+      keepS: 604_800,
+      continuous: true,
+    },
+    states: [
+      { env: 'demo', untilMs: NOW, error: '' },
+      { env: 'prod', untilMs: NOW - 9 * HOUR_MS, error: 'the repository is out of space' },
+      { env: 'staging', untilMs: 0, error: '' },
+      { env: '_cluster', untilMs: NOW, error: '' },
+    ],
+  }),
+  'Backups/ListBackups': () => ({
+    backups: [
+      backup('_cluster', 72, 0),
+      backup('demo', 72, 47),
+      backup('demo', 48, 30),
+      backup('demo', 24, 0),
+      backup('old-shop', 70, 70),
+      backup('old-shop', 46, 46),
+      backup('prod', 60, 9),
+    ],
+  }),
+  'Backups/StartRestore': plan,
+} satisfies Answers;
