@@ -6,6 +6,8 @@ mod http;
 mod relay;
 
 use std::io;
+use std::path::PathBuf;
+use std::process::Stdio;
 use std::time::Duration;
 
 use yunbase_client::{Client, Options};
@@ -29,6 +31,10 @@ pub struct Access {
     pub secret_id: String,
     /// Secret half of its key.
     pub secret_key: String,
+    /// The command line.
+    pub binary: PathBuf,
+    /// The folder for backups, as an absolute path.
+    pub repository: PathBuf,
 }
 
 /// What one process speaks through.
@@ -43,6 +49,35 @@ pub struct Session {
 }
 
 impl Session {
+    /// Runs `yunbase backup ARGUMENTS` on the run's repository. The command is killed if the future is dropped.
+    pub async fn backup(&self, arguments: &[&str]) -> Result<(), String> {
+        let access = &self.access;
+        let mut command = tokio::process::Command::new(&access.binary);
+        command
+            .arg("backup")
+            .args(arguments)
+            .args(["--env", &access.env, "--target", &access.urls.join(",")])
+            .env("YUNBASE_BACKUP_REPO", &access.repository)
+            .env("YUNBASE_BACKUP_PASSWORD", &access.secret_key)
+            .env("YUNBASE_SECRET_ID", &access.secret_id)
+            .env("YUNBASE_SECRET_KEY", &access.secret_key)
+            .stdin(Stdio::null())
+            .kill_on_drop(true);
+        let output = command.output().await.map_err(|error| error.to_string())?;
+        let errors = String::from_utf8_lossy(&output.stderr);
+        match output.status.success() {
+            true => Ok(()),
+            false => Err(errors.trim().lines().last().unwrap_or_default().to_owned()),
+        }
+    }
+
+    /// The same session in another environment.
+    pub fn in_env(&self, env: &str) -> yunbase_client::Result<Self> {
+        let mut access = self.access.clone();
+        access.env = env.to_owned();
+        access.session(self.first)
+    }
+
     /// Another session that begins with the same node, and reaches all of them through a relay only.
     pub async fn relayed(&self) -> io::Result<(Self, Relay)> {
         let relay = Relay::to(&self.access.urls).await?;

@@ -8,12 +8,14 @@
 //! | [`set`], [`counter`], [`unique_ids`], [`dedup`] | acknowledged effects: each there, each once |
 //! | [`rebuilt`], [`index`], [`ttl`], [`digests`] | what a database derives from its documents |
 //! | [`timers`], [`delivered`] | functions that a database runs by itself: each due time, each change |
+//! | [`backup`] | restores: each has the writes before its moment, and no later one |
 //! | [`evidence`] | whether there was enough to judge |
 //!
 //! Each file begins with the operations and values that it understands. "Before" and "behind" mean places in the
 //! history, so the recorder must add an invocation before its request leaves, and a completion when its reply is there.
 
 pub mod append;
+pub mod backup;
 pub mod bank;
 pub mod counter;
 pub mod dedup;

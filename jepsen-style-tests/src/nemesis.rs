@@ -21,6 +21,7 @@ mod power;
 mod replacement;
 mod slow_disk;
 mod targets;
+mod upgrade;
 
 use std::fmt;
 use std::os::unix::process::ExitStatusExt as _;
@@ -185,6 +186,7 @@ pub fn all() -> Vec<Box<dyn Nemesis>> {
     all.extend(membership::all());
     all.extend(replacement::all());
     all.extend(memory::all());
+    all.extend(upgrade::all());
     all
 }
 

@@ -41,6 +41,7 @@ pub const SUITE: &[Pair] = &[
     pair("files", &["kill-one", "bit-rot"], 3, 30),
     pair("timers", &["kill-leader", "clock-at-boot"], 3, 25),
     pair("triggers", &["kill-leader", "pause"], 3, 25),
+    pair("backup", &["kill-leader", "rolling-upgrade"], 3, 25),
 ];
 
 /// A deliberate bug and what catches it.
@@ -178,6 +179,8 @@ pub const MUTANTS: &[Mutant] = &[
 const APART: &[(&str, &[&str])] = &[
     // Documents expire by the wall clock: on a node whose clock is wrong by an hour they rightly go an hour early.
     ("ttl", &["clock-skew", "clock-jump", "clock-at-boot"]),
+    // A restore goes by the leader's clock.
+    ("backup", &["clock-skew", "clock-jump", "clock-at-boot"]),
 ];
 
 /// Faults of what only one workload uses.

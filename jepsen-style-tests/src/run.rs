@@ -238,6 +238,8 @@ async fn run_on(
         env: cluster.env().to_owned(),
         secret_id: cluster.secret_id().to_owned(),
         secret_key: cluster.secret_key().to_owned(),
+        binary: options.binary.clone(),
+        repository: std::path::absolute(cluster.options().folder.join("backups"))?,
     };
     let prepared = clients.spawn(prepare(workload.clone(), access.clone()));
     prepared

@@ -4,6 +4,7 @@
 //! carried out, what is looked at when all faults are over, and the judge of it all. What a process does is drawn from a
 //! generator of its own that the run's seed fixes, so a workload keeps no state of its own.
 
+mod backup;
 mod bank;
 mod counter;
 mod dedup;
@@ -123,6 +124,7 @@ pub fn all() -> Vec<Box<dyn Workload>> {
         Box::<watch::Watch>::default(),
         Box::<timers::Timers>::default(),
         Box::<triggers::Triggers>::default(),
+        Box::<backup::Backup>::default(),
     ]
 }
 

@@ -79,7 +79,15 @@ impl Checker for Evidence {
 }
 
 /// Operations that only show what is there to clients. Not `digest`: every run ends with one, whatever its clients saw.
-const READS: [&str; 6] = ["read", "final-read", "find", "check", "watch", "generate"];
+const READS: [&str; 7] = [
+    "read",
+    "final-read",
+    "find",
+    "check",
+    "watch",
+    "generate",
+    "restore",
+];
 
 fn saw_data(event: &Event) -> bool {
     match event.f.as_str() {
@@ -87,8 +95,8 @@ fn saw_data(event: &Event) -> bool {
             matches!(step.as_list(), Some([f, _, seen]) if f.as_word() == Some("r") && is_data(seen))
         }),
         f if READS.contains(&f) => match event.value.as_list() {
-            // Keyed reads: the key is not data.
-            Some([_, seen]) if f == "read" => is_data(seen),
+            // The key of a read and the moment of a restore are not data.
+            Some([_, seen]) if f == "read" || f == "restore" => is_data(seen),
             _ => is_data(&event.value),
         },
         _ => false,

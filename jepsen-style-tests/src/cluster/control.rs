@@ -2,6 +2,7 @@
 
 use std::process::{Child, ExitStatus};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
@@ -62,6 +63,17 @@ impl Cluster {
     /// Starts node `k`, unless it runs. It is not ready yet when this returns.
     pub fn start_node(&self, k: usize) -> Result<(), ClusterError> {
         self.node(k)?.start(&self.options, &self.undo)
+    }
+
+    /// How many releases node `k` is ahead of the binary.
+    pub fn release(&self, k: usize) -> Result<u32, ClusterError> {
+        Ok(self.node(k)?.releases_ahead.load(Ordering::Relaxed))
+    }
+
+    /// Makes node `k` stand in for a later release from its next start.
+    pub fn set_release(&self, k: usize, ahead: u32) -> Result<(), ClusterError> {
+        self.node(k)?.releases_ahead.store(ahead, Ordering::Relaxed);
+        Ok(())
     }
 
     /// For a while, starts node `k` again should it end by itself, as a supervisor of services does: a node that trusts

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
@@ -146,6 +147,10 @@ impl Cluster {
             self.switch.as_ref(),
             &self.undo,
         )?;
+        if let Some(first) = nodes.first() {
+            let ahead = first.releases_ahead.load(Ordering::Relaxed);
+            node.releases_ahead.store(ahead, Ordering::Relaxed);
+        }
         node.configure(configuration)?;
         node.start(&self.options, &self.undo)?;
         nodes.push(node.clone());

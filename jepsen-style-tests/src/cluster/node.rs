@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -31,6 +32,8 @@ pub(super) struct Node {
     pub(super) namespace: Option<Namespace>,
     pub(super) disk: Option<Disk>,
     pub(super) shim: Option<Shim>,
+    /// How many releases its next process pretends to be ahead of the binary.
+    pub(super) releases_ahead: AtomicU32,
     life: Mutex<Life>,
 }
 
@@ -94,6 +97,7 @@ impl Node {
             namespace,
             disk,
             shim,
+            releases_ahead: AtomicU32::new(0),
             life: Mutex::default(),
         }))
     }
@@ -134,10 +138,12 @@ impl Node {
             return Ok(());
         }
         let mut command = Command::new(&options.binary);
+        let ahead = self.releases_ahead.load(Ordering::Relaxed);
         command
             .arg("serve")
             .arg("--config")
             .arg(self.configuration())
+            .env("YUNBASE_TEST_LEVELS_AHEAD", ahead.to_string())
             .envs(options.environment.iter().cloned());
         if let Some(shim) = &self.shim {
             shim.load(&mut command, &self.data());

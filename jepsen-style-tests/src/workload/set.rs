@@ -11,7 +11,7 @@ use crate::access::{Outcome, Session};
 use crate::check::{Checker, set};
 use crate::history::Value;
 
-const COLLECTION: &str = "elements";
+pub(super) const COLLECTION: &str = "elements";
 
 /// See the module.
 pub(super) struct Set;
