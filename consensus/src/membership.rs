@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     fn at(index: u64) -> MembershipVersion {
-        let leader_id = crate::types::LeaderId {
+        let leader_id = LeaderId {
             term: 1,
             node_id: 1,
         };

@@ -10,7 +10,7 @@ const CHECKS: &str = "replica_check_interval_s = 3";
 
 /// Alters the stored document that contains `genuine`, as failing memory might.
 fn tamper(hosts: &Hosts, k: u16) {
-    let folder = yunbase_base::identity::DataDir::open(&hosts.data(k))
+    let folder = yunbase_base::identity::DataDir::open(hosts.data(k))
         .unwrap()
         .state(1);
     let store = RocksStore::open(&folder, RocksShared::new(1 << 20, 1 << 20)).unwrap();

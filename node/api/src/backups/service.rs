@@ -68,7 +68,7 @@ impl Job {
     async fn run(mut self, restore: Restore, store: ClusterStore) {
         let (progress, steps) = watch::channel((0, 0));
         let report = move |done: u64, all: u64| {
-            progress.send_modify(|steps| *steps = (done as i64, all as i64))
+            progress.send_modify(|steps| *steps = (done as i64, all as i64));
         };
         let heartbeat = async {
             loop {

@@ -177,6 +177,8 @@ impl CredentialsFile {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
     use super::*;
 
     fn login(endpoint: &str, operator: &str, token: &str) -> Login {
