@@ -1784,6 +1784,8 @@ export interface RestoreId {
   env?: string | undefined;
   /** Up to 64 hexadecimal digits that differ for every content. */
   plan?: string | undefined;
+  /** Random for each run. Beginning a run makes the writes of all earlier ones fail. */
+  run?: number | undefined;
 }
 
 export interface RestoreJob {
@@ -2534,6 +2536,8 @@ export interface WriteDocumentsRequest {
   documents?: RestoredDocument[] | undefined;
   /** If not 0, recorded in the same commit. */
   stepsDone?: number | undefined;
+  /** Unique in the run. A repeated request takes effect once. */
+  sequence?: number | undefined;
 }
 
 export type WriteDocumentsResponse = Record<string, never>;
