@@ -422,9 +422,9 @@ fn matches(document: &Document, filter: &Document) -> bool {
                 .filter_map(Bson::as_document)
                 .all(|filter| matches(document, filter)),
             (path, Bson::Document(comparisons)) => comparisons.iter().all(|(operator, value)| {
-                let order = compare(document.get(path), Some(value));
-                let equals =
-                    |value| compare(document.get(path), Some(value)) == Some(Ordering::Equal);
+                let field = document.get(path);
+                let order = compare(field, Some(value));
+                let equals = |value| compare(field, Some(value)) == Some(Ordering::Equal);
                 match operator.as_str() {
                     "$in" => value
                         .as_array()
