@@ -25,7 +25,7 @@ use crate::session::{self, Seen, StepProgress};
 use crate::state::State;
 use crate::validator::Validator;
 use crate::write::{Failure, Writer};
-use crate::{change, definition, expiry, index_build, manage, total, transaction};
+use crate::{change, definition, expiry, index_build, legacy, manage, total, transaction};
 
 /// What the operation of one command needs to know about its place.
 pub(crate) struct Place {
@@ -64,6 +64,7 @@ pub(crate) fn command(
         ))
     })?;
     let _shared = WorkScope::of_command(command.op.whole_documents());
+    let _semantics = legacy::Scope::of_level(state.level());
     state.tick(command.now_ms);
     let mut progress = StepProgress::default();
     if let Some(request) = command.session {

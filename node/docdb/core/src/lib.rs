@@ -21,7 +21,7 @@
 //! | writes: on the leader, in the log, on every replica | `write_plan`, `dry_run`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `partial_apply` |
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
-//! | feature level, dropped collections, restores | `manage`, `definition` |
+//! | feature level, dropped collections, restores | `manage`, `legacy`, `definition` |
 //! | indexes | `index_options`, `index_entries`, `index_build`, `expiry` |
 //! | queries | `query`, `query_check`, `planner`, `executor`, `near_scan`, `explain` |
 //! | aggregation | `aggregate`, `spill` |
@@ -72,6 +72,7 @@ mod index_options;
 mod keyed;
 mod keys;
 pub mod kv;
+mod legacy;
 pub mod limits;
 pub mod manage;
 pub mod memory;

@@ -26,6 +26,7 @@ use crate::executor::{self, Scan};
 use crate::filter::{Filter, FilterContext};
 use crate::guard::Guard;
 use crate::index_options;
+use crate::legacy;
 use crate::limits::{
     CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, PLANNED_IDS_MAX, REPLANS_MAX, STEP_BYTES_MAX,
     STEP_DOCUMENTS_MAX,
@@ -189,6 +190,7 @@ impl WritePlan {
         if let Some(outcome) = self.outcome.take() {
             return Ok(Step::Done(outcome));
         }
+        let _semantics = legacy::Scope::of_level(database.level());
         let budget = Budget::new(expired);
         let op = self.plan(database, now_ms, &budget);
         self.examined.add(budget.examined.get());
