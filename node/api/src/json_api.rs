@@ -165,6 +165,7 @@ impl JsonApi {
             )
         };
         let text = std::str::from_utf8(json).map_err(|error| invalid(error.to_string()))?;
+        let text = &*ejson::well_formed(text);
         check_depth(text, self.limits.json_depth_max)
             .map_err(|error| invalid(error.to_string()))?;
         let documents = ejson::Context {

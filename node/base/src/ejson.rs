@@ -7,10 +7,15 @@
 pub mod decode;
 pub mod depth;
 mod encode;
+mod relaxed;
+mod sdk_binary;
+mod surrogates;
 mod wrapper;
 
-pub use decode::{Context, Root, decode};
+pub use decode::{Context, Root, decode, decode_from_sdk};
 pub use encode::{Dialect, write_document, write_json_string, write_value};
+pub use relaxed::{RFC_3339_MS, to_relaxed};
+pub use surrogates::{well_formed, well_formed_bytes};
 
 /// Why a text is not a value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -1,5 +1,6 @@
 //! Generates request ids, and ids for documents that arrive without one.
 
+use bson::{RawDocument, RawDocumentBuf};
 use rand::RngCore;
 
 /// A new `_id`: 32 lower-case hex digits, as the original gives out.
@@ -11,6 +12,23 @@ pub fn document_id(now_unix_ms: i64) -> String {
     rand::rng().fill_bytes(&mut bytes[6..]);
     bytes[..6].copy_from_slice(&now_unix_ms.max(0).to_be_bytes()[2..]);
     hex::encode(bytes)
+}
+
+/// A copy of `document` with `_id` moved to the front; `None` if it is there already, if there is no `_id`, or if the
+/// document is malformed.
+pub fn with_id_first(document: &RawDocument) -> Option<RawDocumentBuf> {
+    let at = document
+        .iter()
+        .position(|field| field.is_ok_and(|(name, _)| name.as_str() == "_id"))
+        .filter(|at| *at > 0)?;
+    let mut moved = RawDocumentBuf::new();
+    let fields = || document.iter();
+    let others = fields().take(at).chain(fields().skip(at + 1));
+    for field in fields().nth(at).into_iter().chain(others) {
+        let (name, value) = field.ok()?;
+        moved.append(name, value);
+    }
+    Some(moved)
 }
 
 /// A new request id.
@@ -36,7 +54,25 @@ fn is_plain(byte: u8) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{adopt_request_id, document_id};
+    use bson::{RawDocumentBuf, rawdoc};
+
+    use super::{adopt_request_id, document_id, with_id_first};
+
+    #[test]
+    fn the_id_is_moved_to_the_front() {
+        let given = rawdoc! { "b": { "c": 1, "_id": 2 }, "z": -0.0, "_id": 1, "a": [1] };
+        let moved = rawdoc! { "_id": 1, "b": { "c": 1, "_id": 2 }, "z": -0.0, "a": [1] };
+        assert_eq!(with_id_first(&given), Some(moved.clone()));
+        assert_eq!(with_id_first(&moved), None);
+        assert_eq!(with_id_first(&rawdoc! { "a": 1 }), None);
+        // Each field in turn gets an invalid type.
+        for type_at in [4, 11, 20] {
+            let mut bytes = rawdoc! { "a": 1, "_id": 1, "b": 1 }.into_bytes();
+            bytes[type_at] = 0x55;
+            let malformed = RawDocumentBuf::from_bytes(bytes).unwrap();
+            assert_eq!(with_id_first(&malformed), None);
+        }
+    }
 
     #[test]
     fn document_ids_are_hex_and_follow_time() {

@@ -2,6 +2,7 @@
 
 use bson::{Bson, Document};
 use serde_json::Value;
+use yunbase_base::ejson::{to_relaxed, well_formed};
 
 use crate::failure::CliError;
 
@@ -13,8 +14,8 @@ pub fn parse_document(name: &str, text: &str) -> Result<Document, CliError> {
 /// One or several documents from text: an object, or an array of objects.
 pub(super) fn parse_documents(name: &str, text: &str) -> Result<Vec<Document>, CliError> {
     let usage = |reason: String| CliError::usage(format!("{name} {reason}"));
-    let value: Value =
-        serde_json::from_str(text).map_err(|error| usage(format!("is not JSON: {error}")))?;
+    let value: Value = serde_json::from_str(&well_formed(text))
+        .map_err(|error| usage(format!("is not JSON: {error}")))?;
     let members = match value {
         Value::Array(members) => members,
         other => vec![other],
@@ -27,8 +28,9 @@ pub(super) fn parse_documents(name: &str, text: &str) -> Result<Vec<Document>, C
 
 /// A document from the text of one JSON object; the error is a reason without a subject.
 pub(super) fn to_document(text: &[u8]) -> Result<Document, String> {
-    let value: Value =
-        serde_json::from_slice(text).map_err(|error| format!("is not JSON: {error}"))?;
+    let text = std::str::from_utf8(text).map_err(|error| format!("is not JSON: {error}"))?;
+    let value: Value = serde_json::from_str(&well_formed(text))
+        .map_err(|error| format!("is not JSON: {error}"))?;
     from_json(value)
 }
 
@@ -42,7 +44,7 @@ fn from_json(value: Value) -> Result<Document, String> {
 
 /// Relaxed Extended JSON, in one line.
 pub fn to_json(document: Document) -> Value {
-    Bson::Document(document).into_relaxed_extjson()
+    to_relaxed(Bson::Document(document))
 }
 
 #[cfg(test)]

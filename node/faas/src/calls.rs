@@ -7,6 +7,7 @@ use futures::future::BoxFuture;
 use yunbase_base::admission::Admission;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::Clock;
+use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
 use yunbase_base::functions::limits::DEPTH_MAX;
@@ -131,7 +132,7 @@ impl Calls {
         let outcome = outcome.await;
         let (ended, outcome) = match outcome {
             Ok(Completion { result, ended }) => {
-                let version = runnable.version.number;
+                let (result, version) = (well_formed_bytes(result), runnable.version.number);
                 (ended, Ok(FunctionAnswer { result, version }))
             }
             Err(CallError {
@@ -207,7 +208,8 @@ fn completed(begun: LogRecord, ended: Ended, outcome: &str) -> LogRecord {
 }
 
 impl CallFunctions for Calls {
-    fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+    fn call(&self, mut call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+        call.event = well_formed_bytes(call.event);
         // On its own: a function that has begun comes to its end, and into the log, also when its caller has gone.
         let calls = self.clone();
         let running = tokio::spawn(async move { calls.answer(call).await });

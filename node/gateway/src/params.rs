@@ -279,7 +279,7 @@ impl<'a> Params<'a> {
             depth_max,
             bytes_max: self.limits.bson_bytes_max,
         };
-        ejson::decode(text, &context).map_err(|error| {
+        ejson::decode_from_sdk(text, &context).map_err(|error| {
             Failure::new(
                 ErrorCode::InvalidParam,
                 format!("`{name}` is not valid: {error}"),

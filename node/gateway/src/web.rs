@@ -10,6 +10,7 @@ use std::time::Instant;
 use axum::http::request::Parts;
 use yunbase_auth::{Auth, Scope, is_login_action, web_login_action};
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
+use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_net::body::Members;
 use yunbase_net::client_address::ClientAddress;
@@ -110,10 +111,11 @@ async fn login(
     body: &[u8],
     user: Option<&EndUser>,
 ) -> Result<Answer, Failure> {
-    let members = serde_json::from_slice(body).map_err(|error| {
-        let message = format!("the body is not a JSON object: {error}");
-        Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
-    })?;
+    let members =
+        serde_json::from_str(&well_formed(&String::from_utf8_lossy(body))).map_err(|error| {
+            let message = format!("the body is not a JSON object: {error}");
+            Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
+        })?;
     let answer = web_login_action(auth, scope, action, &members, user).await?;
     Ok(Answer::beside(&answer))
 }

@@ -16,6 +16,7 @@ use serde_json::value::RawValue;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
+use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
 
 use crate::limits::Limits;
@@ -187,14 +188,16 @@ impl<'a> Members<'a> {
     }
 }
 
-/// The value of a raw JSON string; `None` when the raw text is no string.
+/// The value of a raw JSON string; `None` when the raw text is no string. An unpaired surrogate becomes U+FFFD.
 pub fn string_of(raw: &str) -> Option<Cow<'_, str>> {
     if !raw.starts_with('"') {
         return None;
     }
     match raw.get(1..raw.len().saturating_sub(1)) {
         Some(inner) if !inner.contains('\\') => Some(Cow::Borrowed(inner)),
-        _ => serde_json::from_str::<String>(raw).ok().map(Cow::Owned),
+        _ => serde_json::from_str::<String>(&well_formed(raw))
+            .ok()
+            .map(Cow::Owned),
     }
 }
 

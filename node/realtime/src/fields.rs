@@ -62,7 +62,7 @@ impl Walk {
         for element in after {
             let (name, value) = element.map_err(unreadable)?;
             match (old.remove(name.as_str()), value) {
-                (Some(was), value) if was == value => {}
+                (Some(was), value) if is_same(was, value) => {}
                 (Some(RawBsonRef::Document(was)), RawBsonRef::Document(is)) if depth_left > 0 => {
                     let path = joined(prefix, name.as_str());
                     self.document(&path, was, is, depth_left - 1)?;
@@ -93,6 +93,16 @@ impl Walk {
     }
 }
 
+/// Compares doubles by their bits: 0.0 differs from -0.0, and a NaN equals itself.
+fn is_same(before: RawBsonRef<'_>, after: RawBsonRef<'_>) -> bool {
+    match (before, after) {
+        (RawBsonRef::Double(before), RawBsonRef::Double(after)) => {
+            before.to_bits() == after.to_bits()
+        }
+        _ => before == after,
+    }
+}
+
 fn joined(prefix: &str, name: &str) -> String {
     if prefix.is_empty() {
         name.to_owned()
@@ -116,6 +126,14 @@ mod tests {
     use bson::rawdoc;
 
     use super::*;
+
+    #[test]
+    fn doubles_are_compared_by_their_bits() {
+        let before = rawdoc! { "zero": 0.0, "nan": f64::NAN };
+        let after = rawdoc! { "zero": -0.0, "nan": f64::NAN };
+        let changes = FieldChanges::between(&before, &after).unwrap();
+        assert_eq!(changes.updated, r#"{"zero":-0.0}"#);
+    }
 
     #[test]
     fn objects_are_entered_and_arrays_are_not() {

@@ -79,7 +79,7 @@ pub(crate) fn filter(
     // The member is a string of JSON; one client encodes that once more.
     for _ in 0..3 {
         if text.starts_with('"') {
-            text = serde_json::from_str(&text)
+            text = serde_json::from_str(&ejson::well_formed(&text))
                 .map_err(|error| invalid(format!("`query`: {error}")))?;
         }
     }

@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::now_ms;
+use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
 
 use crate::access::Standing;
@@ -81,6 +82,7 @@ impl Session {
 
     /// Takes one message.
     pub(crate) fn take(self: &Arc<Self>, text: &str) {
+        let text = &*well_formed(text);
         let inbound: Inbound<'_> = match serde_json::from_str(text) {
             Ok(inbound) => inbound,
             Err(error) => {

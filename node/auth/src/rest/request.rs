@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use yunbase_base::call::EndUser;
+use yunbase_base::ejson::well_formed;
 use yunbase_net::client_address::ClientAddress;
 
 use crate::access_token::claimed_env;
@@ -140,7 +141,7 @@ fn parse_body(bytes: &[u8]) -> AuthResult<Map<String, Value>> {
         return Ok(Map::new());
     }
     if text.starts_with('{') {
-        return serde_json::from_str(text)
+        return serde_json::from_str(&well_formed(text))
             .map_err(|error| AuthError::argument(format!("the body is not JSON: {error}")));
     }
     if text.contains('=') {

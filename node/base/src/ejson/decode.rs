@@ -10,9 +10,9 @@ use bson::spec::ElementType;
 use bson::{RawDocument, RawDocumentBuf};
 use serde::de::{DeserializeSeed, Error as _, MapAccess, SeqAccess, Visitor};
 
-use super::Error;
 use super::depth::check_depth;
 use super::wrapper::{self, Scalar};
+use super::{Error, sdk_binary, well_formed};
 
 /// What decoding needs to know besides the text.
 #[derive(Debug, Clone, Copy)]
@@ -34,13 +34,24 @@ pub enum Root {
     Array(RawDocumentBuf),
 }
 
-/// Decodes one object or array.
+/// Decodes one object or array. An unpaired surrogate becomes U+FFFD.
 pub fn decode(text: &str, context: &Context) -> Result<Root, Error> {
+    decode_root(text, context, false)
+}
+
+/// Like [`decode`], but also recognizes the object that the official SDKs make of a binary value.
+pub fn decode_from_sdk(text: &str, context: &Context) -> Result<Root, Error> {
+    decode_root(text, context, true)
+}
+
+fn decode_root(text: &str, context: &Context, is_from_sdk: bool) -> Result<Root, Error> {
+    let text = &*well_formed(text);
     check_depth(text, context.depth_max).map_err(|error| Error(error.to_string()))?;
     let mut writer = Writer {
         out: Vec::with_capacity(text.len()),
         names: Vec::new(),
         context: *context,
+        is_from_sdk,
     };
     let mut json = serde_json::Deserializer::from_str(text);
     let kind = Value {
@@ -63,6 +74,7 @@ struct Writer {
     /// Where the names of all open objects stand in `out`.
     names: Vec<Range<usize>>,
     context: Context,
+    is_from_sdk: bool,
 }
 
 impl Writer {
@@ -252,13 +264,18 @@ impl<'de> Visitor<'de> for Value<'_> {
         }
         writer.close(start)?;
         writer.check_names(mark)?;
-        if writer.out.get(start + 5) != Some(&b'$') {
+        let first_name = writer.out.get(start + 5..).unwrap_or_default();
+        let is_wrapper = first_name.starts_with(b"$");
+        let may_be_binary = writer.is_from_sdk && first_name.starts_with(sdk_binary::FIRST_NAME);
+        if !is_wrapper && !may_be_binary {
             return Ok(ElementType::EmbeddedDocument);
         }
         let object = RawDocument::from_bytes(&writer.out[start..]).map_err(A::Error::custom)?;
-        let Some(scalar) =
-            wrapper::resolve(object, writer.context.now_unix_ms).map_err(A::Error::custom)?
-        else {
+        let resolved = match is_wrapper {
+            true => wrapper::resolve(object, writer.context.now_unix_ms),
+            false => sdk_binary::resolve(object),
+        };
+        let Some(scalar) = resolved.map_err(A::Error::custom)? else {
             return Ok(ElementType::EmbeddedDocument);
         };
         writer.out.truncate(start);

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bson::{RawBsonRef, RawDocument};
 
 use super::Error;
@@ -14,7 +16,7 @@ const DEPTH_MAX: usize = 256;
 pub enum Dialect {
     /// Each number and date with its type: `{"$numberInt":"1"}`.
     Canonical,
-    /// Plain numbers, dates as `{"$date": ms}`: what the older clients read.
+    /// Plain finite numbers, dates as `{"$date": ms}`: what the older clients read.
     Json,
 }
 
@@ -105,6 +107,12 @@ fn any(
             write_json_string(out, regex.options.as_str());
             out.push_str(close);
         }
+        RawBsonRef::Binary(binary) => {
+            out.push_str(r#"{"$binary":{"base64":""#);
+            STANDARD.encode_string(binary.bytes, out);
+            let subtype = u8::from(binary.subtype);
+            append(out, format_args!(r#"","subType":"{subtype:02x}"}}}}"#));
+        }
         // The rest has one notation in all dialects, and bson knows it.
         rare => {
             out.push_str(&serde_json::to_string(&rare).map_err(|error| Error(error.to_string()))?);
@@ -130,16 +138,13 @@ fn number(out: &mut String, notation: &str, digits: std::fmt::Arguments<'_>, dia
 }
 
 fn double(out: &mut String, value: f64, dialect: Dialect) {
-    match dialect {
-        Dialect::Canonical if value.is_nan() => out.push_str(r#"{"$numberDouble":"NaN"}"#),
-        Dialect::Canonical if value.is_infinite() => {
-            let sign = if value < 0.0 { "-" } else { "" };
-            append(out, format_args!(r#"{{"$numberDouble":"{sign}Infinity"}}"#));
-        }
-        Dialect::Canonical => append(out, format_args!(r#"{{"$numberDouble":"{value:?}"}}"#)),
-        // As JSON.stringify does.
-        Dialect::Json if !value.is_finite() => out.push_str("null"),
-        Dialect::Json => append(out, format_args!("{value:?}")),
+    if value.is_nan() {
+        out.push_str(r#"{"$numberDouble":"NaN"}"#);
+    } else if value.is_infinite() {
+        let sign = if value < 0.0 { "-" } else { "" };
+        append(out, format_args!(r#"{{"$numberDouble":"{sign}Infinity"}}"#));
+    } else {
+        number(out, "$numberDouble", format_args!("{value:?}"), dialect);
     }
 }
 

@@ -5,7 +5,7 @@ use bson::{Binary, Bson, DateTime, Decimal128, Document, RawDocumentBuf, Regex, 
 use rand::rngs::StdRng;
 use rand::{Rng, RngCore, SeedableRng};
 
-use super::{Context, Dialect, Root, decode, write_document};
+use super::{Context, Dialect, Root, decode, decode_from_sdk, to_relaxed, write_document};
 
 const CONTEXT: Context = Context {
     now_unix_ms: 1_000_000,
@@ -247,12 +247,116 @@ fn the_json_dialect_is_plain() {
     )
     .unwrap();
     let expected = concat!(
-        r#"{"i":1,"l":1099511627776,"d":1.5,"n":null,"at":{"$date":5},"r":{"$regex":"a\"","$options":"i"},"#,
+        r#"{"i":1,"l":1099511627776,"d":1.5,"n":{"$numberDouble":"NaN"},"at":{"$date":5},"r":{"$regex":"a\"","$options":"i"},"#,
         r#""s":"q\"\\\n\u0001"#,
         "\u{e9}",
         r#"","o":{"$oid":"0123456789abcdef01234567"}}"#
     );
     assert_eq!(out, expected);
+}
+
+#[test]
+fn values_without_a_json_form_are_the_same_in_both_dialects() {
+    for value in [
+        r#"{"$binary":{"base64":"YWI=","subType":"00"}}"#,
+        r#"{"$binary":{"base64":"","subType":"00"}}"#,
+        r#"{"$binary":{"base64":"+/8=","subType":"8a"}}"#,
+        r#"{"$numberDouble":"NaN"}"#,
+        r#"{"$numberDouble":"Infinity"}"#,
+        r#"{"$numberDouble":"-Infinity"}"#,
+        r#"{"$timestamp":{"t":4294967295,"i":1}}"#,
+    ] {
+        let text = format!(r#"{{"a":[{value}]}}"#);
+        let raw = RawDocumentBuf::try_from(&document(&text)).unwrap();
+        for dialect in [Dialect::Canonical, Dialect::Json] {
+            let mut out = String::new();
+            write_document(&mut out, &raw, dialect).unwrap();
+            assert_eq!(out, text);
+        }
+    }
+}
+
+#[test]
+fn doubles_keep_their_bits_in_every_form() {
+    let mut random = StdRng::seed_from_u64(30);
+    let edges = [0.0, -0.0, 5e-324, f64::MAX, f64::INFINITY, 7.0, 1e15, 1e16];
+    let others = std::iter::repeat_with(|| f64::from_bits(random.next_u64()));
+    for double in edges
+        .into_iter()
+        .chain(others.filter(|double| !double.is_nan()).take(20_000))
+    {
+        let original = doc! { "a": double };
+        let mut plain = String::new();
+        let raw = RawDocumentBuf::try_from(&original).unwrap();
+        write_document(&mut plain, &raw, Dialect::Json).unwrap();
+        let canonical = canonical(&original);
+        for text in [plain, canonical, to_relaxed(original.into()).to_string()] {
+            let read = document(&text).get_f64("a").unwrap();
+            assert_eq!(read.to_bits(), double.to_bits(), "{text}");
+        }
+    }
+}
+
+#[test]
+fn doubles_are_read_as_the_clients_write_them() {
+    for (value, double) in [
+        (r#"{"$numberLong":"9223372036854776000"}"#, 2_f64.powi(63)),
+        (r#"{"$numberLong":"-9223372036854776000"}"#, -2_f64.powi(63)),
+        (r#"{"$numberDouble":"-NaN"}"#, -f64::NAN),
+    ] {
+        let read = document(&format!(r#"{{"a":{value}}}"#));
+        assert_eq!(read.get_f64("a").unwrap().to_bits(), double.to_bits());
+    }
+}
+
+#[test]
+fn relaxed_dates_are_exact() {
+    for (ms, date) in [
+        (253_402_300_799_999, r#""9999-12-31T23:59:59.999Z""#),
+        (253_402_300_800_000, r#"{"$numberLong":"253402300800000"}"#),
+        (i64::MAX, r#"{"$numberLong":"9223372036854775807"}"#),
+        (-1, r#"{"$numberLong":"-1"}"#),
+    ] {
+        let value = doc! { "b": [DateTime::from_millis(ms)], "a": 1 };
+        assert_eq!(
+            to_relaxed(value.into()).to_string(),
+            format!(r#"{{"b":[{{"$date":{date}}}],"a":1}}"#)
+        );
+    }
+}
+
+#[test]
+fn unpaired_surrogates_become_replacement_characters() {
+    assert_eq!(
+        document(r#"{"a\ud83d":["\ude00\ud83d\ude00\ud83d"]}"#),
+        doc! { "a\u{fffd}": ["\u{fffd}\u{1f600}\u{fffd}"] }
+    );
+}
+
+#[test]
+fn binary_values_from_an_sdk_are_restored_or_refused() {
+    let sent = |data: &str, rest: &str| {
+        format!(r#"{{"a":{{"sub_type":0,"buffer":{{"type":"Buffer","data":[{data}]}},{rest}}}}}"#)
+    };
+    for (data, rest, base64) in [
+        ("97,98", r#""position":2"#, "YWI="),
+        ("", r#""position":0"#, ""),
+    ] {
+        let binary = format!(r#"{{"a":{{"$binary":{{"base64":"{base64}","subType":"00"}}}}}}"#);
+        let text = sent(data, rest);
+        assert_eq!(decode_from_sdk(&text, &CONTEXT), decode(&binary, &CONTEXT));
+        assert!(document(&text).get_document("a").is_ok());
+    }
+    let error = decode_from_sdk(&sent("", r#""position":2"#), &CONTEXT).unwrap_err();
+    assert!(error.0.contains("2 bytes without its content"), "{error}");
+    for other in [
+        sent("97,98", r#""position":2,"more":1"#),
+        sent("97,256", r#""position":2"#),
+        sent("97", r#""position":2"#),
+        r#"{"sub_type":1}"#.to_owned(),
+    ] {
+        assert_eq!(decode_from_sdk(&other, &CONTEXT), decode(&other, &CONTEXT));
+    }
 }
 
 fn random_value(random: &mut StdRng, depth: usize) -> Bson {
@@ -274,7 +378,7 @@ fn random_value(random: &mut StdRng, depth: usize) -> Bson {
                 .map(|_| random.random())
                 .collect();
             Bson::Binary(Binary {
-                subtype: BinarySubtype::UserDefined(0x80 + random.random_range(0..100)),
+                subtype: [0, 0, 1, 4, 0x80, 0xff_u8][random.random_range(0..6)].into(),
                 bytes,
             })
         }

@@ -75,10 +75,7 @@ pub(super) fn resolve(object: &RawDocument, now_unix_ms: i64) -> Result<Option<S
             .parse()
             .map(Scalar::Int32)
             .map_err(|_| wrong(name, "a 32-bit integer")),
-        "$numberLong" => text(name, value)?
-            .parse()
-            .map(Scalar::Int64)
-            .map_err(|_| wrong(name, "a 64-bit integer")),
+        "$numberLong" => long(text(name, value)?).ok_or_else(|| wrong(name, "a 64-bit integer")),
         "$numberDouble" => double(text(name, value)?)
             .map(Scalar::Double)
             .ok_or_else(|| wrong(name, "a number")),
@@ -144,9 +141,19 @@ fn wrong(name: &str, expected: &str) -> String {
     format!("invalid `{name}`: expected {expected}")
 }
 
+fn long(text: &str) -> Option<Scalar> {
+    match text {
+        // The server SDKs send the doubles 2^63 and -2^63 as integers, in digits that are out of range.
+        "9223372036854776000" | "-9223372036854776000" => text.parse().ok().map(Scalar::Double),
+        _ => text.parse().ok().map(Scalar::Int64),
+    }
+}
+
 fn double(text: &str) -> Option<f64> {
     match text {
         "NaN" => Some(f64::NAN),
+        // The command line prints the sign of a NaN.
+        "-NaN" => Some(-f64::NAN),
         "Infinity" => Some(f64::INFINITY),
         "-Infinity" => Some(f64::NEG_INFINITY),
         // Rust reads `inf` and `nan` too, which no client writes.

@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use bson::{Bson, Document};
 use clap::ValueEnum;
 use serde_json::Value;
+use yunbase_base::ejson::{RFC_3339_MS, to_relaxed};
 
 use crate::import::Format;
 
@@ -93,7 +94,7 @@ impl DocumentWriter {
 
     fn json(&self, value: Bson) -> Value {
         match self.precision {
-            Precision::Relaxed => value.into_relaxed_extjson(),
+            Precision::Relaxed => to_relaxed(value),
             Precision::Canonical => value.into_canonical_extjson(),
         }
     }
@@ -124,7 +125,7 @@ impl DocumentWriter {
             Bson::Null => String::new(),
             Bson::String(text) => text.clone(),
             Bson::ObjectId(id) => id.to_hex(),
-            Bson::DateTime(at) => at
+            Bson::DateTime(at) if RFC_3339_MS.contains(&at.timestamp_millis()) => at
                 .try_to_rfc3339_string()
                 .unwrap_or_else(|_| self.json(value.clone()).to_string()),
             other => self.json(other.clone()).to_string(),
@@ -179,6 +180,15 @@ mod tests {
         let array: Value = serde_json::from_str(&written(Format::Json, &[], &two())).unwrap();
         assert_eq!(array[1]["_id"], 2);
         assert_eq!(written(Format::Json, &[], &[]), "[]\n");
+    }
+
+    #[test]
+    fn dates_after_9999_are_exact() {
+        let far = [doc! {"at": DateTime::from_millis(253_402_300_800_000)}];
+        for format in [Format::Jsonl, Format::Json, Format::Csv] {
+            let text = written(format, &[], &far);
+            assert!(text.contains("253402300800000"), "{text}");
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use bson::{Bson, Document, RawDocument, doc, rawdoc};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::ids::with_id_first;
 use yunbase_client::{Client, Collection, Error, ErrorKind};
 use yunbase_docdb_core::value::key::encoded;
 
@@ -72,6 +73,14 @@ struct Good {
     bytes: Bytes,
     /// The `_id` in the encoding in which equal ones are equal, if there is one.
     key: Option<Vec<u8>>,
+}
+
+impl Good {
+    /// Whether inserting this row results in `stored`. Nodes of earlier releases do not move `_id` to the front.
+    fn is_stored_as(&self, stored: &[u8]) -> bool {
+        let moved = || with_id_first(RawDocument::from_bytes(&self.bytes).ok()?);
+        self.bytes == stored || moved().is_some_and(|moved| moved.as_bytes() == stored)
+    }
 }
 
 /// Documents of the collection by their encoded `_id`; without their content where it does not matter.
@@ -204,7 +213,7 @@ impl Writer {
 
     /// What becomes of a row whose `_id` exists, if that takes no write.
     fn without_writing(&self, row: &Good, stored: Option<&Bytes>) -> Option<Settled> {
-        if self.resumed && stored.is_some_and(|stored| *stored == row.bytes) {
+        if self.resumed && stored.is_some_and(|stored| row.is_stored_as(stored)) {
             return Some(Settled::Written);
         }
         match self.conflict {
@@ -298,7 +307,7 @@ impl Writer {
             && let Some(id) = &id
             && let Some(stored) = collection.get_raw(id).await?
         {
-            if self.resumed && stored == row.bytes {
+            if self.resumed && row.is_stored_as(&stored) {
                 return Ok(Settled::Written);
             }
             if self.conflict == Conflict::Skip {

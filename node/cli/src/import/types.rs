@@ -7,6 +7,7 @@ use std::str::FromStr;
 
 use bson::oid::ObjectId;
 use bson::{Bson, Document};
+use yunbase_base::ejson::well_formed;
 
 /// What the text of a field is to become.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,7 +89,7 @@ fn convert(text: &str, wanted: Type) -> Option<Bson> {
             .map(Bson::DateTime),
         Type::ObjectId => ObjectId::parse_str(text).ok().map(Bson::ObjectId),
         Type::Json => {
-            let value: serde_json::Value = serde_json::from_str(text).ok()?;
+            let value: serde_json::Value = serde_json::from_str(&well_formed(text)).ok()?;
             Bson::try_from(value).ok()
         }
     }

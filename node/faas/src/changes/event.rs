@@ -6,6 +6,7 @@
 use bson::{Bson, Document, RawDocumentBuf};
 use bytes::Bytes;
 use serde_json::{Map, Value};
+use yunbase_base::ejson::to_relaxed;
 use yunbase_base::functions::limits::EVENT_BYTES_MAX;
 use yunbase_docdb_core::change_log::Change;
 
@@ -22,10 +23,7 @@ pub(super) fn event(trigger: &str, change: &Change) -> Bytes {
     set("TriggerName", trigger.into());
     set("Collection", change.collection.as_str().into());
     set("Operation", kind(change).into());
-    set(
-        "DocumentId",
-        id.map_or(Value::Null, Bson::into_relaxed_extjson),
-    );
+    set("DocumentId", id.map_or(Value::Null, to_relaxed));
     let mut is_cut = false;
     for (name, document) in [("Document", &change.after), ("Before", &change.before)] {
         let image = document.as_ref().map(image);
@@ -60,7 +58,7 @@ fn image(document: &RawDocumentBuf) -> Option<Value> {
         return None;
     }
     let document = Document::try_from(document).ok()?;
-    Some(Bson::Document(document).into_relaxed_extjson())
+    Some(to_relaxed(Bson::Document(document)))
 }
 
 #[cfg(test)]

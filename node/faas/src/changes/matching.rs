@@ -2,6 +2,7 @@
 
 use bson::{Document, RawDocument, RawDocumentBuf};
 use serde_json::Value;
+use yunbase_base::ejson::well_formed;
 use yunbase_base::functions::limits::FILTER_BYTES_MAX;
 use yunbase_docdb_core::change_log::{Change, ChangeKind};
 use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
@@ -93,8 +94,8 @@ fn query(text: &str) -> Result<RawDocumentBuf, String> {
     if text.len() > FILTER_BYTES_MAX {
         return Err(format!("the filter exceeds {FILTER_BYTES_MAX} bytes"));
     }
-    let value: Value =
-        serde_json::from_str(text).map_err(|error| format!("the filter is not JSON: {error}"))?;
+    let value: Value = serde_json::from_str(&well_formed(text))
+        .map_err(|error| format!("the filter is not JSON: {error}"))?;
     let Value::Object(members) = value else {
         return Err("the filter is not a JSON object".to_owned());
     };

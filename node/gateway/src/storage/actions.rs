@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_files::links::Viewer;
@@ -274,8 +275,8 @@ pub(super) fn list<T: DeserializeOwned>(
     let Some((name, raw)) = found else {
         return Err(wrong(names.first().copied().unwrap_or_default(), &needs));
     };
-    let listed: Vec<T> =
-        serde_json::from_str(raw).map_err(|error| wrong(name, &format!("{needs}: {error}")))?;
+    let listed: Vec<T> = serde_json::from_str(&well_formed(raw))
+        .map_err(|error| wrong(name, &format!("{needs}: {error}")))?;
     if listed.is_empty() || listed.len() > FILES_MAX {
         return Err(wrong(name, &needs));
     }

@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
+use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_files::StorageError;
@@ -132,8 +133,8 @@ fn text_of(body: &[u8], depth_max: usize) -> Result<&str, Failure> {
 /// The elements of a request.
 fn elements<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, Failure> {
     let needs = format!("a list of 1 to {FILES_MAX} elements");
-    let elements: Vec<T> =
-        serde_json::from_str(text).map_err(|error| wrong("body", &format!("{needs}: {error}")))?;
+    let elements: Vec<T> = serde_json::from_str(&well_formed(text))
+        .map_err(|error| wrong("body", &format!("{needs}: {error}")))?;
     if elements.len() > FILES_MAX {
         let message = format!(
             "a request may contain at most {FILES_MAX} files; split it into several requests"

@@ -82,14 +82,16 @@ function start({ lineBytesMax, logBytesMax }) {
 
 /** `{message, stack}` of whatever was thrown. */
 function describe(thrown) {
+  // The node cannot parse an unpaired surrogate, which the text may contain or the cut may create.
+  const cut = (text) => text.slice(0, STACK_LENGTH_MAX).toWellFormed();
   try {
     if (!(thrown instanceof Error) && typeof thrown?.message !== 'string') {
       const text = typeof thrown === 'string' ? thrown : inspect(thrown);
-      return { message: text.slice(0, STACK_LENGTH_MAX), stack: '' };
+      return { message: cut(text), stack: '' };
     }
     // With its code and its cause, which the stack alone leaves out, and without the places in these scripts.
     const lines = inspect(thrown).split('\n').filter((line) => !line.includes(__dirname) && !line.includes('(node:'));
-    return { message: thrown.message.slice(0, STACK_LENGTH_MAX), stack: lines.join('\n').slice(0, STACK_LENGTH_MAX) };
+    return { message: cut(thrown.message), stack: cut(lines.join('\n')) };
   } catch {
     return { message: 'the thrown value cannot be converted to a string', stack: '' };
   }

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_files::transfer::user_metadata;
@@ -97,7 +98,7 @@ fn by_command() -> Failure {
 
 /// The members that a call needs.
 fn read<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
-    serde_json::from_str(text).map_err(|error| {
+    serde_json::from_str(&well_formed(text)).map_err(|error| {
         wrong(
             "body",
             &format!("the members that this call requires: {error}"),
