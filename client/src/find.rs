@@ -188,6 +188,10 @@ impl<T> Find<T> {
     }
 
     async fn raw_page(&self, page: u64) -> Result<proto::Found> {
+        // In a request, 0 means no limit.
+        if self.limit == Some(0) {
+            return Ok(proto::Found::default());
+        }
         match self.client.execute(Op::Find(self.request(page)?)).await? {
             response::Result::Found(found) => Ok(found),
             _ => Err(unexpected("find")),

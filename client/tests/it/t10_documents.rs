@@ -122,6 +122,8 @@ async fn long_results_come_in_pages_and_keep_order_skip_and_limit() {
         many[3..203]
     );
     assert_eq!(cities.find(all()).limit(0).all().await.unwrap(), []);
+    let page = cities.find(all()).limit(0).page().await.unwrap();
+    assert_eq!(page.documents, []);
     let descending = cities
         .find(all())
         .sort_by_descending("population")

@@ -280,7 +280,8 @@ impl Store {
                 }
             });
         }
-        let most = (op.limit.unwrap_or(u64::MAX) as usize).min(PAGE_DOCUMENTS);
+        let limit = op.limit.filter(|limit| *limit != 0);
+        let most = (limit.unwrap_or(u64::MAX) as usize).min(PAGE_DOCUMENTS);
         let skip = op.skip as usize;
         let more = found.len() > skip.saturating_add(most);
         let page: Vec<_> = found.into_iter().skip(skip).take(most).collect();

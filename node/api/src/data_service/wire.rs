@@ -3,8 +3,9 @@
 use bson::{RawDocumentBuf, rawdoc};
 use bytes::Bytes;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::identity::random_id;
+use yunbase_base::ids::{document_id, with_id_first};
 use yunbase_client::proto;
 use yunbase_docdb_core::op::{
     FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel,
@@ -32,11 +33,7 @@ pub(super) fn asked(op: proto::request::Op) -> Result<Asked, Failure> {
         Wire::ListCollections(_) => Op::ListCollections,
         Wire::Insert(op) => Op::Insert {
             collection: op.collection,
-            documents: op
-                .documents
-                .into_iter()
-                .map(|bytes| document("documents", bytes).map(with_id))
-                .collect::<Result<_, _>>()?,
+            documents: inserted(op.documents)?,
         },
         Wire::Find(op) => Op::Find {
             collection: op.collection.clone(),
@@ -155,7 +152,7 @@ fn find(op: proto::Find) -> Result<FindOp, Failure> {
         projection: document("projection", op.projection)?,
         sort: document("sort", op.sort)?,
         skip: op.skip,
-        limit: op.limit,
+        limit: op.limit.filter(|limit| *limit != 0),
         after: op.after.to_vec(),
     })
 }
@@ -170,7 +167,7 @@ fn update(op: proto::Update) -> Result<UpdateOp, Failure> {
         return_document: op.return_document,
         sort: document("sort", op.sort)?,
         upsert_id: if op.upsert {
-            random_id()
+            document_id(now_ms())
         } else {
             String::new()
         },
@@ -199,13 +196,37 @@ pub(crate) fn document(member: &str, bytes: Bytes) -> Result<RawDocumentBuf, Fai
     })
 }
 
-/// Puts a generated `_id` in front where a document has none.
-pub fn with_id(document: RawDocumentBuf) -> RawDocumentBuf {
-    if matches!(document.get("_id"), Ok(Some(_)) | Err(_)) {
-        // A malformed document is left for the database to refuse by name.
-        return document;
+/// The documents of an insert, each with `_id` first. Generated ids ascend in the order of the documents.
+fn inserted(documents: Vec<Bytes>) -> Result<Vec<RawDocumentBuf>, Failure> {
+    let mut documents: Vec<RawDocumentBuf> = documents
+        .into_iter()
+        .map(|bytes| document("documents", bytes))
+        .collect::<Result<_, _>>()?;
+    let now_unix_ms = now_ms();
+    let without_id = documents.iter().filter(|one| lacks_id(one));
+    let mut ids: Vec<String> = without_id.map(|_| document_id(now_unix_ms)).collect();
+    ids.sort_unstable_by(|left, right| right.cmp(left));
+    for document in &mut documents {
+        *document = with_id_from(std::mem::take(document), || ids.pop().unwrap_or_default());
     }
-    let head = rawdoc! { "_id": random_id() };
+    Ok(documents)
+}
+
+/// A malformed document does not count: the database refuses it with a precise message.
+fn lacks_id(document: &RawDocumentBuf) -> bool {
+    matches!(document.get("_id"), Ok(None))
+}
+
+/// Makes `_id` the first field of a document, and generates one if it is missing.
+pub fn with_id(document: RawDocumentBuf) -> RawDocumentBuf {
+    with_id_from(document, || document_id(now_ms()))
+}
+
+fn with_id_from(document: RawDocumentBuf, new_id: impl FnOnce() -> String) -> RawDocumentBuf {
+    if !lacks_id(&document) {
+        return with_id_first(&document).unwrap_or(document);
+    }
+    let head = rawdoc! { "_id": new_id() };
     let (head, body) = (head.as_bytes(), document.as_bytes());
     let mut bytes = Vec::with_capacity(head.len() + body.len());
     bytes.extend_from_slice(&head[..head.len() - 1]);
@@ -306,6 +327,29 @@ mod tests {
         };
         assert_eq!(id.len(), 32);
         assert_eq!(made.iter().count(), 2);
+    }
+
+    #[test]
+    fn inserted_documents_begin_with_ids_that_follow_time_and_order() {
+        let before = document_id(now_ms() - 1);
+        let mut sent = vec![bytes(rawdoc! { "a": 1 }); 20];
+        sent.insert(7, bytes(rawdoc! { "a": 1, "_id": 5 }));
+        let mut documents = inserted(sent).unwrap();
+        assert_eq!(documents.remove(7), rawdoc! { "_id": 5, "a": 1 });
+        let ids = documents.iter().map(|one| one.get_str("_id").unwrap());
+        let ids: Vec<&str> = std::iter::once(before.as_str()).chain(ids).collect();
+        assert!(ids.is_sorted_by(|left, right| left < right), "{ids:?}");
+    }
+
+    #[test]
+    fn a_limit_of_zero_is_no_limit() {
+        for (limit, expected) in [(Some(0), None), (None, None), (Some(1), Some(1))] {
+            let op = proto::Find {
+                limit,
+                ..proto::Find::default()
+            };
+            assert_eq!(find(op).unwrap().limit, expected);
+        }
     }
 
     #[test]
