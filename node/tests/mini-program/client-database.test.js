@@ -142,7 +142,7 @@ test('projections', async () => {
 
 test('values survive the round trip', async () => {
   const { items, id, fieldsOf, db } = await user();
-  const kept = { at: new Date(-5), nested: [{ at: new Date(1e12) }], text: '云 "😀"\n', big: 2 ** 53 - 1, half: 0.5, nan: NaN, none: null, empty: {} };
+  const kept = { at: new Date(-5), nested: [{ at: new Date(1e12) }], text: '云 "😀"\n', big: 2 ** 53 - 1, half: 0.5, nan: NaN, zero: -0, none: null, empty: {} };
   const data = { _id: id('a'), ...kept, dropped: undefined, holes: [undefined], yunbaseFiles: { token: 'secret' } };
   const adding = items.add({ data });
   data.text = 'changed after the call';

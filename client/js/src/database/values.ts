@@ -60,6 +60,8 @@ function refuseOperator({ name }: Operator): never {
 export function encode(value: unknown, depth = 0, encodeOperator: EncodeOperator = refuseOperator): unknown {
   checkDepth(depth);
   if (typeof value === 'string' || typeof value === 'boolean') return value;
+  // JSON.stringify drops the sign of -0.
+  if (Object.is(value, -0)) return { $numberDouble: '-0.0' };
   if (typeof value === 'number') return isFinite(value) ? value : { $numberDouble: String(value) };
   if (value === null || value === undefined) return null;
   if (isList(value)) return value.map((element) => encode(element, depth + 1, encodeOperator));

@@ -8,7 +8,7 @@
 // | `{"$date": "2026-12-19T08:00:00.000Z"}` | date |
 // | everything else | as in Extended JSON |
 import { JsonError, keysOf, NumberText, parseJsonNumbers } from './json';
-import { dateMs, decode, encode, type Scalar, type Value } from './value';
+import { dateDigits, decode, encode, type Scalar, type Value } from './value';
 
 const INT_MAX = 2 ** 31 - 1;
 const INT_MIN = -(2 ** 31);
@@ -99,7 +99,8 @@ function numberValue(text: string): Scalar {
 
 /** A double as the cluster writes it: `1.0`. */
 function doubleText(written: string): string {
-  const text = String(Number(written));
+  const number = Number(written);
+  const text = Object.is(number, -0) ? '-0' : String(number);
   return /^-?\d+$/.test(text) ? `${text}.0` : text;
 }
 
@@ -110,7 +111,7 @@ function isWellFormed({ type, text }: Scalar): boolean {
     case 'long':
       return isLong(text);
     case 'double':
-      return /^(-?Infinity|NaN)$/.test(text) || (text.trim() !== '' && !Number.isNaN(Number(text)));
+      return /^-?(Infinity|NaN)$/.test(text) || (text.trim() !== '' && !Number.isNaN(Number(text)));
     case 'objectId':
       return /^[0-9a-f]{24}$/i.test(text);
     default:
@@ -125,8 +126,8 @@ function isWellFormed({ type, text }: Scalar): boolean {
 export function parseScalar(type: Scalar['type'], typedText: string): Scalar | undefined {
   const text = type === 'string' ? typedText : typedText.trim();
   if (type === 'date') {
-    const ms = dateMs(text);
-    return Number.isNaN(ms) ? undefined : (decode({ $date: { $numberLong: String(ms) } }) as Scalar);
+    const digits = dateDigits(text);
+    return isLong(digits) ? (decode({ $date: { $numberLong: digits } }) as Scalar) : undefined;
   }
   if (type === 'int') return isInt(text) ? { type, text } : isLong(text) ? { type: 'long', text } : undefined;
   if (type === 'bool') return text === 'true' || text === 'false' ? { type, text } : undefined;

@@ -43,13 +43,19 @@ const ISO_MS_MAX = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
 const ISO_MS_MIN = Date.UTC(0, 0, 1);
 
 /** A date as text: ISO, or milliseconds since 1970 where ISO has no year for it. */
-export function dateText(ms: number): string {
-  return ms >= ISO_MS_MIN && ms <= ISO_MS_MAX ? new Date(ms).toISOString() : `${ms}`;
+function dateText(digits: string): string {
+  const ms = Number(digits);
+  return ms >= ISO_MS_MIN && ms <= ISO_MS_MAX ? new Date(ms).toISOString() : digits;
+}
+
+/** The milliseconds of such a text as digits, which stay exact beyond 2^53. */
+export function dateDigits(text: string): string {
+  return /^-?\d+$/.test(text) ? text : String(Date.parse(text));
 }
 
 /** The milliseconds of such a text; NaN when it is none. */
 export function dateMs(text: string): number {
-  return /^-?\d+$/.test(text) ? Number(text) : Date.parse(text);
+  return Number(dateDigits(text));
 }
 
 const scalar = (type: ScalarType, text: string, detail?: unknown): Scalar =>
@@ -70,8 +76,8 @@ function special(json: Record<string, unknown>, key: string): Scalar | undefined
     case '$oid':
       return scalar('objectId', String(content));
     case '$date': {
-      const ms = typeof content === 'string' ? Date.parse(content) : Number(numberOf(content));
-      return Number.isNaN(ms) ? undefined : scalar('date', dateText(ms));
+      const digits = String(typeof content === 'string' ? Date.parse(content) : numberOf(content));
+      return Number.isNaN(Number(digits)) ? undefined : scalar('date', dateText(digits));
     }
     case '$regularExpression': {
       const { pattern, options } = content as { pattern: string; options: string };
@@ -141,7 +147,7 @@ export function encode(value: Value): unknown {
     case 'decimal':
       return { $numberDecimal: value.text };
     case 'date':
-      return { $date: { $numberLong: String(dateMs(value.text)) } };
+      return { $date: { $numberLong: dateDigits(value.text) } };
     case 'objectId':
       return { $oid: value.text };
     case 'binary':

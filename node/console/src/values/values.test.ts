@@ -48,6 +48,8 @@ const everything = {
   huge: { $numberLong: '9007199254740993' },
   double: { $numberDouble: '1.0' },
   nan: { $numberDouble: 'NaN' },
+  zero: { $numberDouble: '-0.0' },
+  last: { $date: { $numberLong: '9223372036854775807' } },
   date: { $date: { $numberLong: '1766131200000' } },
   far: { $date: { $numberLong: '999999999999999' } },
   id: { $oid: '0123456789abcdef01234567' },

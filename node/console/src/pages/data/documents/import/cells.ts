@@ -28,13 +28,20 @@ export class CellError extends Error {
 /** Digits with a leading zero are a name (a postcode), not a number, and so are those that a number would cut. */
 const NUMBER = /^-?(?:0|[1-9]\d{0,17})(?:\.\d{1,15})?(?:[eE][+-]?\d{1,3})?$/;
 const DATE = /^\d{4}-\d{2}-\d{2}(?:[T ]\d{2}:\d{2}(?::\d{2}(?:\.\d{1,9})?)?(?:Z|[+-]\d{2}:?\d{2})?)?$/;
+const FRACTION = /^-?(?:0|[1-9]\d*)\.\d+(?:[eE][+-]?\d{1,3})?$/;
+
+const significantDigits = (text: string) => text.replace(/[eE].*|\D/g, '').replace(/^0+/, '');
+
+/** A longer fraction is a number if a double has exactly these digits, as in an exported file. */
+const isNumber = (text: string) =>
+  NUMBER.test(text) || (FRACTION.test(text) && significantDigits(text) === significantDigits(String(Number(text))));
 
 /** The type that all of these cells have. */
 export function guessType(cells: readonly string[]): CellType {
   const filled = cells.filter(Boolean);
   const all = (test: (cell: string) => boolean) => filled.length > 0 && filled.every(test);
   if (all((cell) => cell === 'true' || cell === 'false')) return 'bool';
-  if (all((cell) => NUMBER.test(cell))) return 'number';
+  if (all(isNumber)) return 'number';
   if (all((cell) => DATE.test(cell) && !Number.isNaN(Date.parse(cell)))) return 'date';
   if (all((cell) => /^[{[]/.test(cell) && isJson(cell))) return 'json';
   return 'string';
@@ -55,7 +62,7 @@ function cellValue(column: CsvColumn, cell: string): Value {
   try {
     if (type === 'string') return { type, text: cell };
     if (type === 'json') return fromText(text);
-    const value = type === 'number' ? NUMBER.test(text) && fromText(text) : type !== 'skip' && parseScalar(type, text);
+    const value = type === 'number' ? isNumber(text) && fromText(text) : type !== 'skip' && parseScalar(type, text);
     if (value) return value;
   } catch (error) {
     if (!(error instanceof JsonError)) throw error;

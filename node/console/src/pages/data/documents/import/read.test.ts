@@ -49,6 +49,8 @@ test('a row without an end stops the import', () => {
 test('columns have the type that fits all cells', () => {
   expect(guessType(['1', '', '-2.5'])).toBe('number');
   expect(guessType(['01234', '12345'])).toBe('string');
+  expect(guessType(['0.30000000000000004', '1.2345678901234568e-5'])).toBe('number');
+  expect(guessType(['0.12345678901234567891'])).toBe('string');
   expect(guessType(['true', 'false'])).toBe('bool');
   expect(guessType(['2026-12-19', '2026-12-19T08:00:00Z'])).toBe('date');
   expect(guessType(['[1]', '{"a": 1}'])).toBe('json');
