@@ -5,10 +5,14 @@
 //! linear time, any other on a backtracking machine. Both are charged to the budget of the document or command at
 //! hand (`work`), so the outcome depends on nothing but patterns and texts.
 
+mod anchor;
 mod class;
+mod escape;
+mod finder;
 mod length;
 mod linear;
 mod machine;
+mod matcher;
 mod program;
 mod translate;
 mod work;
@@ -18,17 +22,18 @@ mod differential_test;
 #[cfg(test)]
 mod work_test;
 
-use std::sync::Arc;
+use std::sync::OnceLock;
 
 use bson::RawBsonRef;
 use fancy_regex::Expr;
 
 use crate::error::{Error, ErrorCode, Result};
+use crate::legacy;
 use crate::limits::{REGEX_FRAMES_MAX, REGEX_PATTERN_BYTES_MAX};
-use linear::Linear;
-use machine::Machine;
-use program::Program;
+use matcher::Matcher;
+use translate::Dialect;
 
+pub(crate) use finder::Finder;
 pub(crate) use work::WorkScope;
 
 /// A compiled regular expression that remembers how it was written.
@@ -36,13 +41,12 @@ pub(crate) use work::WorkScope;
 pub(crate) struct Pattern {
     pattern: Box<str>,
     flags: Flags,
+    /// The dialect of `matcher`.
+    dialect: Dialect,
     matcher: Matcher,
-}
-
-#[derive(Debug, Clone)]
-enum Matcher {
-    Linear(Linear),
-    Backtracking(Arc<Program>),
+    /// The matcher for the other dialect, or `None` if that rejects the pattern. A pattern in the catalog is used under
+    /// both. It is compiled on first use and not charged, because replicas do not agree on when that is.
+    other: OnceLock<Option<Box<Matcher>>>,
 }
 
 /// What compiling takes, in steps of matching, beyond what depends on its size.
@@ -100,58 +104,74 @@ impl Flags {
     }
 }
 
-impl Matcher {
-    fn compile(pattern: &str) -> Result<Self> {
-        let refused = |why: &dyn std::fmt::Display| {
-            Error::invalid(format!("the regular expression cannot be compiled: {why}"))
-        };
-        let tree = Expr::parse_tree(pattern).map_err(|error| refused(&error))?;
-        match linear::hir_of(&tree.expr) {
-            Some(hir) => Ok(Self::Linear(
-                Linear::new(&hir).map_err(|error| refused(&error))?,
-            )),
-            None => match Program::new(&tree.expr) {
-                Ok(program) => Ok(Self::Backtracking(Arc::new(program))),
-                Err(refusal) => Err(refused(&refusal)),
-            },
-        }
+/// Parses a pattern into the tree that both engines are compiled from.
+fn parse(pattern: &str, flags: Flags, dialect: Dialect) -> Result<Expr> {
+    if pattern.len() > REGEX_PATTERN_BYTES_MAX {
+        return Err(Error::invalid(format!(
+            "a regular expression of {} bytes exceeds the limit of {REGEX_PATTERN_BYTES_MAX}; shorten it",
+            pattern.len()
+        )));
     }
+    let translated = flags.prefix(&translate::translate(pattern, flags.extended, dialect));
+    Ok(Expr::parse_tree(&translated).map_err(refused)?.expr)
+}
 
-    /// The steps that compiling has taken.
-    fn compile_cost(&self, pattern: &str) -> u64 {
-        let size = match self {
-            Self::Linear(linear) => linear.size(),
-            Self::Backtracking(program) => program.instructions.len() as u64,
-        };
-        (pattern.len() as u64)
-            .saturating_mul(COMPILE_STEPS_PER_BYTE)
-            .saturating_add(size.saturating_mul(COMPILE_STEPS_PER_STATE))
-            .saturating_add(COMPILE_STEPS)
+fn refused(why: impl std::fmt::Display) -> Error {
+    Error::invalid(format!("the regular expression cannot be compiled: {why}"))
+}
+
+/// Charges the compilation of `pattern` into `size` states or instructions to the work budget.
+fn charge_compilation(pattern: &str, size: u64) -> Result<()> {
+    let steps = (pattern.len() as u64)
+        .saturating_mul(COMPILE_STEPS_PER_BYTE)
+        .saturating_add(size.saturating_mul(COMPILE_STEPS_PER_STATE))
+        .saturating_add(COMPILE_STEPS);
+    if work::spend(steps) {
+        Ok(())
+    } else {
+        Err(exceeded(pattern))
+    }
+}
+
+fn exceeded(pattern: &str) -> Error {
+    Error::new(
+        ErrorCode::ExceedBudget,
+        format!(
+            "the regular expressions take more than {} steps or {REGEX_FRAMES_MAX} backtracking points on one document or \
+             in one write (last pattern: '{}'); simplify it, anchor it with '^', or use it on shorter strings",
+            work::max(),
+            pattern.chars().take(60).collect::<String>()
+        ),
+    )
+}
+
+fn active_dialect() -> Dialect {
+    if legacy::is_active() {
+        Dialect::Legacy
+    } else {
+        Dialect::Pcre
     }
 }
 
 impl Pattern {
     /// Compiles `pattern` with the flags `i`, `m`, `s`, `x`.
     pub(crate) fn compile(pattern: &str, flags: &str) -> Result<Self> {
-        if pattern.len() > REGEX_PATTERN_BYTES_MAX {
-            return Err(Error::invalid(format!(
-                "a regular expression of {} bytes exceeds the limit of {REGEX_PATTERN_BYTES_MAX}; shorten it",
-                pattern.len()
-            )));
-        }
         let flags = Flags::parse(flags)?;
-        let compiled = Self {
+        let compile =
+            |dialect| Matcher::compile(pattern, flags, dialect).map(|matcher| (dialect, matcher));
+        let (dialect, matcher) = match compile(active_dialect()) {
+            // A stored schema must still load if only release 0.1.0 accepts its pattern.
+            Err(error) if !legacy::is_active() => compile(Dialect::Legacy).map_err(|_| error)?,
+            compiled => compiled?,
+        };
+        charge_compilation(pattern, matcher.size())?;
+        Ok(Self {
             pattern: pattern.into(),
             flags,
-            matcher: Matcher::compile(
-                &flags.prefix(&translate::translate(pattern, flags.extended)),
-            )?,
-        };
-        if work::spend(compiled.matcher.compile_cost(pattern)) {
-            Ok(compiled)
-        } else {
-            Err(compiled.exceeded())
-        }
+            dialect,
+            matcher,
+            other: OnceLock::new(),
+        })
     }
 
     /// A string that contains a match, or the same regular expression as a value.
@@ -167,29 +187,21 @@ impl Pattern {
 
     /// Whether `text` contains a match.
     pub(crate) fn matches_text(&self, text: &str) -> Result<bool> {
-        match &self.matcher {
-            Matcher::Linear(linear) if work::spend(linear.cost(text)) => Ok(linear.is_match(text)),
-            Matcher::Linear(_) => Err(self.exceeded()),
-            Matcher::Backtracking(program) => {
-                let left = work::left();
-                let mut machine = Machine::new(program, text, left.saturating_sub(MACHINE_STEPS));
-                let found = machine.is_match();
-                work::spend(left - machine.steps_left());
-                found.map_err(|_| self.exceeded())
-            }
-        }
-    }
-
-    fn exceeded(&self) -> Error {
-        Error::new(
-            ErrorCode::ExceedBudget,
-            format!(
-                "the regular expressions take more than {} steps or {REGEX_FRAMES_MAX} backtracking points on one document or \
-                 in one write (last pattern: '{}'); simplify it, anchor it with '^', or use it on shorter strings",
-                work::max(),
-                self.pattern.chars().take(60).collect::<String>()
-            ),
-        )
+        let dialect = active_dialect();
+        let matcher = if dialect == self.dialect {
+            &self.matcher
+        } else {
+            let compile = || {
+                Matcher::compile(&self.pattern, self.flags, dialect)
+                    .ok()
+                    .map(Box::new)
+            };
+            self.other
+                .get_or_init(compile)
+                .as_deref()
+                .unwrap_or(&self.matcher)
+        };
+        matcher.is_match(text).map_err(|_| exceeded(&self.pattern))
     }
 
     /// The literal text that every matching string begins with; empty when there is none.
@@ -211,8 +223,22 @@ impl Pattern {
                     prefix.pop();
                     break;
                 }
+                // A quantifier after a comment applies to the character before the comment.
+                '(' if chars.as_str().starts_with("?#") && !legacy::is_active() => {
+                    prefix.pop();
+                    break;
+                }
                 '+' | '.' | '[' | '(' | ')' | '$' | '^' => break,
                 '\\' => match chars.next() {
+                    Some('Q') => {
+                        let rest = chars.as_str();
+                        let (quoted, rest) = rest.split_once(r"\E").unwrap_or((rest, ""));
+                        prefix.push_str(quoted);
+                        chars = rest.chars();
+                    }
+                    Some('E') => {}
+                    // These are word boundaries in a pattern that only the legacy dialect accepts.
+                    Some('<' | '>') if self.dialect != active_dialect() => break,
                     Some(escaped) if escaped.is_ascii_punctuation() => prefix.push(escaped),
                     _ => break,
                 },

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value)]
 
 use super::pattern::Pattern;
+use crate::legacy;
 
 fn matches(pattern: &str, flags: &str, text: &str) -> bool {
     Pattern::compile(pattern, flags)
@@ -94,6 +95,12 @@ fn literal_prefixes_are_sound() {
     assert_eq!(prefix("^abc+", ""), "abc");
     assert_eq!(prefix(r"^a\.b", ""), "a.b");
     assert_eq!(prefix(r"^a\db", ""), "a");
+    assert_eq!(prefix(r"^\Qa.b\Ec", ""), "a.bc");
+    assert_eq!(prefix(r"^\Qa.b\E?", ""), "a.");
+    assert_eq!(prefix(r"^ab\E*", ""), "a");
+    assert_eq!(prefix(r"^ab\Q\E*", ""), "a");
+    assert_eq!(prefix("^ab(?#comment)*", ""), "a");
+    assert_eq!(prefix(r"^\<a\>", ""), "<a>");
     assert_eq!(prefix("^中文", ""), "中文");
     for (pattern, flags) in [
         ("^ab|c", ""),
@@ -105,6 +112,39 @@ fn literal_prefixes_are_sound() {
     ] {
         assert_eq!(prefix(pattern, flags), "", "{pattern}");
     }
+}
+
+#[test]
+fn the_dialect_is_chosen_when_matching() {
+    for (pattern, text, current) in [
+        (r"\<a", "a", false),
+        (r"a\>", "a", false),
+        (r"^\<a", "<a", true),
+        (r"\h", "12", false),
+        (r"\H", "a", true),
+        (r"\v", "\n", true),
+        (r"\012", "\n", true),
+        ("a$", "a\n", true),
+        ("(?=a)a$", "a\n", true),
+        (r"a\Z", "a\n\n", false),
+        ("(?m)^$", "a\n", false),
+    ] {
+        for compiled_at in [0, 1] {
+            let compiled = {
+                let _semantics = legacy::Scope::of_level(compiled_at);
+                Pattern::compile(pattern, "").unwrap()
+            };
+            assert_eq!(compiled.matches_text(text).unwrap(), current, "{pattern}");
+            let _semantics = legacy::Scope::of_level(0);
+            assert_eq!(compiled.matches_text(text).unwrap(), !current, "{pattern}");
+        }
+    }
+}
+
+#[test]
+fn a_pattern_that_only_release_0_1_0_accepts_still_compiles() {
+    // In PCRE, `\v` is a class and cannot end a range.
+    assert!(matches(r"^[\t-\v]$", "", "\n"));
 }
 
 #[test]

@@ -87,14 +87,16 @@ fn matches_what_another_engine_matches() {
     for _ in 0..PATTERNS {
         generator.groups = 0;
         let written = generator.pattern(3);
-        let Ok(other) = fancy_regex::Regex::new(&written) else {
+        // In the other engine, `$` does not match before a final newline.
+        let explicit = written.replace('$', r"(?:\z|(?=\n\z))");
+        let Ok(other) = fancy_regex::Regex::new(&explicit) else {
             continue;
         };
         let Ok(pattern) = Pattern::compile(&written, "") else {
             panic!("{written:?} is refused");
         };
         match pattern.matcher {
-            Matcher::Linear(_) => linear += 1,
+            Matcher::Linear(..) => linear += 1,
             Matcher::Backtracking(_) => backtracking += 1,
         }
         for _ in 0..TEXTS_PER_PATTERN {

@@ -1,5 +1,7 @@
 //! A backtracking machine that counts each step it takes, so that it stops at the same one on every replica.
 
+use std::ops::Range;
+
 use fancy_regex::Assertion;
 
 use super::class::Chars;
@@ -28,6 +30,7 @@ enum Frame {
 pub(super) struct Machine<'a> {
     program: &'a Program,
     text: &'a str,
+    search_start: usize,
     slots: Vec<usize>,
     frames: Vec<Frame>,
     steps_left: u64,
@@ -38,6 +41,7 @@ impl<'a> Machine<'a> {
         Self {
             program,
             text,
+            search_start: 0,
             slots: vec![UNSET; program.slots],
             frames: Vec::new(),
             steps_left: steps_max,
@@ -48,33 +52,46 @@ impl<'a> Machine<'a> {
         self.steps_left
     }
 
-    /// Whether the text contains a match.
-    pub(super) fn is_match(&mut self) -> Result<bool, Exhausted> {
+    /// The text of each group after a successful search with a capturing program.
+    pub(super) fn groups(&self) -> Vec<Option<Range<usize>>> {
+        let pairs = self.slots.chunks_exact(2).take(self.program.groups);
+        pairs
+            .map(|pair| (pair[0] <= pair[1] && pair[1] != UNSET).then_some(pair[0]..pair[1]))
+            .collect()
+    }
+
+    /// The first match that starts at or after the character boundary `from`.
+    pub(super) fn find(&mut self, from: usize) -> Result<Option<Range<usize>>, Exhausted> {
+        self.search_start = from;
         let first = self
             .program
             .instructions
             .iter()
             .find(|inst| !matches!(inst, Inst::Save(_)));
-        let mut at = 0;
+        let mut at = from;
         loop {
             self.step(1)?;
             match first {
-                Some(Inst::Assert(Assertion::StartText)) if at > 0 => return Ok(false),
+                Some(Inst::Assert(Assertion::StartText)) if at > 0 => return Ok(None),
                 Some(Inst::One(One::Char(first))) => match self.text[at..].find(*first) {
                     Some(skipped) => {
                         self.step(skipped as u64)?;
                         at += skipped;
                     }
-                    None => return Ok(false),
+                    None => return Ok(None),
                 },
                 _ => {}
             }
-            if self.run(0, at, UNSET)?.is_some() {
-                return Ok(true);
+            if let Some(end) = self.run(0, at, UNSET)? {
+                let start = match self.slots[2 * self.program.groups] {
+                    UNSET => at,
+                    kept => kept.clamp(at, end),
+                };
+                return Ok(Some(start..end));
             }
             match self.next_char(at) {
                 Some(next) => at += next.len_utf8(),
-                None => return Ok(false),
+                None => return Ok(None),
             }
         }
     }
@@ -167,6 +184,7 @@ impl<'a> Machine<'a> {
                     .reference(*group, *ignore_case, at)?
                     .map(|after| (pc + 1, after)),
                 Inst::Assert(assertion) => self.holds(*assertion, at)?.then_some((pc + 1, at)),
+                Inst::SearchStart => (at == self.search_start).then_some((pc + 1, at)),
                 Inst::Atomic { next } => self.run(pc + 1, at, UNSET)?.map(|after| (*next, after)),
                 Inst::Ahead { negated, next } => {
                     let before = self.frames.len();

@@ -47,6 +47,8 @@ pub(super) enum Inst {
         ignore_case: bool,
     },
     Assert(Assertion),
+    /// `\G`: the position at which the search started.
+    SearchStart,
     /// What follows up to its `Done` must match here, and is then not tried otherwise.
     Atomic {
         next: usize,
@@ -97,10 +99,22 @@ fn unsupported(what: &str) -> Refusal {
 pub(super) struct Program {
     pub(super) instructions: Vec<Inst>,
     pub(super) slots: usize,
+    /// The number of groups. Each has two slots; the slot after them is set by `\K`.
+    pub(super) groups: usize,
 }
 
 impl Program {
+    /// A program that only decides whether a text contains a match.
     pub(super) fn new(expr: &Expr) -> Result<Self, Refusal> {
+        Self::compile(expr, false)
+    }
+
+    /// A program that also records the positions of the match and its groups.
+    pub(super) fn capturing(expr: &Expr) -> Result<Self, Refusal> {
+        Self::compile(expr, true)
+    }
+
+    fn compile(expr: &Expr, captures: bool) -> Result<Self, Refusal> {
         let groups = groups_in(expr);
         let refers = expr.has_descendant_or_self(|part| {
             matches!(
@@ -110,9 +124,10 @@ impl Program {
         });
         let mut compiler = Compiler {
             instructions: Vec::new(),
-            slots: 2 * groups,
+            slots: 2 * groups + 1,
             groups,
-            refers,
+            refers: refers || captures,
+            captures,
             next_group: 0,
             visited: 0,
             classes: HashMap::new(),
@@ -122,6 +137,7 @@ impl Program {
         Ok(Self {
             instructions: compiler.instructions,
             slots: compiler.slots,
+            groups,
         })
     }
 }
@@ -137,6 +153,8 @@ struct Compiler {
     groups: usize,
     /// Whether what groups have matched is of interest.
     refers: bool,
+    /// Whether the position of the match is of interest.
+    captures: bool,
     /// Groups are numbered as they open.
     next_group: usize,
     visited: usize,
@@ -168,6 +186,12 @@ impl Compiler {
             return Err(Refusal::TooLarge);
         }
         match expr {
+            Expr::KeepOut if self.captures => {
+                self.emit(Inst::Save(2 * self.groups))?;
+            }
+            Expr::ContinueFromPreviousMatchEnd if self.captures => {
+                self.emit(Inst::SearchStart)?;
+            }
             Expr::Empty | Expr::KeepOut => {}
             Expr::Assertion(assertion) => {
                 self.emit(Inst::Assert(*assertion))?;

@@ -2,17 +2,40 @@
 
 use std::fmt::Write as _;
 
+use super::escape;
+
+/// How escapes and anchors are read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dialect {
+    /// As in release 0.1.0, which left the escapes of `escape` and the anchors of `anchor` to the parser.
+    Legacy,
+    Pcre,
+}
+
 /// Rewrites a pattern so that the matcher reads it as PCRE and JavaScript do.
-pub(super) fn translate(pattern: &str, extended: bool) -> String {
+pub(super) fn translate(pattern: &str, extended: bool, dialect: Dialect) -> String {
     let mut out = String::with_capacity(pattern.len() + 16);
     let mut chars = pattern.chars().peekable();
     // Position in a class: characters seen since its opening bracket.
     let mut in_class: Option<usize> = None;
+    let mut groups = 0;
     while let Some(next) = chars.next() {
         match (next, in_class) {
             ('\\', _) => {
-                translate_escape(chars.next(), &mut chars, in_class.is_some(), &mut out);
-                in_class = in_class.map(|seen| seen + 1);
+                let (mut rest, before) = (chars.clone(), out.len());
+                if dialect == Dialect::Pcre
+                    && let Some(text) = escape::translate(&mut rest, in_class.is_some(), groups)
+                {
+                    out.push_str(&text);
+                    chars = rest;
+                } else {
+                    translate_escape(chars.next(), &mut chars, in_class.is_some(), &mut out);
+                }
+                in_class = in_class.map(|seen| seen + usize::from(out.len() > before));
+            }
+            ('(', None) => {
+                groups += usize::from(is_capturing(chars.clone()));
+                out.push('(');
             }
             ('[', None) => {
                 out.push('[');
@@ -60,6 +83,15 @@ pub(super) fn translate(pattern: &str, extended: bool) -> String {
         }
     }
     out
+}
+
+/// Whether `(` opens a numbered or named group.
+fn is_capturing(mut rest: impl Iterator<Item = char>) -> bool {
+    match (rest.next(), rest.next(), rest.next()) {
+        (Some('?'), Some('<'), next) => !matches!(next, Some('=' | '!')),
+        (Some('?'), Some('\''), _) | (Some('?'), Some('P'), Some('<')) => true,
+        (first, ..) => !matches!(first, Some('?' | '*')),
+    }
 }
 
 /// Whether `{` is followed by `n}`, `n,}` or `n,m}`.

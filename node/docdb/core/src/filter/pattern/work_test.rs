@@ -238,14 +238,25 @@ fn engines_are_chosen_by_need() {
         (r"(a)\1", false),
         ("(?>a+)b", false),
         ("a++b", false),
-        (r"a\Z", false),
+        (r"a\Z", true),
+        (r"\Aa\z", true),
+        ("^abc$", true),
     ] {
         let matcher = compile(pattern).matcher;
         assert_eq!(
-            matches!(matcher, Matcher::Linear(_)),
+            matches!(matcher, Matcher::Linear(..)),
             is_linear,
             "{pattern}"
         );
+    }
+}
+
+#[test]
+fn a_final_newline_keeps_anchored_patterns_linear() {
+    let text = format!("{}!\n", "a".repeat(5000));
+    for pattern in ["^(a+)+$", "^(?:a|aa)*(?:,|$)", r"(a*)*\Z|b$", "(?m)^(a+)+$"] {
+        let (steps, found) = steps(pattern, &text);
+        assert!(found.is_some() && steps < 200_000, "{pattern}: {steps}");
     }
 }
 
@@ -285,7 +296,8 @@ fn rarer_syntax_of_the_machine() {
         (r"(a)(?=b)\R", "ab\r\n", false),
         (r"(?=a)a\Rb", "a\r\nb", true),
         (r"(?=a)a\R\n", "a\r\n", false),
-        (r"(?=a)a\Z", "a\n\n", true),
+        (r"(?=a)a\Z", "a\n", true),
+        (r"(?=a)a\Z", "a\n\n", false),
         (r"(?m)^(?=b)b$", "a\nb\nc", true),
         (r"(?=é)\bé", "é", false),
         (r"(?:(?=a)a|b){2,3}?c", "abac", true),
