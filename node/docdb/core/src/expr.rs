@@ -7,17 +7,27 @@
 
 mod arithmetic;
 mod array;
+mod binary;
+mod bits;
 mod calendar;
+mod conversion;
 mod convert;
 mod date;
 mod date_arithmetic;
+mod date_parse;
 mod date_parts;
 mod date_text;
 mod evaluate;
 mod function;
+mod json;
 mod object;
 mod parse;
+mod random;
+mod regex;
+mod round;
 mod set;
+mod sort_array;
+mod stringify;
 mod text;
 mod transcendental;
 mod value;
@@ -25,11 +35,14 @@ mod zone;
 
 #[cfg(test)]
 mod expr_test;
+#[cfg(test)]
+mod mongodb_test;
 
-use bson::{DateTime, RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
+use bson::{RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
 
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::WorkScope;
+use crate::legacy;
 use crate::limits::{EXPRESSION_BYTES_MAX, EXPRESSION_STEPS_MAX};
 use evaluate::Scope;
 use function::Function;
@@ -50,7 +63,9 @@ pub struct Bindings<'a> {
 #[derive(Debug, Clone)]
 pub struct Expression {
     root: Node,
-    now: RawBson,
+    now_ms: i64,
+    /// Distinguishes the `$rand` values of the expressions of one request.
+    ordinal: u64,
 }
 
 /// What an expression may compute: a value, or nothing (a missing field).
@@ -61,6 +76,8 @@ pub type Computed = Option<RawBson>;
 enum Node {
     /// A literal.
     Constant(Computed),
+    /// An optional named operand that was not written.
+    Omitted,
     /// `$a.b`: fields of the document.
     Field(Vec<Box<str>>),
     /// `$$x.a`: fields of a variable.
@@ -85,6 +102,12 @@ enum Node {
     Filter(Box<Node>, Box<Node>, Option<Box<Node>>),
     /// `$reduce`: input, initial value, body with `$$value` and `$$this`.
     Reduce(Box<Node>, Box<Node>, Box<Node>),
+    /// `$convert`
+    Convert(Box<conversion::Convert>),
+    /// `$sortArray`
+    SortArray(Box<Node>, sort_array::Order),
+    /// `$rand`, with its position in the expression.
+    Random(usize),
 }
 
 /// What a `$$name` stands for.
@@ -117,8 +140,14 @@ impl Expression {
         crate::value::check_value(value)?;
         Ok(Self {
             root: parse::Parser::new(bindings).node(value)?,
-            now: RawBson::DateTime(DateTime::from_millis(bindings.now_ms)),
+            now_ms: bindings.now_ms,
+            ordinal: 0,
         })
+    }
+
+    /// Numbers the expression within its request, so that its `$rand` values are independent of the other expressions'.
+    pub(crate) fn with_ordinal(self, ordinal: u64) -> Self {
+        Self { ordinal, ..self }
     }
 
     /// The expression's value for `document`; `None` when it is a missing field.
@@ -129,7 +158,7 @@ impl Expression {
     /// The expression's value for `part`, which lies somewhere in `root`.
     pub(crate) fn evaluate_part(&self, root: &RawDocument, part: &RawDocument) -> Result<Computed> {
         let _shared = WorkScope::open();
-        Scope::new(root, part, &self.now).node(&self.root)
+        Scope::new(root, part, self).node(&self.root)
     }
 
     /// The expression's value without copying what stands in the document as it is.
@@ -176,7 +205,21 @@ impl Expression {
 impl Node {
     fn collect_paths(&self, paths: &mut Vec<String>) -> bool {
         match self {
-            Self::Constant(_) => true,
+            Self::Constant(_) | Self::Omitted => true,
+            Self::Random(_) => false,
+            Self::SortArray(input, _) => input.collect_paths(paths),
+            Self::Convert(convert) => {
+                let optional = [
+                    &convert.format,
+                    &convert.byte_order,
+                    &convert.on_error,
+                    &convert.on_null,
+                ];
+                [&convert.input, &convert.to]
+                    .into_iter()
+                    .chain(optional.into_iter().flatten())
+                    .all(|node| node.collect_paths(paths))
+            }
             Self::Field(path) => {
                 paths.push(path.join("."));
                 true
@@ -248,6 +291,26 @@ fn is_null(value: &Computed) -> bool {
     matches!(value, None | Some(RawBson::Null | RawBson::Undefined))
 }
 
+/// Whether a null operand makes the result null before the types of the others are checked. An optional operand that
+/// was not written does not count.
+fn null_precedes_types(required: &[Computed], optional: &[Computed]) -> bool {
+    let written = optional.iter().filter(|operand| operand.is_some());
+    required.iter().chain(written).any(is_null) && !legacy::is_active()
+}
+
+/// Whether a null operand makes the result null in an operator that checks its operands from left to right.
+/// Release 0.1.0 looked for nulls first.
+fn legacy_null(operands: &[Computed]) -> bool {
+    legacy::is_active() && operands.iter().any(is_null)
+}
+
+/// The value of an optional named operand, which is undefined if it was written and is missing.
+fn written_value(operand: &Computed) -> Computed {
+    operand
+        .clone()
+        .filter(|value| !matches!(value, RawBson::Undefined))
+}
+
 /// What one evaluation may still use.
 #[derive(Debug)]
 struct Budget {
@@ -261,6 +324,11 @@ impl Budget {
             steps: EXPRESSION_STEPS_MAX,
             bytes: EXPRESSION_BYTES_MAX,
         }
+    }
+
+    /// Fails if a value under construction has outgrown the bytes that are left. It is charged when it is complete.
+    fn check(&self, bytes: usize) -> Result<()> {
+        Self { ..*self }.take(0, bytes)
     }
 
     fn take(&mut self, steps: u64, bytes: usize) -> Result<()> {
@@ -292,9 +360,10 @@ fn size_of(value: &RawBson) -> usize {
 
 /// An operand of the wrong type.
 fn wrong_type(operator: &str, expected: &str, found: &Computed) -> Error {
-    let found = found.as_ref().map_or("missing", |value| {
-        crate::value::type_name(value.as_raw_bson_ref())
-    });
+    let found = match found {
+        None | Some(RawBson::Undefined) => "missing",
+        Some(value) => crate::value::type_name(value.as_raw_bson_ref()),
+    };
     refused(format!(
         "expression operator '{operator}' takes {expected}, not {found}"
     ))

@@ -430,6 +430,18 @@ fn graphs_unions_facets_and_redaction() {
 }
 
 #[test]
+fn each_rand_of_a_pipeline_has_its_own_value() {
+    let mut db = Db::new();
+    db.collection("c", &[doc! { "_id": 1 }]);
+    let both = doc! { "$project": { "a": { "$rand": {} }, "b": { "$rand": {} } } };
+    let found = db.run("c", &[both]);
+    assert_ne!(
+        found[0].get_f64("a").unwrap(),
+        found[0].get_f64("b").unwrap()
+    );
+}
+
+#[test]
 fn samples_are_drawn_from_the_request() {
     let mut db = Db::new();
     let documents: Vec<_> = (0..100).map(|n| doc! { "_id": n }).collect();

@@ -5,6 +5,8 @@ mod group;
 mod join;
 mod shape;
 
+use std::cell::Cell;
+
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 
 use super::accumulator::{Accumulation, Accumulator};
@@ -48,6 +50,8 @@ pub(super) struct Parser<'a> {
     stages: usize,
     depth: usize,
     in_facet: bool,
+    /// The number of expressions parsed so far.
+    expressions: Cell<u64>,
 }
 
 impl<'a> Parser<'a> {
@@ -57,6 +61,7 @@ impl<'a> Parser<'a> {
             stages: 0,
             depth: 0,
             in_facet: false,
+            expressions: Cell::new(0),
         }
     }
 
@@ -148,7 +153,8 @@ impl<'a> Parser<'a> {
     }
 
     fn expression(&self, value: RawBsonRef<'_>) -> Result<Expression> {
-        Expression::parse_with(value, &self.bindings)
+        self.expressions.update(|count| count + 1);
+        Ok(Expression::parse_with(value, &self.bindings)?.with_ordinal(self.expressions.get()))
     }
 
     fn redact(&self, value: RawBsonRef<'_>) -> Result<Expression> {

@@ -9,8 +9,12 @@ use std::cmp::Ordering;
 use bson::{DateTime, RawBson, RawBsonRef};
 
 use super::function::{Function, MANY, list};
-use super::{Budget, Computed, is_null, is_true, refused, wrong_type};
+use super::round::round;
+use super::{
+    Budget, Computed, is_null, is_true, legacy_null, null_precedes_types, refused, wrong_type,
+};
 use crate::error::Result;
+use crate::legacy;
 use crate::value::arithmetic::{combine, integer_result};
 use crate::value::compare;
 use crate::value::compare::Number;
@@ -79,6 +83,14 @@ pub(super) fn number(name: &str, operand: &Computed) -> Result<Option<Number>> {
         .ok_or_else(|| wrong_type(name, "numbers", operand))
 }
 
+/// Two operands as numbers; `None` if one is null or missing.
+pub(super) fn numbers(name: &str, operands: &[Computed]) -> Result<Option<(Number, Number)>> {
+    if null_precedes_types(operands, &[]) {
+        return Ok(None);
+    }
+    Ok(number(name, &operands[0])?.zip(number(name, &operands[1])?))
+}
+
 /// Both as numbers in the type they widen to, with a double in place of an overflow.
 fn widen(
     a: &RawBson,
@@ -98,11 +110,12 @@ fn widen(
 fn add(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let mut date = None;
     let mut sum = RawBson::Int32(0);
-    if operands.iter().any(is_null) {
+    if legacy_null(operands) {
         return Ok(Some(RawBson::Null));
     }
-    for operand in operands.iter().flatten() {
-        match operand {
+    for operand in operands {
+        match operand.as_ref().unwrap_or(&RawBson::Null) {
+            RawBson::Null | RawBson::Undefined => return Ok(Some(RawBson::Null)),
             RawBson::DateTime(_) if date.is_some() => {
                 return Err(refused("'$add' takes only one date".to_owned()));
             }
@@ -159,11 +172,14 @@ fn subtract(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
 }
 
 fn multiply(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    if operands.iter().any(is_null) {
+    if legacy_null(operands) {
         return Ok(Some(RawBson::Null));
     }
     let mut product = RawBson::Int32(1);
-    for operand in operands.iter().flatten() {
+    for operand in operands {
+        let Some(operand) = operand.as_ref().filter(|_| !is_null(operand)) else {
+            return Ok(Some(RawBson::Null));
+        };
         product = widen(&product, operand, i64::checked_mul, |a, b| a * b)
             .ok_or_else(|| wrong_type(name, "numbers", &Some(operand.clone())))?;
     }
@@ -171,11 +187,11 @@ fn multiply(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
 }
 
 fn divide(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    match (number(name, &operands[0])?, number(name, &operands[1])?) {
-        (Some(_), Some(divisor)) if divisor.as_f64() == 0.0 => {
+    match numbers(name, operands)? {
+        Some((_, divisor)) if divisor.as_f64() == 0.0 => {
             Err(refused("'$divide' cannot divide by zero".to_owned()))
         }
-        (Some(dividend), Some(divisor)) => {
+        Some((dividend, divisor)) => {
             Ok(Some(RawBson::Double(dividend.as_f64() / divisor.as_f64())))
         }
         _ => Ok(Some(RawBson::Null)),
@@ -183,16 +199,11 @@ fn divide(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<C
 }
 
 fn modulo(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    match (
-        number(name, &operands[0])?,
-        number(name, &operands[1])?,
-        &operands[0],
-        &operands[1],
-    ) {
-        (Some(_), Some(divisor), ..) if divisor.as_f64() == 0.0 => {
+    match (numbers(name, operands)?, &operands[0], &operands[1]) {
+        (Some((_, divisor)), ..) if divisor.as_f64() == 0.0 => {
             Err(refused("'$mod' cannot divide by zero".to_owned()))
         }
-        (Some(_), Some(_), Some(a), Some(b)) => {
+        (Some(_), Some(a), Some(b)) => {
             Ok(widen(a, b, |a, b| Some(a.wrapping_rem(b)), |a, b| a % b))
         }
         _ => Ok(Some(RawBson::Null)),
@@ -200,8 +211,7 @@ fn modulo(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<C
 }
 
 fn pow(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    let (Some(base), Some(exponent)) = (number(name, &operands[0])?, number(name, &operands[1])?)
-    else {
+    let Some((base, exponent)) = numbers(name, operands)? else {
         return Ok(Some(RawBson::Null));
     };
     if base.as_f64() == 0.0 && exponent.as_f64() < 0.0 {
@@ -214,9 +224,7 @@ fn pow(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
         return Ok(Some(RawBson::Double(result)));
     };
     if let Number::Integer(base) = base
-        && let Some(result) = u32::try_from(exponent)
-            .ok()
-            .and_then(|exponent| base.checked_pow(exponent))
+        && let Some(result) = integer_power(base, exponent)
         && !matches!(operands[1], Some(RawBson::Double(_)))
     {
         let narrow = matches!(
@@ -225,11 +233,54 @@ fn pow(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
         );
         return Ok(Some(integer_result(result, narrow)));
     }
-    Ok(Some(RawBson::Double(power(base.as_f64(), exponent))))
+    Ok(Some(RawBson::Double(if legacy::is_active() {
+        legacy_power(base.as_f64(), exponent)
+    } else {
+        power(base.as_f64(), exponent)
+    })))
 }
 
-/// By squaring, so that every machine computes the same bits; the platform's functions do not promise that.
+/// The power, if it is an integer of 64 bits.
+fn integer_power(base: i64, exponent: i64) -> Option<i64> {
+    match u32::try_from(exponent) {
+        Ok(exponent) => base.checked_pow(exponent),
+        Err(_) if legacy::is_active() || !(-1..=1).contains(&base) => None,
+        Err(_) => Some(if exponent % 2 == 0 { base.abs() } else { base }),
+    }
+}
+
+/// Squares repeatedly with twice the precision of a double. `libm::pow` is often one unit off in the last place, as in
+/// 10^-5, so it is used only near the ends of the range, where the additional precision is lost.
 fn power(base: f64, exponent: i64) -> f64 {
+    // A number is the sum of a high and a low part.
+    let multiply = |a: (f64, f64), b: (f64, f64)| {
+        let product = a.0 * b.0;
+        let error = libm::fma(a.0, b.0, -product) + (a.0 * b.1 + a.1 * b.0);
+        let high = product + error;
+        (high, error - (high - product))
+    };
+    let (mut result, mut square) = ((1.0, 0.0), (base, 0.0));
+    let mut remaining = exponent.unsigned_abs();
+    while remaining > 0 {
+        if remaining & 1 == 1 {
+            result = multiply(result, square);
+        }
+        square = multiply(square, square);
+        remaining >>= 1;
+    }
+    let (high, low) = result;
+    if !(1e-270..1e270).contains(&high.abs()) {
+        libm::pow(base, exponent as f64)
+    } else if exponent < 0 {
+        let inverse = 1.0 / high;
+        inverse + inverse * (libm::fma(-inverse, high, 1.0) - inverse * low)
+    } else {
+        high
+    }
+}
+
+/// The power by repeated squaring, as in release 0.1.0. Its rounding errors accumulate.
+pub(super) fn legacy_power(base: f64, exponent: i64) -> f64 {
     let mut remaining = exponent.unsigned_abs();
     let mut square = base;
     let mut result = 1.0;
@@ -265,62 +316,6 @@ fn round_to_whole(name: &'static str, operands: &[Computed], _: &mut Budget) -> 
             v.floor()
         })),
         Some(Number::Integer(_)) => operands[0].clone(),
-    })
-}
-
-/// `$round` to even and `$trunc`, at a decimal place from -20 to 100.
-fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    let place = match operands.get(1) {
-        None => 0,
-        Some(place) => match number(name, place)? {
-            None => return Ok(Some(RawBson::Null)),
-            Some(place) => match place
-                .as_exact_i64()
-                .and_then(|place| i32::try_from(place).ok())
-            {
-                Some(place) if (-20..=100).contains(&place) => place,
-                _ => {
-                    return Err(refused(format!(
-                        "'{name}' takes a decimal place from -20 to 100"
-                    )));
-                }
-            },
-        },
-    };
-    let apply = |v: f64| {
-        if name == "$round" {
-            v.round_ties_even()
-        } else {
-            v.trunc()
-        }
-    };
-    Ok(match number(name, &operands[0])? {
-        None => Some(RawBson::Null),
-        Some(Number::Double(v)) => {
-            let scale = power(10.0, i64::from(place.abs()));
-            let scaled = if place < 0 { v / scale } else { v * scale };
-            let result = if place < 0 {
-                apply(scaled) * scale
-            } else {
-                apply(scaled) / scale
-            };
-            // Beyond the range of doubles there is nothing to round.
-            Some(RawBson::Double(if result.is_finite() { result } else { v }))
-        }
-        Some(Number::Integer(_)) if place >= 0 => operands[0].clone(),
-        Some(Number::Integer(v)) => {
-            let unit = 10_i128.pow(place.unsigned_abs());
-            let (whole, rest) = (i128::from(v) / unit, i128::from(v) % unit);
-            let away = name == "$round"
-                && (rest.abs() * 2 > unit || (rest.abs() * 2 == unit && whole % 2 != 0));
-            let rounded = (whole + if away { i128::from(v.signum()) } else { 0 }) * unit;
-            let narrow = matches!(operands[0], Some(RawBson::Int32(_)));
-            Some(
-                i64::try_from(rounded).map_or(RawBson::Double(rounded as f64), |v| {
-                    integer_result(v, narrow)
-                }),
-            )
-        }
     })
 }
 

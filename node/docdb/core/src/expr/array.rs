@@ -4,7 +4,7 @@ use bson::{RawArrayBuf, RawBson, RawBsonRef};
 
 use super::arithmetic::number;
 use super::function::{Function, MANY, list, named};
-use super::{Budget, Computed, is_null, refused, wrong_type};
+use super::{Budget, Computed, is_null, legacy_null, null_precedes_types, refused, wrong_type};
 use crate::error::Result;
 use crate::value::compare::Number;
 use crate::value::sum::{Deviation, Sum};
@@ -88,6 +88,9 @@ fn is_array(_: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
 }
 
 fn element_at(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    if null_precedes_types(operands, &[]) {
+        return Ok(Some(RawBson::Null));
+    }
     let Some(elements) = elements(name, &operands[0])? else {
         return Ok(Some(RawBson::Null));
     };
@@ -126,10 +129,13 @@ fn concat(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<C
 }
 
 fn slice(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    if null_precedes_types(&operands[..2], &[]) {
+        return Ok(Some(RawBson::Null));
+    }
     let Some(elements) = elements(name, &operands[0])? else {
         return Ok(Some(RawBson::Null));
     };
-    if operands[1..].iter().any(is_null) {
+    if legacy_null(operands) {
         return Ok(Some(RawBson::Null));
     }
     let length = elements.len() as i64;
@@ -144,6 +150,7 @@ fn slice(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
     let (start, count) = match operands.get(2) {
         None if first < 0 => (from_end(first), length),
         None => (0, first),
+        Some(count) if is_null(count) => return Ok(Some(RawBson::Null)),
         Some(count) => match whole(name, count)? {
             count if count > 0 => (from_end(first), count),
             _ => return Err(refused("'$slice' takes a positive count".to_owned())),

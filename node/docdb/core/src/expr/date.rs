@@ -3,12 +3,12 @@
 use bson::RawBson;
 
 use super::calendar::Civil;
-use super::function::{Function, Operands};
+use super::function::{Function, Operands, list};
 use super::zone::Zone;
 use super::{Budget, Computed, is_null, wrong_type};
 use crate::error::Result;
 
-pub(super) static FUNCTIONS: [Function; 13] = [
+pub(super) static FUNCTIONS: [Function; 15] = [
     date("$year"),
     date("$month"),
     date("$week"),
@@ -22,6 +22,8 @@ pub(super) static FUNCTIONS: [Function; 13] = [
     date("$minute"),
     date("$second"),
     date("$millisecond"),
+    list("$tsSecond", 1, 1, timestamp_part),
+    list("$tsIncrement", 1, 1, timestamp_part),
 ];
 
 const fn date(name: &'static str) -> Function {
@@ -71,6 +73,15 @@ fn part(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Com
         _ => civil.fraction(),
     };
     Ok(Some(RawBson::Int32(part as i32)))
+}
+
+fn timestamp_part(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    Ok(Some(match &operands[0] {
+        Some(RawBson::Timestamp(value)) if name == "$tsSecond" => RawBson::Int64(value.time.into()),
+        Some(RawBson::Timestamp(value)) => RawBson::Int64(value.increment.into()),
+        value if is_null(value) => RawBson::Null,
+        value => return Err(wrong_type(name, "a timestamp", value)),
+    }))
 }
 
 /// As `2024-05-01T10:00:00.000Z`.

@@ -9,8 +9,9 @@ use super::calendar::{Civil, DAY_MS, days, days_in_month};
 use super::date::millis;
 use super::function::{Function, named};
 use super::zone::Zone;
-use super::{Budget, Computed, is_null, refused, wrong_type};
+use super::{Budget, Computed, is_null, null_precedes_types, refused, wrong_type};
 use crate::error::{Error, Result};
+use crate::legacy;
 
 const ADD: &[(&str, bool)] = &[
     ("startDate", false),
@@ -99,7 +100,26 @@ fn date(millis: i64) -> Computed {
     Some(RawBson::DateTime(DateTime::from_millis(millis)))
 }
 
+/// The result for a null operand. An invalid unit or time zone is still reported.
+fn null_result(name: &str, unit: &Computed, zone: &Computed) -> Result<Computed> {
+    Unit::of(name, unit)?;
+    Zone::optional(name, zone)?;
+    Ok(Some(RawBson::Null))
+}
+
+/// The `startOfWeek` operand, which is ignored unless the unit is a week.
+fn week_operand<'a>(unit: &Computed, start_of_week: &'a Computed) -> &'a Computed {
+    if matches!(unit, Some(RawBson::String(unit)) if unit == "week") || legacy::is_active() {
+        start_of_week
+    } else {
+        &None
+    }
+}
+
 fn add(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    if null_precedes_types(&operands[..3], &operands[3..]) {
+        return null_result(name, &operands[1], &operands[3]);
+    }
     let (Some(start), Some(unit), Some(amount), Some(zone)) = (
         millis(name, &operands[0])?,
         Unit::of(name, &operands[1])?,
@@ -175,12 +195,16 @@ fn start_of_week(name: &str, operand: &Computed) -> Result<Option<i64>> {
 
 /// How many ends of a unit lie between two dates.
 fn difference(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    let week = week_operand(&operands[2], &operands[4]);
+    if null_precedes_types(&operands[..3], &[operands[3].clone(), week.clone()]) {
+        return null_result(name, &operands[2], &operands[3]);
+    }
     let (Some(start), Some(end), Some(unit), Some(zone), Some(first)) = (
         millis(name, &operands[0])?,
         millis(name, &operands[1])?,
         Unit::of(name, &operands[2])?,
         Zone::optional(name, &operands[3])?,
-        start_of_week(name, &operands[4])?,
+        start_of_week(name, week)?,
     ) else {
         return Ok(Some(RawBson::Null));
     };
@@ -202,6 +226,10 @@ fn difference(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
     };
     Ok(Some(RawBson::Int64(match unit {
         Unit::Millis(1) => end - start,
+        // Units that a change of clocks skips do not count, and those that it repeats count twice.
+        Unit::Millis(unit) if !legacy::is_active() => {
+            number(end) - number(start) - (zone.offset_ms(end) - zone.offset_ms(start)) / unit
+        }
         _ => number(end) - number(start),
     })))
 }
@@ -221,12 +249,19 @@ fn truncate(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
             ),
         },
     };
+    let week = week_operand(&operands[1], &operands[4]);
+    if null_precedes_types(
+        &operands[..2],
+        &[operands[2].clone(), operands[3].clone(), week.clone()],
+    ) {
+        return null_result(name, &operands[1], &operands[3]);
+    }
     let (Some(millis), Some(unit), Some(bin), Some(zone), Some(first)) = (
         millis(name, &operands[0])?,
         Unit::of(name, &operands[1])?,
         bin,
         Zone::optional(name, &operands[3])?,
-        start_of_week(name, &operands[4])?,
+        start_of_week(name, week)?,
     ) else {
         return Ok(Some(RawBson::Null));
     };

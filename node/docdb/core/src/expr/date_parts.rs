@@ -8,7 +8,7 @@ use super::calendar::{Civil, DAY_MS, days, iso_days};
 use super::date::millis;
 use super::function::{Function, named};
 use super::zone::Zone;
-use super::{Budget, Computed, is_null, is_true, refused, wrong_type};
+use super::{Budget, Computed, is_null, is_true, null_precedes_types, refused, wrong_type};
 use crate::error::Result;
 use crate::value::compare::Number;
 
@@ -97,6 +97,9 @@ fn from_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
 }
 
 fn to_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    if null_precedes_types(&[], &operands[1..]) {
+        return Ok(Some(RawBson::Null));
+    }
     let (Some(zone), Some(millis)) = (
         Zone::optional(name, &operands[1])?,
         millis(name, &operands[0])?,

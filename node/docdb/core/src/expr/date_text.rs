@@ -8,8 +8,9 @@ use super::calendar::{Civil, DAY_MS, days, days_in_month, iso_days};
 use super::date::millis;
 use super::function::{Function, named};
 use super::zone::{Zone, offset_minutes};
-use super::{Budget, Computed, is_null, refused, wrong_type};
+use super::{Budget, Computed, date_parse, is_null, refused, written_value, wrong_type};
 use crate::error::{Error, Result};
+use crate::legacy;
 
 const TO: &[(&str, bool)] = &[
     ("date", false),
@@ -30,7 +31,7 @@ pub(super) static FUNCTIONS: [Function; 2] = [
     named("$dateFromString", FROM, from_string),
 ];
 
-const MONTHS: [&str; 12] = [
+pub(super) const MONTHS: [&str; 12] = [
     "January",
     "February",
     "March",
@@ -55,18 +56,29 @@ fn format_of<'a>(name: &str, operand: &'a Computed) -> Result<Result<Option<&'a 
     }
 }
 
+/// The result for a null operand: `onNull` applies only if the input is null.
+fn null_result(input: &Computed, on_null: &Computed) -> Computed {
+    if is_null(input) && on_null.is_some() {
+        written_value(on_null)
+    } else {
+        Some(RawBson::Null)
+    }
+}
+
 fn to_string(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {
     let (Ok(format), Some(zone)) = (
         format_of(name, &operands[1])?,
         Zone::optional(name, &operands[2])?,
     ) else {
-        return Ok(Some(RawBson::Null));
+        let on_null = if legacy::is_active() {
+            &None
+        } else {
+            &operands[3]
+        };
+        return Ok(null_result(&operands[0], on_null));
     };
     let Some(millis) = millis(name, &operands[0])? else {
-        return Ok(match &operands[3] {
-            None => Some(RawBson::Null),
-            given => given.clone(),
-        });
+        return Ok(null_result(&operands[0], &operands[3]));
     };
     let format = format.unwrap_or(match zone {
         Zone::Utc => "%Y-%m-%dT%H:%M:%S.%LZ",
@@ -108,7 +120,10 @@ fn write(format: &str, millis: i64, zone: &Zone) -> Result<String> {
                 let minutes = minutes.abs();
                 write!(text, "{sign}{:02}{:02}", minutes / 60, minutes % 60)
             }
-            Some('Z') => write!(text, "{:+}", zone.offset_ms(millis) / 60_000),
+            Some('Z') if legacy::is_active() => {
+                write!(text, "{:+}", zone.offset_ms(millis) / 60_000)
+            }
+            Some('Z') => write!(text, "{}", zone.offset_ms(millis) / 60_000),
             Some('%') => {
                 text.push('%');
                 Ok(())
@@ -135,27 +150,30 @@ fn from_string(name: &'static str, operands: &[Computed], _: &mut Budget) -> Res
         format_of(name, &operands[1])?,
         Zone::optional(name, &operands[2])?,
     ) else {
-        return Ok(Some(RawBson::Null));
+        let on_null = if legacy::is_active() {
+            &None
+        } else {
+            &operands[4]
+        };
+        return Ok(null_result(&operands[0], on_null));
     };
     if is_null(&operands[0]) {
-        return Ok(match &operands[4] {
-            None => Some(RawBson::Null),
-            given => given.clone(),
-        });
+        return Ok(null_result(&operands[0], &operands[4]));
     }
     let read = match &operands[0] {
         Some(RawBson::String(text)) => {
             let zone = operands[2].is_some().then_some(&zone);
             match format {
                 Some(format) => read_format(text, format, zone),
-                None => read_iso(text, zone),
+                None if legacy::is_active() => read_iso(text, zone),
+                None => read_any(name, text, zone),
             }
         }
         value => Err(wrong_type(name, "a string", value)),
     };
     match (read, &operands[3]) {
         (Ok(millis), _) => Ok(Some(RawBson::DateTime(DateTime::from_millis(millis)))),
-        (Err(_), Some(otherwise)) => Ok(Some(otherwise.clone())),
+        (Err(_), Some(_)) => Ok(written_value(&operands[3])),
         (Err(error), None) => Err(error),
     }
 }
@@ -168,7 +186,7 @@ fn unreadable(text: &str, expected: &str) -> Error {
 }
 
 /// Digits at the beginning of a text, at least `least` and at most `most`.
-fn digits(text: &mut &str, least: usize, most: usize) -> Option<i64> {
+pub(super) fn digits(text: &mut &str, least: usize, most: usize) -> Option<i64> {
     let count = text
         .bytes()
         .take(most)
@@ -182,7 +200,7 @@ fn digits(text: &mut &str, least: usize, most: usize) -> Option<i64> {
     number.parse().ok()
 }
 
-fn eat(text: &mut &str, prefix: &str) -> bool {
+pub(super) fn eat(text: &mut &str, prefix: &str) -> bool {
     match text.strip_prefix(prefix) {
         Some(rest) => {
             *text = rest;
@@ -192,7 +210,18 @@ fn eat(text: &mut &str, prefix: &str) -> bool {
     }
 }
 
-/// `2017-02-08`, `2017-02-08T12:10:40.787Z`, `2017-02-08 12:10+08:00`, ..
+/// Parses a date in any form that [`date_parse`] accepts.
+pub(super) fn read_any(name: &str, text: &str, zone: Option<&Zone>) -> Result<i64> {
+    let Some((local, own_zone)) = date_parse::parse(text) else {
+        return Err(refused(format!(
+            "'{name}' cannot parse \"{}\" as a date; use a form such as 2017-02-08T12:10:40.787Z, or '$dateFromString' with a 'format'",
+            text.chars().take(40).collect::<String>()
+        )));
+    };
+    instant(local, own_zone, zone)
+}
+
+/// The forms that release 0.1.0 accepted: `2017-02-08`, `2017-02-08T12:10:40.787Z`, `2017-02-08 12:10+08:00`.
 fn read_iso(text: &str, zone: Option<&Zone>) -> Result<i64> {
     let failed = || {
         unreadable(

@@ -1,11 +1,16 @@
 //! Walking an expression's tree for one document.
 
-use bson::{RawArrayBuf, RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
+use bson::{DateTime, RawArrayBuf, RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
 
+use super::conversion::{Conversion, Convert};
+use super::function::Operands;
+use super::random::Random;
 use super::{
-    Budget, Computed, Node, Value, Variable, is_null, is_true, refused, size_of, wrong_type,
+    Budget, Computed, Expression, Node, Value, Variable, is_null, is_true, refused, size_of,
+    wrong_type,
 };
 use crate::error::Result;
+use crate::legacy;
 use crate::value::compare::Number;
 use crate::value::{field, malformed};
 
@@ -14,20 +19,27 @@ pub(super) struct Scope<'a> {
     root: &'a RawDocument,
     /// Where fields are looked for: the root or a part of it.
     document: &'a RawDocument,
-    now: &'a RawBson,
+    expression: &'a Expression,
     /// As numbered by the parser.
     variables: Vec<Computed>,
     budget: Budget,
+    /// Seeded by the first `$rand`.
+    random: Option<Random>,
 }
 
 impl<'a> Scope<'a> {
-    pub(super) fn new(root: &'a RawDocument, document: &'a RawDocument, now: &'a RawBson) -> Self {
+    pub(super) fn new(
+        root: &'a RawDocument,
+        document: &'a RawDocument,
+        expression: &'a Expression,
+    ) -> Self {
         Self {
             root,
             document,
-            now,
+            expression,
             variables: Vec::new(),
             budget: Budget::new(),
+            random: None,
         }
     }
 
@@ -40,6 +52,18 @@ impl<'a> Scope<'a> {
     fn compute(&mut self, node: &Node) -> Result<Computed> {
         Ok(match node {
             Node::Constant(value) => value.clone(),
+            Node::Omitted => None,
+            Node::Convert(convert) => self.convert(convert)?,
+            Node::SortArray(input, order) => order.sort(&self.node(input)?, &mut self.budget)?,
+            Node::Random(position) => {
+                let Expression {
+                    now_ms, ordinal, ..
+                } = *self.expression;
+                let seed = || Random::new(now_ms, ordinal, self.root, self.document);
+                Some(RawBson::Double(
+                    self.random.get_or_insert_with(seed).draw(*position),
+                ))
+            }
             Node::Field(path) => follow_document(self.document, path)?,
             Node::Variable(variable, path) => self.variable(*variable, path)?,
             Node::Object(fields) => {
@@ -62,6 +86,9 @@ impl<'a> Scope<'a> {
                 let mut values = Vec::with_capacity(operands.len());
                 for operand in operands {
                     values.push(self.node(operand)?);
+                }
+                if let Operands::Named(members) = function.operands {
+                    mark_missing(members, operands, &mut values);
                 }
                 (function.call)(function.name, &values, &mut self.budget)?
             }
@@ -132,7 +159,9 @@ impl<'a> Scope<'a> {
         let value = match variable {
             Variable::Root => Some(RawBsonRef::Document(self.root)),
             Variable::Current => Some(RawBsonRef::Document(self.document)),
-            Variable::Now => Some(self.now.as_raw_bson_ref()),
+            Variable::Now => Some(RawBsonRef::DateTime(DateTime::from_millis(
+                self.expression.now_ms,
+            ))),
             Variable::Remove => None,
             Variable::Defined(index) => self
                 .variables
@@ -143,6 +172,28 @@ impl<'a> Scope<'a> {
             Some(value) => follow(value, path),
             None => Ok(None),
         }
+    }
+
+    fn convert(&mut self, convert: &Convert) -> Result<Computed> {
+        let to = self.node(&convert.to)?;
+        let input = self.node(&convert.input)?;
+        let mut optional =
+            |node: &Option<Node>| node.as_ref().map_or(Ok(None), |node| self.node(node));
+        let conversion = Conversion::new(
+            &to,
+            &optional(&convert.format)?,
+            &optional(&convert.byte_order)?,
+        )?;
+        let (result, fallback) = match input {
+            None | Some(RawBson::Null | RawBson::Undefined) => {
+                (Ok(Some(RawBson::Null)), &convert.on_null)
+            }
+            Some(input) => match conversion.apply(input, &mut self.budget)? {
+                Ok(converted) => return Ok(converted),
+                failed => (failed, &convert.on_error),
+            },
+        };
+        fallback.as_ref().map_or(result, |node| self.node(node))
     }
 
     fn switch(&mut self, cases: &[(Node, Node)], default: Option<&Node>) -> Result<Computed> {
@@ -218,6 +269,16 @@ impl<'a> Scope<'a> {
             }
             value if is_null(value) => Ok(None),
             value => Err(wrong_type(operator, "an array", value)),
+        }
+    }
+}
+
+/// Makes optional operands undefined if they were written and are missing. Release 0.1.0 treated them as not written.
+fn mark_missing(members: &[(&str, bool)], operands: &[Node], values: &mut [Computed]) {
+    for (((_, optional), operand), value) in members.iter().zip(operands).zip(values) {
+        if *optional && value.is_none() && !matches!(operand, Node::Omitted) && !legacy::is_active()
+        {
+            *value = Some(RawBson::Undefined);
         }
     }
 }

@@ -298,7 +298,7 @@ fn dates_as_text_and_parts() {
             "%Y-%m-%d %H:%M:%S.%L %j %w %u %U %V %G %z %Z %%",
             "Asia/Kolkata"
         ),
-        Some("2000-02-29 05:30:00.123 060 3 2 09 09 2000 +0530 +330 %".into())
+        Some("2000-02-29 05:30:00.123 060 3 2 09 09 2000 +0530 330 %".into())
     );
     check(
         bson!({ "$dateToString": { "date": "$d" } }),

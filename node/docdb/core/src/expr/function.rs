@@ -1,8 +1,8 @@
 //! The operators that are plain functions of their operands, found by name.
 
 use super::{
-    Budget, Computed, arithmetic, array, convert, date, date_arithmetic, date_parts, date_text,
-    object, set, text, transcendental,
+    Budget, Computed, arithmetic, array, bits, convert, date, date_arithmetic, date_parts,
+    date_text, object, regex, set, text, transcendental,
 };
 use crate::error::Result;
 
@@ -15,7 +15,7 @@ pub(super) struct Function {
     pub(super) call: Call,
 }
 
-/// Computes a result; operands that were left out are missing.
+/// Computes a result. An optional named operand is `None` if it was not written, and undefined if its value is missing.
 pub(super) type Call = fn(&'static str, &[Computed], &mut Budget) -> Result<Computed>;
 
 /// How an operator takes its operands.
@@ -53,9 +53,11 @@ pub(super) const fn named(
 }
 
 pub(super) fn find(name: &str) -> Option<&'static Function> {
-    let tables: [&'static [Function]; 11] = [
+    let tables: [&'static [Function]; 13] = [
         &arithmetic::FUNCTIONS,
+        &bits::FUNCTIONS,
         &text::FUNCTIONS,
+        &regex::FUNCTIONS,
         &array::FUNCTIONS,
         &set::FUNCTIONS,
         &object::FUNCTIONS,

@@ -5,16 +5,21 @@ use bson::{RawArrayBuf, RawBson, RawBsonRef, RawDocument, RawDocumentBuf, rawdoc
 
 use super::array::elements;
 use super::function::{Function, MANY, list, named};
-use super::{Budget, Computed, is_null, refused, wrong_type};
+use super::{Budget, Computed, is_null, refused, written_value, wrong_type};
 use crate::error::Result;
-use crate::value::malformed;
+use crate::value::{field, malformed};
 
 const SET: &[(&str, bool)] = &[("field", false), ("input", false), ("value", true)];
 
-pub(super) static FUNCTIONS: [Function; 7] = [
+pub(super) static FUNCTIONS: [Function; 8] = [
     list("$mergeObjects", 0, MANY, merge),
     list("$objectToArray", 1, 1, object_to_array),
     list("$arrayToObject", 1, 1, array_to_object),
+    named(
+        "$getField",
+        &[("field", false), ("input", false)],
+        get_field,
+    ),
     named("$setField", SET, set_field),
     named(
         "$unsetField",
@@ -125,6 +130,18 @@ fn array_to_object(
     Ok(fields.into_object())
 }
 
+/// The name is not a path: it may contain dots and begin with `$`.
+fn get_field(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    let Some(RawBson::String(key)) = &operands[0] else {
+        return Err(wrong_type(name, "a name as 'field'", &operands[0]));
+    };
+    Ok(match &operands[1] {
+        Some(RawBson::Document(document)) => field::get(document, key)?.map(Into::into),
+        Some(RawBson::Null) => Some(RawBson::Null),
+        _ => None,
+    })
+}
+
 /// `$setField` and `$unsetField`: a value that is missing removes the field.
 fn set_field(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let Some(RawBson::String(field)) = &operands[0] else {
@@ -137,7 +154,8 @@ fn set_field(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resul
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         value => return Err(wrong_type(name, "an object as 'input'", value)),
     };
-    let value = operands.get(2).and_then(Option::as_ref);
+    let value = operands.get(2).and_then(written_value);
+    let value = value.as_ref();
     let mut changed = RawDocumentBuf::new();
     let mut is_set = false;
     for element in document.iter() {

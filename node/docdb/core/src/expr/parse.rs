@@ -3,8 +3,10 @@
 use bson::raw::CString;
 use bson::{RawBsonRef, RawDocument};
 
+use super::conversion::Convert;
 use super::evaluate::follow;
 use super::function::{self, Operands};
+use super::sort_array::Order;
 use super::{Bindings, Computed, Node, Variable};
 use crate::error::{Error, Result};
 use crate::limits::{EXPRESSION_NODES_MAX, NESTING_DEPTH_MAX, PATH_PARTS_MAX};
@@ -128,6 +130,12 @@ impl<'a> Parser<'a> {
             "$meta" => Err(Error::operator(
                 "expression operator '$meta' needs a text query, which is not supported yet",
             )),
+            "$function" | "$accumulator" | "$where" => Err(Error::operator(format!(
+                "expression operator '{name}' runs JavaScript, which is not supported; use other operators or a cloud function"
+            ))),
+            "$toDecimal" => Err(Error::operator(
+                "expression operator '$toDecimal' needs decimal128, which is not supported; use '$toDouble'",
+            )),
             "$and" => Ok(Node::Junction(
                 true,
                 self.operands(name, value, 0, function::MANY)?,
@@ -148,6 +156,9 @@ impl<'a> Parser<'a> {
             "$map" => self.map(value),
             "$filter" => self.filter(value),
             "$reduce" => self.reduce(value),
+            "$convert" => self.convert(value),
+            "$sortArray" => self.sort_array(value),
+            "$rand" => self.random(value),
             _ => self.call(name, value),
         }
     }
@@ -160,6 +171,13 @@ impl<'a> Parser<'a> {
         };
         let operands = match function.operands {
             Operands::List(least, most) => self.operands(name, value, least, most)?,
+            // The short form names a field of the current document.
+            Operands::Named(_) if name == "$getField" && !has_named_operands(value) => {
+                vec![
+                    self.node(value)?,
+                    Node::Variable(Variable::Current, Vec::new()),
+                ]
+            }
             Operands::Named(members) => {
                 let document = object_operand(name, value)?;
                 let known: Vec<&str> = members.iter().map(|(member, _)| *member).collect();
@@ -168,7 +186,7 @@ impl<'a> Parser<'a> {
                 for (member, optional) in members {
                     operands.push(match member_of(document, member)? {
                         Some(value) => self.node(value)?,
-                        None if *optional => Node::Constant(None),
+                        None if *optional => Node::Omitted,
                         None => return Err(lacks(name, member)),
                     });
                 }
@@ -223,6 +241,49 @@ impl<'a> Parser<'a> {
     fn member(&mut self, operator: &str, document: &RawDocument, member: &str) -> Result<Node> {
         let value = member_of(document, member)?.ok_or_else(|| lacks(operator, member))?;
         self.node(value)
+    }
+
+    fn convert(&mut self, value: RawBsonRef<'_>) -> Result<Node> {
+        let document = object_operand("$convert", value)?;
+        check_members(
+            "$convert",
+            document,
+            &["input", "to", "format", "byteOrder", "onError", "onNull"],
+        )?;
+        let input = self.member("$convert", document, "input")?;
+        let to = self.member("$convert", document, "to")?;
+        let mut optional = |member| {
+            member_of(document, member)?
+                .map(|value| self.node(value))
+                .transpose()
+        };
+        Ok(Node::Convert(Box::new(Convert {
+            input,
+            to,
+            format: optional("format")?,
+            byte_order: optional("byteOrder")?,
+            on_error: optional("onError")?,
+            on_null: optional("onNull")?,
+        })))
+    }
+
+    fn sort_array(&mut self, value: RawBsonRef<'_>) -> Result<Node> {
+        let document = object_operand("$sortArray", value)?;
+        check_members("$sortArray", document, &["input", "sortBy"])?;
+        let input = self.member("$sortArray", document, "input")?;
+        let sort_by =
+            member_of(document, "sortBy")?.ok_or_else(|| lacks("$sortArray", "sortBy"))?;
+        Ok(Node::SortArray(Box::new(input), Order::parse(sort_by)?))
+    }
+
+    fn random(&self, value: RawBsonRef<'_>) -> Result<Node> {
+        match value {
+            RawBsonRef::Document(document) if document.is_empty() => Ok(Node::Random(self.nodes)),
+            RawBsonRef::Array(array) if array.is_empty() => Ok(Node::Random(self.nodes)),
+            _ => Err(Error::invalid(
+                "expression operator '$rand' takes no operands; write {$rand: {}}",
+            )),
+        }
     }
 
     fn cond(&mut self, value: RawBsonRef<'_>) -> Result<Node> {
@@ -379,6 +440,13 @@ fn as_name(operator: &str, document: &RawDocument) -> Result<String> {
             type_name(other)
         ))),
     }
+}
+
+/// Whether `value` is an object that is not an operator expression.
+fn has_named_operands(value: RawBsonRef<'_>) -> bool {
+    value.as_document().is_some_and(|document| {
+        !matches!(document.iter().next(), Some(Ok((key, _))) if key.as_str().starts_with('$'))
+    })
 }
 
 fn object_operand<'a>(operator: &str, value: RawBsonRef<'a>) -> Result<&'a RawDocument> {

@@ -4,7 +4,7 @@ use bson::{RawBson, RawBsonRef};
 
 use super::array::{array, elements};
 use super::function::{Function, MANY, list};
-use super::{Budget, Computed, is_true, wrong_type};
+use super::{Budget, Computed, is_true, null_precedes_types, wrong_type};
 use crate::error::Result;
 use crate::value::{compare, equal};
 
@@ -72,6 +72,9 @@ fn intersection(name: &'static str, operands: &[Computed], _: &mut Budget) -> Re
 
 /// In the order of the first operand.
 fn difference(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    if null_precedes_types(operands, &[]) {
+        return Ok(Some(RawBson::Null));
+    }
     let (Some(elements), Some(without)) = (elements(name, &operands[0])?, set(name, &operands[1])?)
     else {
         return Ok(Some(RawBson::Null));

@@ -7,16 +7,16 @@ use bson::{RawArrayBuf, RawBson};
 
 use super::arithmetic::number;
 use super::function::{Function, MANY, list, named};
-use super::{Budget, Computed, is_null, refused, wrong_type};
+use super::stringify::{text_of, to_string};
+use super::{Budget, Computed, is_null, legacy_null, refused, wrong_type};
 use crate::error::Result;
-use crate::filter::pattern::Pattern;
+use crate::legacy;
 use crate::value::compare::Number;
 
 const TRIM: &[(&str, bool)] = &[("input", false), ("chars", true)];
-const MATCH: &[(&str, bool)] = &[("input", false), ("regex", false), ("options", true)];
 const REPLACE: &[(&str, bool)] = &[("input", false), ("find", false), ("replacement", false)];
 
-pub(super) static FUNCTIONS: [Function; 19] = [
+pub(super) static FUNCTIONS: [Function; 18] = [
     list("$concat", 0, MANY, concat),
     list("$toLower", 1, 1, change_case),
     list("$toUpper", 1, 1, change_case),
@@ -32,13 +32,12 @@ pub(super) static FUNCTIONS: [Function; 19] = [
     named("$trim", TRIM, trim),
     named("$ltrim", TRIM, trim),
     named("$rtrim", TRIM, trim),
-    named("$regexMatch", MATCH, regex_match),
     named("$replaceOne", REPLACE, replace),
     named("$replaceAll", REPLACE, replace),
-    list("$toString", 1, 1, super::convert::to_string),
+    list("$toString", 1, 1, to_string),
 ];
 
-fn text<'a>(name: &str, operand: &'a Computed) -> Result<&'a str> {
+pub(super) fn text<'a>(name: &str, operand: &'a Computed) -> Result<&'a str> {
     match operand {
         Some(RawBson::String(text)) => Ok(text),
         other => Err(wrong_type(name, "strings", other)),
@@ -50,10 +49,14 @@ fn text_or_empty(name: &'static str, operand: &Computed) -> Result<String> {
     match operand {
         value if is_null(value) => Ok(String::new()),
         Some(RawBson::String(text)) => Ok(text.clone()),
-        Some(value) => {
-            super::convert::text_of(value).ok_or_else(|| wrong_type(name, "strings", operand))
-        }
-        None => Ok(String::new()),
+        value => value
+            .as_ref()
+            .map(RawBson::as_raw_bson_ref)
+            .filter(|value| {
+                Number::of(*value).is_some() || value.as_datetime().is_some() || legacy::is_active()
+            })
+            .and_then(text_of)
+            .ok_or_else(|| wrong_type(name, "strings", operand)),
     }
 }
 
@@ -62,11 +65,14 @@ fn string(text: impl Into<String>) -> Result<Computed> {
 }
 
 fn concat(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    if operands.iter().any(is_null) {
+    if legacy_null(operands) {
         return Ok(Some(RawBson::Null));
     }
     let mut joined = String::new();
     for operand in operands {
+        if is_null(operand) {
+            return Ok(Some(RawBson::Null));
+        }
         joined.push_str(text(name, operand)?);
     }
     string(joined)
@@ -203,12 +209,14 @@ fn compare_ignoring_case(
 }
 
 fn trim(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    if is_null(&operands[0]) || matches!(operands[1], Some(RawBson::Null)) {
+    if is_null(&operands[0]) || (legacy::is_active() && matches!(operands[1], Some(RawBson::Null)))
+    {
         return Ok(Some(RawBson::Null));
     }
     let text_to_trim = text(name, &operands[0])?;
     let unwanted: Option<Vec<char>> = match &operands[1] {
         None => None,
+        chars if is_null(chars) => return Ok(Some(RawBson::Null)),
         chars => Some(text(name, chars)?.chars().collect()),
     };
     let goes = |c: char| match &unwanted {
@@ -222,29 +230,13 @@ fn trim(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Com
     })
 }
 
-fn regex_match(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    let flags = if is_null(&operands[2]) {
-        ""
-    } else {
-        text(name, &operands[2])?
-    };
-    if is_null(&operands[0]) || is_null(&operands[1]) {
-        return Ok(Some(RawBson::Boolean(false)));
-    }
-    let pattern = match &operands[1] {
-        Some(RawBson::RegularExpression(regex)) if flags.is_empty() => {
-            Pattern::compile(regex.pattern.as_str(), regex.options.as_str())?
-        }
-        Some(RawBson::RegularExpression(regex)) => Pattern::compile(regex.pattern.as_str(), flags)?,
-        pattern => Pattern::compile(text(name, pattern)?, flags)?,
-    };
-    Ok(Some(RawBson::Boolean(
-        pattern.matches_text(text(name, &operands[0])?)?,
-    )))
-}
-
 fn replace(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {
     if operands.iter().any(is_null) {
+        for operand in operands {
+            if !is_null(operand) && !legacy::is_active() {
+                text(name, operand)?;
+            }
+        }
         return Ok(Some(RawBson::Null));
     }
     let (input, sought, replacement) = (

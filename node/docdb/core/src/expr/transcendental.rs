@@ -2,10 +2,11 @@
 
 use bson::RawBson;
 
-use super::arithmetic::number;
+use super::arithmetic::{number, numbers};
 use super::function::{Function, list};
-use super::{Budget, Computed, refused};
+use super::{Budget, Computed, is_null, refused};
 use crate::error::Result;
+use crate::legacy;
 
 pub(super) static FUNCTIONS: [Function; 19] = [
     list("$exp", 1, 1, of_one),
@@ -82,8 +83,7 @@ fn logarithm_to_base(
     operands: &[Computed],
     _: &mut Budget,
 ) -> Result<Computed> {
-    let (Some(value), Some(base)) = (number(name, &operands[0])?, number(name, &operands[1])?)
-    else {
+    let Some((value, base)) = numbers(name, operands)? else {
         return Ok(Some(RawBson::Null));
     };
     let (value, base) = (value.as_f64(), base.as_f64());
@@ -96,6 +96,9 @@ fn logarithm_to_base(
 }
 
 fn atan2(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    if is_null(&operands[0]) && !legacy::is_active() {
+        return Ok(Some(RawBson::Null));
+    }
     let (Some(y), Some(x)) = (number(name, &operands[0])?, number(name, &operands[1])?) else {
         return Ok(Some(RawBson::Null));
     };

@@ -15,7 +15,7 @@ struct Deviation {
     applies: fn(&Case, &Answer) -> bool,
 }
 
-const DEVIATIONS: [Deviation; 11] = [
+const DEVIATIONS: [Deviation; 12] = [
     Deviation {
         name: "order of null, arrays and objects",
         reason: "mingo does not let $lte/$gte null match missing fields, sorts arrays and field names before it \
@@ -63,6 +63,21 @@ const DEVIATIONS: [Deviation; 11] = [
             let expression = case.question.get("expression").map(ToString::to_string);
             expression.is_some_and(|text| text.contains("\"$not\""))
                 && fields.into_iter().flatten().any(empty)
+        },
+    },
+    Deviation {
+        name: "$trunc of an inexact fraction",
+        reason: "MongoDB truncates the exact value of a double, so 0.3, which is slightly less than 3/10, becomes 0.2; \
+                 mingo truncates a rounded value",
+        applies: |case, _| {
+            let expression = case.question.get("expression").map(ToString::to_string);
+            expression.is_some_and(|text| {
+                text.split_once("\"$trunc\"").is_some_and(|(_, rest)| {
+                    ["\"$trunc\"", "\"$divide\"", "\"$avg\""]
+                        .iter()
+                        .any(|name| rest.contains(name))
+                })
+            })
         },
     },
     Deviation {

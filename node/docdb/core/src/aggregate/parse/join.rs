@@ -92,6 +92,7 @@ impl Parser<'_> {
             stages: self.stages,
             depth: self.depth,
             in_facet: false,
+            expressions: self.expressions.clone(),
         };
         let stages = inner.pipeline(&text)?;
         self.stages = inner.stages;
