@@ -163,7 +163,7 @@ test('an ArrayBuffer is stored as binary data', async () => {
   const typed = lists.map((list) => ({ $binary: { base64: Buffer.from(list).toString('base64'), subType: '80' } }));
   const { items, ids, fieldsOf } = await user({ a: { buffers, typed }, b: { buffers: lists } });
   const found = await fieldsOf('a');
-  same(found.buffers.map((bytes) => Array.from(new Uint8Array(bytes))), lists);
+  same(found.buffers, buffers);
   same(found.typed, buffers);
   assert.equal(await ids(items.where({ buffers: buffers[3] })), 'a');
 });
