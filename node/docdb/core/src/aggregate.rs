@@ -26,6 +26,7 @@ mod sorter;
 mod stage;
 mod stream;
 mod unwind;
+mod update_pipeline;
 
 #[cfg(test)]
 mod aggregate_test;
@@ -44,6 +45,7 @@ use crate::value::check_document;
 use chain::{Flow, Sink};
 use engine::{Engine, Ran};
 use stage::Stage;
+pub(crate) use update_pipeline::UpdatePipeline;
 
 /// What an aggregation asks for.
 #[derive(Debug, Clone, Copy)]

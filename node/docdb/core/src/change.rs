@@ -14,9 +14,13 @@ use crate::limits::STEP_WRITTEN_BYTES_MAX;
 use crate::mutant;
 use crate::op::OpReply;
 use crate::session::StepProgress;
-use crate::update::{Update, UpdateContext, replace};
+use crate::update::{Effect, Update, UpdateContext, replace};
 use crate::value::malformed;
 use crate::write::{Failure, Writer, wrapped_id};
+
+/// Bytes beyond its own size that a positional update of an end user may add to one document. Quotas are charged by the
+/// size of the update, but `$[]` repeats an operand for each element.
+const GUARDED_GROWTH_BYTES_MAX: usize = 1024 * 1024;
 
 /// A guard with its conditions parsed.
 struct Held<'a> {
@@ -55,7 +59,11 @@ struct Changed {
 impl<'a> Parsed<'a> {
     pub(crate) fn new(target: &'a Target, guard: Option<&'a Guard>, now_ms: i64) -> Result<Self> {
         let update = match &target.change {
-            Change::Update(update) => Some(Update::parse(update, &UpdateContext { now_ms })?),
+            Change::Update(update) => Some(Update::parse_for(
+                update,
+                &target.filter,
+                &UpdateContext { now_ms },
+            )?),
             Change::Replace(_) | Change::Remove => None,
         };
         let context = FilterContext { now_ms };
@@ -71,22 +79,28 @@ impl<'a> Parsed<'a> {
         })
     }
 
-    /// The document after the change; `None`: unchanged.
-    pub(crate) fn after(
-        &self,
-        before: &RawDocument,
-        inserting: bool,
-    ) -> Result<Option<RawDocumentBuf>> {
+    /// The effect of the change on a document.
+    pub(crate) fn effect(&self, before: &RawDocument, inserting: bool) -> Result<Effect> {
         match (&self.target.change, &self.update) {
             (Change::Replace(document), _) => {
                 let mut after = replace(Some(before), document)?;
                 if let Some(held) = &self.held {
                     after = held.guard.kept(before, after, &self.target.collection)?;
                 }
-                Ok((after.as_bytes() != before.as_bytes()).then_some(after))
+                Ok((after.as_bytes() != before.as_bytes())
+                    .then_some(after)
+                    .into())
             }
-            (_, Some(update)) => update.apply(before, inserting),
-            (_, None) => Ok(None),
+            (Change::Update(text), Some(update)) => {
+                let effect = update.effect(before, inserting)?;
+                if let (Some(after), Some(_)) = (&effect.after, &self.held)
+                    && update.is_positional()
+                {
+                    check_growth(before, after, text)?;
+                }
+                Ok(effect)
+            }
+            _ => Ok(None.into()),
         }
     }
 
@@ -125,19 +139,20 @@ impl<'a> Parsed<'a> {
             Change::Update(_) => ChangeKind::Update,
             Change::Replace(_) => ChangeKind::Replace,
         };
-        match self.after(&before, false)? {
+        let Effect { after, modified } = self.effect(&before, false)?;
+        match after {
             Some(after) => {
                 if let Some(held) = &self.held {
                     held.checks.after(&after, collection)?;
                 }
                 writer.change(kind, id, &before, &after)?;
                 Ok(Changed {
-                    modified: true,
+                    modified,
                     after: Some(after),
                 })
             }
             None => Ok(Changed {
-                modified: false,
+                modified,
                 after: Some(before),
             }),
         }
@@ -151,11 +166,36 @@ impl<'a> Parsed<'a> {
         let seed = RawDocumentBuf::try_from(&seed).map_err(malformed)?;
         let document = match &self.target.change {
             Change::Replace(document) => replace(Some(&seed), document)?,
-            _ => self.after(&seed, true)?.unwrap_or(seed),
+            _ => self.effect(&seed, true)?.after.unwrap_or(seed),
         };
         let document = with_id(document, &self.target.upsert_id)?;
         insert_held(writer, document, self.held.as_ref())
     }
+}
+
+fn check_growth(before: &RawDocument, after: &RawDocument, update: &RawDocument) -> Result<()> {
+    let growth = (after.as_bytes().len()).saturating_sub(before.as_bytes().len());
+    let limit = update.as_bytes().len() + GUARDED_GROWTH_BYTES_MAX;
+    if growth > limit {
+        return Err(Error::new(
+            ErrorCode::ExceedSize,
+            format!(
+                "the positional update adds {growth} bytes to one document, more than the limit of {limit} for end users; update fewer elements at once"
+            ),
+        ));
+    }
+    Ok(())
+}
+
+/// Refuses an upsert whose filter has an expression. It is checked before the write is proposed, so that logged
+/// commands keep their results.
+pub(crate) fn check_upsert(target: &Target, filter: &Filter) -> Result<()> {
+    if target.upsert && filter.has_expression() {
+        return Err(Error::operator(
+            "'$expr' is not allowed in the filter of an upsert; use query operators, or update without upsert",
+        ));
+    }
+    Ok(())
 }
 
 /// Inserts whole documents; returns their wrapped `_id`s.

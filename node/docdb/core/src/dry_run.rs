@@ -15,16 +15,20 @@ use crate::guard::Guard;
 use crate::keys;
 use crate::kv::Family;
 use crate::read::Snapshot;
+use crate::update::{ARRAY_FILTERS, PIPELINE};
 use crate::write::stored_document;
 
 /// Whether a write tries patterns or expressions on its documents.
 pub(crate) fn has_patterns(target: &Target) -> bool {
     let in_change = match &target.change {
-        // Other operators only store their values.
-        Change::Update(update) => matches!(
-            update.get("$pull"),
-            Ok(Some(RawBsonRef::Document(pulled))) if is_pattern_in(pulled)
-        ),
+        Change::Update(update) => update.iter().flatten().any(|(name, operand)| {
+            match name.as_str() {
+                PIPELINE => true,
+                "$pull" | ARRAY_FILTERS => is_pattern(operand),
+                // Other operators only store their values.
+                _ => false,
+            }
+        }),
         Change::Replace(_) | Change::Remove => false,
     };
     in_change || is_pattern_in(&target.filter)
@@ -63,7 +67,7 @@ pub(crate) fn rehearse<I: AsRef<[u8]>>(
             if let Some(bytes) = snapshot.view.get(Family::Docs, &key)? {
                 let before = stored_document(bytes)?;
                 if parsed.filter.matches(&before)? {
-                    return parsed.after(&before, false).map(drop);
+                    return parsed.effect(&before, false).map(drop);
                 }
             }
         }

@@ -332,6 +332,7 @@ impl Budget {
     }
 
     fn take(&mut self, steps: u64, bytes: usize) -> Result<()> {
+        crate::work_meter::charge(steps, bytes)?;
         match (self.steps.checked_sub(steps), self.bytes.checked_sub(bytes)) {
             (Some(steps), Some(bytes)) => {
                 *self = Self { steps, bytes };

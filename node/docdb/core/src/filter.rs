@@ -12,6 +12,7 @@ mod geo;
 mod implication;
 mod parse;
 pub(crate) mod pattern;
+mod position;
 pub(crate) mod schema;
 
 #[cfg(test)]

@@ -97,6 +97,7 @@ pub mod transaction;
 pub mod update;
 mod validator;
 pub mod value;
+mod work_meter;
 mod write;
 pub mod write_plan;
 

@@ -3,14 +3,26 @@
 //! Only what the update's paths touch is taken apart; everything else is copied as bytes. Operators
 //! apply in the order of their paths, whatever their order in the request, as in MongoDB; two on
 //! overlapping paths are refused, so no operator sees another's result.
+//!
+//! Two keys of an update document are not operators. `$arrayFilters` holds the filters for `$[name]` paths, and
+//! `$pipeline` holds aggregation stages that compute the new document instead of operators.
 
 mod array;
+mod array_filters;
+mod lookup;
 mod operator;
+mod positional;
 mod replacement;
 mod tree;
 
 #[cfg(test)]
+mod pipeline_test;
+#[cfg(test)]
+mod positional_test;
+#[cfg(test)]
 mod update_test;
+#[cfg(test)]
+mod write_test;
 
 use std::cmp::Ordering;
 
@@ -18,14 +30,26 @@ use bson::{RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
 
 pub use replacement::replace;
 
+use crate::aggregate::UpdatePipeline;
 use crate::error::{Error, ErrorCode, Result};
-use crate::filter::WorkScope;
+use crate::expr::Bindings;
+use crate::filter::{Filter, FilterContext, WorkScope};
+use crate::legacy;
 use crate::limits::UPDATE_CHANGES_MAX;
 use crate::value::check::{check_at, check_size};
 use crate::value::path::overlaps;
 use crate::value::{Path, check_document, malformed, type_name};
+use crate::work_meter::Meter;
+use lookup::Lookup;
 use operator::Operator;
+use positional::{Positional, Selector};
 use tree::Tree;
+
+/// The key of an update document that holds the stages of a pipeline update.
+pub const PIPELINE: &str = "$pipeline";
+
+/// The key of an update document that holds the filters for `$[name]` paths.
+pub const ARRAY_FILTERS: &str = "$arrayFilters";
 
 /// What an update may refer to besides the document.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -39,12 +63,34 @@ pub struct UpdateContext {
 pub struct Update {
     /// By path.
     changes: Vec<Change>,
+    /// Present if a path has a positional component.
+    positional: Option<Positional>,
+    /// Excludes `changes`.
+    pipeline: Option<UpdatePipeline>,
+}
+
+/// The effect of an update on one document.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct Effect {
+    /// The document after the update; `None` if it is unchanged.
+    pub after: Option<RawDocumentBuf>,
+    /// Whether the document counts as modified. An unchanged one may, for example if `$slice` removes what `$push` added.
+    pub modified: bool,
+}
+
+impl From<Option<RawDocumentBuf>> for Effect {
+    fn from(after: Option<RawDocumentBuf>) -> Self {
+        let modified = after.is_some();
+        Self { after, modified }
+    }
 }
 
 #[derive(Debug, Clone)]
 struct Change {
     path: Path,
     operator: Operator,
+    operand_bytes: usize,
 }
 
 /// What an operator makes of the value at its path.
@@ -58,98 +104,258 @@ enum Outcome {
 }
 
 impl Update {
-    /// Parses `{$operator: {path: operand, ...}, ...}`; an empty update changes nothing.
+    /// Parses `{$operator: {path: operand, ...}, ...}` or `{$pipeline: [stage, ...]}`; an empty update changes nothing.
+    /// There is no filter for `$` or for variables to refer to; see [`parse_for`](Self::parse_for).
     pub fn parse(update: &RawDocument, context: &UpdateContext) -> Result<Self> {
+        Self::parse_for(update, &RawDocumentBuf::new(), context)
+    }
+
+    /// Parses the update of a request. `filter` is the request's own filter, without the conditions of a guard. It
+    /// determines the element that `$` stands for and defines the variables.
+    pub fn parse_for(
+        update: &RawDocument,
+        filter: &RawDocument,
+        context: &UpdateContext,
+    ) -> Result<Self> {
         check_document(update)?;
         let mut changes = Vec::new();
+        let (mut stages, mut array_filters, mut has_operator) = (None, None, false);
         for element in update.iter() {
             let (name, operands) = element.map_err(malformed)?;
-            let name = name.as_str();
-            if !name.starts_with('$') {
-                return Err(Error::operator(format!(
-                    "'{name}' is not an update operator; put it into '$set' or replace the whole document"
-                )));
+            match name.as_str() {
+                PIPELINE => set_list(&mut stages, PIPELINE, operands)?,
+                ARRAY_FILTERS => set_list(&mut array_filters, ARRAY_FILTERS, operands)?,
+                name => {
+                    has_operator = true;
+                    add_operator(&mut changes, name, operands, context)?;
+                }
             }
-            operator::check_name(name)?;
-            let RawBsonRef::Document(operands) = operands else {
-                return Err(Error::invalid(format!(
-                    "update operator '{name}' takes an object of fields, not a {}",
-                    type_name(operands)
-                )));
+        }
+        let array_filters = array_filters.unwrap_or_default();
+        let is_positional = |change: &Change| Selector::all_in(&change.path).next().is_some();
+        let (mut positional, mut pipeline) = (None, None);
+        if stages.is_none() && array_filters.is_empty() && !changes.iter().any(is_positional) {
+            changes.sort_by(|a: &Change, b| compare_paths(&a.path, &b.path));
+            for pair in changes.windows(2) {
+                check_disjoint(&pair[0].path, &pair[1].path)?;
+            }
+        } else {
+            let now_ms = context.now_ms;
+            let filter = Filter::parse(filter, &FilterContext { now_ms })?;
+            let bindings = Bindings {
+                now_ms,
+                variables: filter.variables(),
+                ..Bindings::default()
             };
-            for element in operands.iter() {
-                let (path, operand) = element.map_err(malformed)?;
-                add(&mut changes, name, path.as_str(), operand, context)?;
+            match stages {
+                Some(_) if has_operator || !array_filters.is_empty() => {
+                    return Err(Error::invalid(
+                        "a pipeline update cannot have update operators or array filters; express them as stages",
+                    ));
+                }
+                Some(stages) => pipeline = Some(UpdatePipeline::parse(&stages, bindings)?),
+                None => {
+                    let array_filters = array_filters::parse(&array_filters, &bindings)?;
+                    positional = Some(Positional::new(&mut changes, filter, array_filters)?);
+                }
             }
         }
-        changes.sort_by(|a: &Change, b| compare_paths(&a.path, &b.path));
-        for pair in changes.windows(2) {
-            let (a, b) = (pair[0].path.as_str(), pair[1].path.as_str());
-            if overlaps(a, b) {
-                return Err(Error::new(
-                    ErrorCode::RequestFailed,
-                    format!("the update changes '{a}' and '{b}', which overlap; keep one of them"),
-                ));
-            }
-        }
-        Ok(Self { changes })
+        Ok(Self {
+            changes,
+            positional,
+            pipeline,
+        })
     }
 
     /// The document after the update; `None` when it is the same. `inserting` says that `before` is
     /// the beginning of a document that an upsert creates, which enables `$setOnInsert`.
     pub fn apply(&self, before: &RawDocument, inserting: bool) -> Result<Option<RawDocumentBuf>> {
+        Ok(self.effect(before, inserting)?.after)
+    }
+
+    /// Like [`apply`](Self::apply), and also reports whether the document counts as modified.
+    pub fn effect(&self, before: &RawDocument, inserting: bool) -> Result<Effect> {
+        let is_metered = self.is_positional() || self.is_pipeline();
+        let _meter = is_metered.then(|| Meter::start(WorkScope::of_command(0)));
         let _shared = WorkScope::open();
-        let mut tree = Tree::new(before)?;
-        for change in &self.changes {
-            let parts = change.path.parts();
-            let outcome = match &change.operator {
-                Operator::SetOnInsert(_) if !inserting => Outcome::Keep,
-                Operator::RenameFrom(source) => match tree::field(before, source)? {
-                    Some(value) => {
-                        tree::field(before, &change.path)?;
-                        Outcome::Set(value.into())
-                    }
-                    None => Outcome::Keep,
-                },
-                operator => operator.evaluate(change.path.as_str(), tree.get(parts))?,
-            };
-            match outcome {
-                Outcome::Keep => {}
-                Outcome::Set(value) => {
-                    check_at(change.path.as_str(), value.as_raw_bson_ref(), parts.len())?;
-                    tree.set(&change.path, value)?;
-                }
-                Outcome::Remove => tree.remove(parts)?,
+        if let Some(pipeline) = &self.pipeline {
+            let output = pipeline.apply(before)?;
+            if output.as_bytes() == before.as_bytes() {
+                return Ok(None.into());
+            }
+            let after = replace(Some(before), &output)?;
+            return Ok(Effect {
+                after: (after.as_bytes() != before.as_bytes()).then_some(after),
+                modified: true,
+            });
+        }
+        let mut edit = Edit {
+            before,
+            tree: Tree::new(before)?,
+            inserting,
+            modified: false,
+        };
+        if let Some(positional) = &self.positional {
+            for change in positional.expand(&self.changes, before, inserting)? {
+                edit.apply(&change.path, change.operator, Some(change.current))?;
+            }
+        } else {
+            for change in &self.changes {
+                edit.apply(&change.path, &change.operator, None)?;
             }
         }
-        let after = tree.into_document()?;
+        let after = edit.tree.into_document()?;
         if after.as_bytes() == before.as_bytes() {
-            return Ok(None);
+            return Ok(Effect {
+                after: None,
+                modified: edit.modified,
+            });
         }
         // Its parts were checked when they came, or with `before`.
         check_size(&after)?;
         check_id(before, &after)?;
-        Ok(Some(after))
+        Ok(Some(after).into())
     }
 
-    /// Whether the update may change the value at `path` or inside it.
+    /// Whether the update may change the value at `path` or inside it. A pipeline may change any value.
     pub fn touches(&self, path: &str) -> bool {
-        self.changes
-            .iter()
-            .any(|change| overlaps(change.path.as_str(), path))
+        let touches = |change: &Change| {
+            let mut pairs = change.path.parts().iter().zip(path.split('.'));
+            pairs.all(|(part, name)| *part.name == *name || Selector::of(&part.name).is_some())
+        };
+        self.is_pipeline() || self.changes.iter().any(touches)
+    }
+
+    /// Whether a path has a positional component.
+    pub(crate) fn is_positional(&self) -> bool {
+        self.positional.is_some()
+    }
+
+    /// Whether the update is a pipeline.
+    pub fn is_pipeline(&self) -> bool {
+        self.pipeline.is_some()
     }
 
     /// Whether the update changes nothing in any document.
     pub fn is_empty(&self) -> bool {
-        self.changes.is_empty()
+        self.changes.is_empty() && self.pipeline.as_ref().is_none_or(UpdatePipeline::is_empty)
     }
+}
+
+/// The application of update operators to one document.
+struct Edit<'a> {
+    before: &'a RawDocument,
+    tree: Tree<'a>,
+    inserting: bool,
+    /// An operator counts as a modification even if the document stays the same.
+    modified: bool,
+}
+
+impl Edit<'_> {
+    /// Applies one operator. `known` is the value at `path`, if it has been looked up.
+    fn apply(&mut self, path: &Path, operator: &Operator, known: Option<Lookup<'_>>) -> Result<()> {
+        let parts = path.parts();
+        let current = known.map_or_else(|| self.tree.get(parts), Lookup::value);
+        if !legacy::is_active() {
+            if let (None, Some(name)) = (current, operator.removal_name()) {
+                let lookup = known.map_or_else(|| Lookup::at(self.before, path), Ok)?;
+                lookup.unblocked(name, path)?;
+            }
+            self.modified |= match operator {
+                Operator::Push(push) => push.modifies(current),
+                // Also an array element that is null already.
+                Operator::Unset => current.is_some(),
+                _ => false,
+            };
+        }
+        let outcome = match operator {
+            Operator::SetOnInsert(_) if !self.inserting => Outcome::Keep,
+            Operator::Unset if current.is_none() => Outcome::Keep,
+            Operator::RenameFrom(source) => self.rename(source, path)?,
+            operator => operator.evaluate(path.as_str(), current)?,
+        };
+        match outcome {
+            Outcome::Keep => Ok(()),
+            Outcome::Set(value) => {
+                check_at(path.as_str(), value.as_raw_bson_ref(), parts.len())?;
+                self.tree.set(path, value)
+            }
+            Outcome::Remove => self.tree.remove(parts),
+        }
+    }
+
+    /// The outcome of `$rename` at its target.
+    fn rename(&self, source: &Path, target: &Path) -> Result<Outcome> {
+        if !legacy::is_active() {
+            let lookup = Lookup::at(self.before, source)?;
+            if lookup.unblocked("$rename", source)?.is_none() {
+                return Ok(Outcome::Keep);
+            }
+        }
+        let Some(value) = tree::field(self.before, source)? else {
+            return Ok(Outcome::Keep);
+        };
+        tree::field(self.before, target)?;
+        Ok(Outcome::Set(value.into()))
+    }
+}
+
+/// Reads the array of objects under the key `name`, which may occur once.
+fn set_list<'a>(
+    list: &mut Option<Vec<&'a RawDocument>>,
+    name: &str,
+    value: RawBsonRef<'a>,
+) -> Result<()> {
+    let refused = |found| {
+        Error::invalid(format!(
+            "'{name}' takes an array of objects, but has a value of type {}",
+            type_name(found)
+        ))
+    };
+    let mut documents = Vec::new();
+    for element in value.as_array().ok_or_else(|| refused(value))? {
+        let element = element.map_err(malformed)?;
+        documents.push(element.as_document().ok_or_else(|| refused(element))?);
+    }
+    match list.replace(documents) {
+        Some(_) => Err(Error::invalid(format!(
+            "the update has '{name}' twice; keep one"
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn add_operator(
+    changes: &mut Vec<Change>,
+    name: &str,
+    operands: RawBsonRef<'_>,
+    context: &UpdateContext,
+) -> Result<()> {
+    if !name.starts_with('$') {
+        return Err(Error::operator(format!(
+            "'{name}' is not an update operator; put it into '$set' or replace the whole document"
+        )));
+    }
+    operator::check_name(name)?;
+    let RawBsonRef::Document(operands) = operands else {
+        return Err(Error::invalid(format!(
+            "update operator '{name}' takes an object of fields, not a {}",
+            type_name(operands)
+        )));
+    };
+    for element in operands.iter_elements() {
+        let element = element.map_err(malformed)?;
+        let operand = (element.value().map_err(malformed)?, element.size());
+        add(changes, name, element.key().as_str(), operand, context)?;
+    }
+    Ok(())
 }
 
 fn add(
     changes: &mut Vec<Change>,
     name: &str,
     path: &str,
-    operand: RawBsonRef<'_>,
+    (operand, operand_bytes): (RawBsonRef<'_>, usize),
     context: &UpdateContext,
 ) -> Result<()> {
     if changes.len() >= UPDATE_CHANGES_MAX {
@@ -168,32 +374,57 @@ fn add(
         changes.push(Change {
             path: target,
             operator: Operator::RenameFrom(path.clone()),
+            operand_bytes,
         });
         changes.push(Change {
             path,
             operator: Operator::Unset,
+            operand_bytes,
         });
     } else {
         let operator = Operator::parse(name, path.as_str(), operand, context.now_ms)?;
-        changes.push(Change { path, operator });
+        changes.push(Change {
+            path,
+            operator,
+            operand_bytes,
+        });
     }
     Ok(())
 }
 
 fn parse_path(name: &str, path: &str) -> Result<Path> {
-    for part in path.split('.') {
+    let mut has_matched = false;
+    for (depth, part) in path.split('.').enumerate() {
         if part.is_empty() {
             return Err(Error::invalid(format!(
                 "'{name}': the path '{path}' has an empty component; specify a field name"
             )));
         }
-        if part.starts_with('$') {
-            return Err(Error::operator(format!(
-                "'{name}': the path '{path}' has the positional component '{part}', which is not supported yet; use an index"
-            )));
-        }
+        let problem = match Selector::of(part) {
+            None if !part.starts_with('$') => continue,
+            None => "is not a field name; use '$', '$[]' or '$[name]' for array elements",
+            Some(_) if name == "$rename" => "is positional; rename whole fields",
+            Some(_) if depth == 0 => "is positional; begin the path with the name of an array",
+            Some(Selector::Matched) if std::mem::replace(&mut has_matched, true) => {
+                "may occur only once; use '$[name]' for nested arrays"
+            }
+            Some(_) => continue,
+        };
+        return Err(Error::operator(format!(
+            "'{name}': the component '{part}' of the path '{path}' {problem}"
+        )));
     }
     Path::parse(path)
+}
+
+fn check_disjoint(a: &Path, b: &Path) -> Result<()> {
+    if overlaps(a.as_str(), b.as_str()) {
+        return Err(Error::new(
+            ErrorCode::RequestFailed,
+            format!("the update changes '{a}' and '{b}', which overlap; keep one of them"),
+        ));
+    }
+    Ok(())
 }
 
 /// Component by component; array indexes by their value.

@@ -373,7 +373,7 @@ fn work(op: Op) -> Result<Work> {
                 check_document(&update.update)?;
                 Change::Replace(update.update)
             } else {
-                Update::parse(&update.update, &UpdateContext { now_ms: 0 })?;
+                Update::parse_for(&update.update, &update.filter, &UpdateContext { now_ms: 0 })?;
                 Change::Update(update.update)
             };
             let target = Target {
@@ -425,6 +425,7 @@ fn found_work(
 ) -> Result<Work> {
     Sort::parse(&sort)?;
     let filter = Filter::parse(&target.filter, &FilterContext::default())?;
+    crate::change::check_upsert(&target, &filter)?;
     if let Some(id) = filter.id_equality() {
         // An _id that no document can have matches nothing.
         let candidates = encode_id(id).map(ByteBuf::from).into_iter().collect();

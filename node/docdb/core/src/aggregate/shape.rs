@@ -248,6 +248,9 @@ fn compute(
     root: &RawDocument,
     out: &mut Writer,
 ) -> Result<()> {
+    // A field is computed once for each element of the arrays on its path.
+    crate::work_meter::charge(1, 0)?;
+    crate::value::check::check_length(out.len())?;
     match expression.value(root)?.get() {
         Some(value) => out.value(name, value),
         None => Ok(()),

@@ -117,7 +117,7 @@ impl Condition {
 }
 
 impl Test {
-    fn leaf(&self) -> Leaf {
+    pub(super) fn leaf(&self) -> Leaf {
         match self {
             Self::Size(_) | Self::AnyElement(_) | Self::AnyDocument(_) => Leaf::Whole,
             _ => Leaf::Expand,

@@ -78,6 +78,13 @@ impl Push {
         Ok(push)
     }
 
+    /// Whether it counts as a modification of `current`, even if the resulting array is the same.
+    pub(super) fn modifies(&self, current: Option<RawBsonRef<'_>>) -> bool {
+        let array = current.and_then(RawBsonRef::as_array);
+        !self.values.is_empty()
+            || self.sort.is_some() && array.is_some_and(|array| !array.is_empty())
+    }
+
     pub(super) fn apply(&self, path: &str, current: Option<RawBsonRef<'_>>) -> Result<Outcome> {
         let mut elements = match current {
             None => Vec::new(),

@@ -5,6 +5,7 @@ use bson::{DateTime, RawBson, RawBsonRef, Timestamp};
 use super::Outcome;
 use super::array::{Pull, Push, add_to_set, each, pop, pull_all, sorted_values};
 use crate::error::{Error, ErrorCode, Result};
+use crate::legacy;
 use crate::value::arithmetic::{add, integer_result, multiply};
 use crate::value::compare::Number;
 use crate::value::{Path, compare, malformed, type_name};
@@ -122,6 +123,16 @@ impl Operator {
         })
     }
 
+    /// The name of an operator that removes array elements.
+    pub(super) fn removal_name(&self) -> Option<&'static str> {
+        match self {
+            Self::Pop { .. } => Some("$pop"),
+            Self::Pull(_) => Some("$pull"),
+            Self::PullAll(_) => Some("$pullAll"),
+            _ => None,
+        }
+    }
+
     /// What becomes of `current`; `None` is nothing there.
     pub(super) fn evaluate(&self, path: &str, current: Option<RawBsonRef<'_>>) -> Result<Outcome> {
         Ok(match self {
@@ -173,10 +184,18 @@ fn number(name: &str, path: &str, operand: RawBsonRef<'_>) -> Result<RawBson> {
     }
 }
 
+/// The product of zero and `operand`.
 fn zero_like(operand: &RawBson) -> RawBson {
     match operand {
         RawBson::Int32(_) => RawBson::Int32(0),
         RawBson::Int64(_) => RawBson::Int64(0),
+        RawBson::Double(factor) if !legacy::is_active() => {
+            RawBson::Double(match factor.is_finite() {
+                true => 0.0_f64.copysign(*factor),
+                // The sign of a computed NaN depends on the processor.
+                false => f64::NAN,
+            })
+        }
         _ => RawBson::Double(0.0),
     }
 }

@@ -537,13 +537,13 @@ fn conflicts_and_misuse_are_refused() {
     );
     refused(doc! { "$set": 1 }, doc! {}, InvalidParam, "$set");
     refused(
-        doc! { "$set": { "a.$": 1 } },
+        doc! { "$set": { "a.$b": 1 } },
         doc! {},
         InvalidOperator,
-        "'a.$'",
+        "'a.$b'",
     );
     refused(
-        doc! { "$set": { "a.$[].b": 1 } },
+        doc! { "$set": { "$[].b": 1 } },
         doc! {},
         InvalidOperator,
         "positional",

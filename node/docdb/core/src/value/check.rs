@@ -16,7 +16,11 @@ pub fn check_document(document: &RawDocument) -> Result<()> {
 
 /// The part of [`check_document`] that is about the whole.
 pub(crate) fn check_size(document: &RawDocument) -> Result<()> {
-    let size = document.as_bytes().len();
+    check_length(document.as_bytes().len())
+}
+
+/// Refuses a document, or the beginning of one, of more than the largest size.
+pub(crate) fn check_length(size: usize) -> Result<()> {
     if size > DOCUMENT_BYTES_MAX {
         return Err(Error::new(
             ErrorCode::ExceedSize,

@@ -41,6 +41,11 @@ impl WorkScope {
         Self::of(REGEX_WRITE_WORK_MAX + documents as u64 * REGEX_WORK_PER_WHOLE_DOCUMENT)
     }
 
+    /// Takes steps for work other than matching. The error holds the size of the exhausted budget.
+    pub(crate) fn spend(steps: u64) -> Result<(), u64> {
+        if spend(steps) { Ok(()) } else { Err(max()) }
+    }
+
     pub(super) fn of(max: u64) -> Self {
         let is_outermost = OPEN.get().is_none();
         if is_outermost {
