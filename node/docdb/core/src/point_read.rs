@@ -7,6 +7,7 @@ use bson::{RawBsonRef, RawDocument};
 
 use crate::catalog::Collection;
 use crate::error::Result;
+use crate::filter::Filter;
 use crate::guard::{Guard, denied};
 use crate::keys;
 use crate::kv::{Family, Store};
@@ -45,7 +46,9 @@ pub(crate) fn read(
 ) -> Result<OpReply> {
     // One document needs no sorting, but a wrong sort is wrong all the same.
     parse_unless_empty(&find.sort, Sort::parse)?;
-    let projection = parse_unless_empty(&find.projection, Projection::parse)?;
+    let projection = parse_unless_empty(&find.projection, |projection| {
+        Projection::for_query(projection, &Filter::everything(), now_ms)
+    })?;
     let mut documents = Vec::new();
     if let Some(bytes) = store.get(Family::Docs, &keys::document(collection.id, id))? {
         let document = stored_document(bytes)?;

@@ -143,8 +143,8 @@ impl Query {
             ));
         }
         Ok(Self {
+            projection: Projection::for_query(&find.projection, &filter, now_ms)?,
             filter,
-            projection: Projection::parse(&find.projection)?,
             sort,
             skip: find.skip,
             limit: find.limit,

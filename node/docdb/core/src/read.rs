@@ -32,7 +32,8 @@ impl<'a> Snapshot<'a> {
     pub(crate) fn read(&self, env: &str, op: &Op) -> Result<OpReply> {
         match op {
             Op::Find { collection, find } => {
-                self.find(self.catalog.require(env, collection)?, find)
+                let collection = self.catalog.require(env, collection)?;
+                self.find(collection, &Query::parse(find, self.now_ms)?)
             }
             Op::Count { collection, filter } => {
                 let collection = self.catalog.require(env, collection)?;
@@ -137,7 +138,9 @@ impl<'a> Snapshot<'a> {
                     filter: guard.narrow(filter),
                     ..find.clone()
                 };
-                self.find(collection, &narrowed)
+                let mut query = Query::parse(&narrowed, self.now_ms)?;
+                query.projection.use_own_filter(filter, self.now_ms)?;
+                self.find(collection, &query)
             }
             _ => Ok(OpReply::Counted {
                 count: self.count(collection, &guard.narrow(filter))?,
@@ -145,10 +148,9 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    fn find(&self, collection: &Collection, find: &FindOp) -> Result<OpReply> {
-        let query = Query::parse(find, self.now_ms)?;
-        let choice = self.choose(collection, &query)?;
-        let (found, _) = executor::find(self.scan(collection, &choice.best, &query), &query)?;
+    fn find(&self, collection: &Collection, query: &Query) -> Result<OpReply> {
+        let choice = self.choose(collection, query)?;
+        let (found, _) = executor::find(self.scan(collection, &choice.best, query), query)?;
         Ok(OpReply::Found {
             documents: found.documents,
             next: found.next,
