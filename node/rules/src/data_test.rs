@@ -101,3 +101,46 @@ fn request_data_hides_nothing_that_a_write_brings_otherwise() {
         )
         .expect("the owner's");
 }
+
+#[test]
+fn positional_and_pipeline_updates_do_not_bypass_request_data() {
+    let rule = doc! { "update": "request.data.items.0.price == null && request.data.role == null" };
+    let stored = doc! { "_id": 1, "items": [{ "price": 5, "n": 1 }] };
+    let world = World::with("c", &doc! { "mode": "CUSTOM", "rule": rule }, &[stored]);
+    let me = user("me");
+    let filter = doc! { "_id": 1, "items.price": 5 };
+    for change in [
+        doc! { "$set": { "items.$.price": 0 } },
+        doc! { "$set": { "items.$": { "price": 0 } } },
+        doc! { "$set": { "items.$[].price": 0 } },
+        doc! { "$set": { "items.$[i].price": 0 }, "$arrayFilters": [{ "i.n": 1 }] },
+        doc! { "$pipeline": [{ "$set": { "role": "admin" } }] },
+    ] {
+        let refused = world.run_as(&me, update("c", &filter, &change));
+        assert_eq!(code(refused), DENIED, "{change}");
+        let refused = world.run_as(&me, upsert("c", &filter, &change));
+        assert_eq!(code(refused), DENIED, "{change}");
+    }
+    let change = doc! { "$set": { "items.$.n": 2 } };
+    world
+        .run_as(&me, update("c", &filter, change))
+        .expect("updated");
+    let expected = doc! { "_id": 1, "items": [{ "price": 5, "n": 2 }] };
+    assert_eq!(world.all("c"), [expected]);
+}
+
+#[test]
+fn the_result_of_a_positional_update_must_satisfy_the_rule() {
+    let rule = doc! { "update": "auth.openid in doc.members" };
+    let stored = doc! { "_id": 1, "members": ["you", "me"] };
+    let world = World::with("c", &doc! { "mode": "CUSTOM", "rule": rule }, &[stored]);
+    let replace = |member: &str| {
+        let filter = doc! { "_id": 1, "members": member };
+        let change = doc! { "$set": { "members.$": "other" } };
+        world.run_as(&user("me"), update("c", filter, change))
+    };
+    assert_eq!(code(replace("me")), DENIED);
+    replace("you").expect("updated");
+    let expected = doc! { "_id": 1, "members": ["other", "me"] };
+    assert_eq!(world.all("c"), [expected]);
+}

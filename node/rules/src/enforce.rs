@@ -23,7 +23,7 @@ use crate::condition::Condition;
 use crate::fold::{Changes, Data, Fetched, Scope, Stop, Subject, fold};
 use crate::implies::Facts;
 use crate::limits::REQUEST_GETS_MAX;
-use crate::owner::{OWNER, check_update, fill_in, owned};
+use crate::owner::{OWNER, check_update_for, fill_in, owned};
 use crate::pipeline;
 use crate::refusal::denied;
 
@@ -446,7 +446,7 @@ impl<'a> Judge<'a> {
     async fn update(&mut self, update: UpdateOp, guard: &mut Guard) -> Result<UpdateOp, Failure> {
         let filter = fill_in(&update.filter, self.asker.user)?;
         if !update.replace {
-            check_update(&update.update)?;
+            check_update_for(&update.update, &filter)?;
         }
         let changes = if update.replace {
             Changes::default()
@@ -571,7 +571,7 @@ fn inserted_by(
     let document = if update.replace {
         replace(Some(&seed), &update.update).ok()?
     } else {
-        let update = Update::parse(&update.update, &UpdateContext { now_ms }).ok()?;
+        let update = Update::parse_for(&update.update, filter, &UpdateContext { now_ms }).ok()?;
         update.apply(&seed, true).ok()?.unwrap_or(seed)
     };
     owned(document, asker.user).ok()
@@ -589,8 +589,10 @@ fn changes_of(update: &RawDocument) -> Result<Changes, Failure> {
         };
         for element in operand.iter() {
             let (path, value) = element.map_err(malformed)?;
+            // Only the database knows which elements a positional path selects.
+            let is_positional = path.as_str().contains(".$");
             match (name.as_str(), value) {
-                ("$set", value) => {
+                ("$set", value) if !is_positional => {
                     let value = Bson::try_from(value).map_err(malformed)?;
                     nest(&mut set, path.as_str(), value);
                 }

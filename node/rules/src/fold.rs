@@ -57,7 +57,7 @@ pub enum Data<'a> {
 pub struct Changes {
     /// What it sets, nested where its paths are dotted.
     pub set: RawDocumentBuf,
-    /// Paths that other operators change, to what only the database knows.
+    /// Positional paths, and paths that other operators change: only the database knows the result.
     pub others: Vec<String>,
 }
 
@@ -267,7 +267,7 @@ impl<'a> Folder<'a> {
                     && let Some(other) = changes.other_at(path)
                 {
                     return Err(Stop::Unclear(format!(
-                        "`request.data.{}` refers to a value that an update sets, but this update changes '{other}' with another operator; use `set`",
+                        "`request.data.{}` refers to a value that an update sets, but this update changes '{other}' with another operator or by position; use `set` with a fixed path",
                         path.join(".")
                     )));
                 }

@@ -71,9 +71,21 @@ pub fn owned(document: RawDocumentBuf, user: &EndUser) -> Result<RawDocumentBuf,
     Ok(document)
 }
 
-/// Refuses update operators that touch `_openid`, in whichever way.
+/// Refuses an update that may touch `_openid`, in whichever way.
 pub fn check_update(update: &RawDocument) -> Result<(), Failure> {
-    if Update::parse(update, &UpdateContext { now_ms: 0 })?.touches(OWNER) {
+    check_update_for(update, &RawDocumentBuf::new())
+}
+
+/// Like [`check_update`], for an update that may use the variables of `filter`.
+pub(super) fn check_update_for(update: &RawDocument, filter: &RawDocument) -> Result<(), Failure> {
+    let update = Update::parse_for(update, filter, &UpdateContext { now_ms: 0 })?;
+    // Neither rules nor quotas can determine from the request what a pipeline writes.
+    if update.is_pipeline() {
+        return Err(denied(
+            "pipeline updates are restricted to administrators; use update operators or a cloud function",
+        ));
+    }
+    if update.touches(OWNER) {
         return Err(forged());
     }
     Ok(())
@@ -148,6 +160,11 @@ mod tests {
             rawdoc! { "$pull": { "_openid": "z" } },
             rawdoc! { "$pullAll": { "_openid": ["z"] } },
             rawdoc! { "$currentDate": { "_openid": true } },
+            rawdoc! { "$set": { "_openid.$": "z" } },
+            rawdoc! { "$set": { "_openid.$[]": "z" } },
+            rawdoc! { "$set": { "_openid.$[i]": "z" }, "$arrayFilters": [{ "i": "me" }] },
+            rawdoc! { "$pipeline": [{ "$set": { "_openid": "z" } }] },
+            rawdoc! { "$pipeline": [{ "$project": { "a": 1 } }] },
         ] {
             let failure = check_update(&update).expect_err("refused");
             assert_eq!(failure.code, "DATABASE_PERMISSION_DENIED", "{update:?}");

@@ -6,12 +6,12 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::transact::TransactionCall;
-use yunbase_docdb_core::filter::within_write_budget;
+use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_docdb_core::projection::Projection;
 use yunbase_docdb_core::sort::Sort;
 use yunbase_docdb_core::transaction::ReadQuery;
-use yunbase_docdb_core::update::{Update, UpdateContext, replace};
+use yunbase_docdb_core::update::{Effect, Update, UpdateContext, replace};
 use yunbase_docdb_core::{Error, WritePlan};
 
 use super::held::Held;
@@ -99,14 +99,29 @@ impl<'a> InTransaction<'a> {
             let found = self.read(collection, whole, held).await?;
             self.overlay(collection, found).await?
         };
-        let projection = Projection::parse(&find.projection)?;
-        let documents = found
-            .iter()
-            .map(|document| projection.apply(document))
-            .collect::<Result<_, Error>>()?;
         Ok(OpReply::Found {
-            documents,
+            documents: self.projected(find, found)?,
             next: Vec::new(),
+        })
+    }
+
+    fn projected(
+        &self,
+        find: &FindOp,
+        found: Vec<RawDocumentBuf>,
+    ) -> Result<Vec<RawDocumentBuf>, Error> {
+        if find.projection.is_empty() {
+            return Ok(found);
+        }
+        let now_ms = self.now_ms;
+        let filter = Filter::parse(&find.filter, &FilterContext { now_ms })?;
+        let projection = Projection::for_query(&find.projection, &filter, now_ms)?;
+        // This thread serves others too.
+        within_write_budget(|| {
+            found
+                .iter()
+                .map(|document| projection.apply(document))
+                .collect()
         })
     }
 
@@ -153,29 +168,32 @@ impl<'a> InTransaction<'a> {
             return self.upsert(collection, update, held).await;
         }
         let most = if update.multi { found.len() } else { 1 };
-        let change = |before: &RawDocument| {
-            if update.replace {
-                let after = replace(Some(before), &update.update)?;
-                return Ok(Some(held.kept(before, after, collection)?));
-            }
-            Ok::<_, Failure>(self.updated(update, before, false)?)
-        };
-        let (mut matched, mut last) = (0, None);
+        let (mut matched, mut modified, mut last) = (0, 0, None);
         let mut changes = Vec::new();
         // This thread serves others too.
         within_write_budget(|| {
+            let parsed = self.parsed(update)?;
             for before in found.iter().take(most) {
+                let before: &RawDocument = before;
+                let effect = match &parsed {
+                    Some(parsed) => parsed.effect(before, false)?,
+                    None => {
+                        let after = replace(Some(before), &update.update)?;
+                        let after = held.kept(before, after, collection)?;
+                        Effect::from((after.as_bytes() != before.as_bytes()).then_some(after))
+                    }
+                };
                 matched += 1;
-                let after = change(before)?.filter(|after| after.as_bytes() != before.as_bytes());
+                modified += u64::from(effect.modified);
+                let after = effect.after;
                 if let Some(after) = &after {
                     held.check_after(after, collection)?;
                     changes.push(Write::of(after.clone(), update.replace)?);
                 }
-                last = Some(after.unwrap_or_else(|| before.clone()));
+                last = Some(after.unwrap_or_else(|| before.to_owned()));
             }
             Ok::<_, Failure>(())
         })?;
-        let modified = changes.len() as u64;
         self.write(collection, changes).await?;
         Ok(OpReply::Updated {
             matched,
@@ -185,16 +203,15 @@ impl<'a> InTransaction<'a> {
         })
     }
 
-    fn updated(
-        &self,
-        update: &UpdateOp,
-        before: &RawDocument,
-        inserting: bool,
-    ) -> Result<Option<RawDocumentBuf>, Error> {
+    /// The parsed update; `None` for a replacement.
+    fn parsed(&self, update: &UpdateOp) -> Result<Option<Update>, Error> {
+        if update.replace {
+            return Ok(None);
+        }
         let context = UpdateContext {
             now_ms: self.now_ms,
         };
-        Update::parse(&update.update, &context)?.apply(before, inserting)
+        Update::parse_for(&update.update, &update.filter, &context).map(Some)
     }
 
     async fn upsert(
@@ -209,10 +226,9 @@ impl<'a> InTransaction<'a> {
         };
         let mut seed = RawDocumentBuf::new();
         seed.append(bson::cstr!("_id"), named);
-        let document = if update.replace {
-            replace(Some(&seed), &update.update)?
-        } else {
-            self.updated(update, &seed, true)?.unwrap_or(seed)
+        let document = match self.parsed(update)? {
+            Some(parsed) => parsed.apply(&seed, true)?.unwrap_or(seed),
+            None => replace(Some(&seed), &update.update)?,
         };
         let document = held.created(document, collection)?;
         let insert = Write::of(document.clone(), true)?;

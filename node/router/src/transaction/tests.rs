@@ -157,6 +157,40 @@ async fn a_user_sees_and_changes_its_own_documents() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn positional_and_pipeline_updates_work_inside() {
+    let pair = world(doc! {}).await;
+    let own = Begun::new(&pair, administrator());
+    let by_id = doc! { "_id": "m" };
+    for (filter, change) in [
+        (
+            by_id.clone(),
+            doc! { "$pipeline": [{ "$set": { "l": ["$n", 2] } }] },
+        ),
+        (doc! { "l": 2 }, doc! { "$inc": { "l.$": 5 } }),
+        (
+            by_id,
+            doc! { "$push": { "l": { "$each": [0], "$slice": 2 } } },
+        ),
+    ] {
+        let reply = own.run(update("c", filter, change)).await;
+        assert!(
+            matches!(reply, Ok(OpReply::Updated { modified: 1, .. })),
+            "{reply:?}"
+        );
+    }
+    let projected = Op::Find {
+        collection: "c".into(),
+        find: FindOp {
+            filter: raw(&doc! { "l": 7 }),
+            projection: raw(&doc! { "l.$": 1, "copy": "$n" }),
+            ..FindOp::default()
+        },
+    };
+    let documents = found(own.run(projected).await.expect("read"));
+    assert_eq!(documents, [doc! { "_id": "m", "l": [7], "copy": 1 }]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_the_rules_forbid_is_refused_inside_too() {
     let rule = doc! {
         "read": true, "create": "doc.n >= 0", "delete": false,
@@ -169,6 +203,11 @@ async fn what_the_rules_forbid_is_refused_inside_too() {
         update("c", by_id("y"), doc! { "$set": { "n": 2 } }),
         update("c", by_id("m"), doc! { "$set": { "n": 10 } }),
         update("c", by_id("m"), doc! { "$set": { "_openid": "you" } }),
+        update(
+            "c",
+            by_id("m"),
+            doc! { "$pipeline": [{ "$set": { "_openid": "you" } }] },
+        ),
         update_all("c", doc! {}, doc! { "$set": { "n": 2 } }),
         upsert("c", by_id("y"), doc! { "$set": { "n": 2 } }),
         set("c", by_id("y"), doc! { "n": 2 }),
