@@ -136,8 +136,11 @@ struct UpdateArgs {
     collection: String,
     /// Query filter, as Extended JSON
     filter: String,
-    /// Update operators such as `{"$set": {"a": 1}}`, or the new document with --replace
+    /// Update operators such as `{"$set": {"a": 1}}`, an array of pipeline stages, or the new document with --replace
     update: String,
+    /// Filters for `$[name]` paths, as an Extended JSON array such as `[{"name.price": 5}]`
+    #[arg(long, value_name = "JSON", conflicts_with = "replace")]
+    array_filters: Option<String>,
     /// Update all matching documents
     #[arg(long)]
     many: bool,
@@ -403,7 +406,7 @@ impl Session {
 
     async fn update(&self, args: &UpdateArgs) -> Result<(), CliError> {
         let filter = parse_document("FILTER", &args.filter)?;
-        let update = parse_document("UPDATE", &args.update)?;
+        let update = args.document()?;
         let collection = self.collection(&args.collection);
         if self.shared.dry_run {
             let matches = collection.count(filter).await?;
@@ -603,6 +606,23 @@ fn read_stdin(what: &str) -> Result<String, CliError> {
         .read_to_string(&mut text)
         .map_err(|error| CliError::failed(format!("cannot read {what}: {error}")))?;
     Ok(text)
+}
+
+impl UpdateArgs {
+    /// The update document, with a pipeline or array filters under their keys.
+    fn document(&self) -> Result<Document, CliError> {
+        let mut update = if !self.replace && self.update.trim_start().starts_with('[') {
+            let stages = ejson::parse_documents("UPDATE", &self.update)?;
+            doc! {"$pipeline": stages}
+        } else {
+            parse_document("UPDATE", &self.update)?
+        };
+        if let Some(filters) = &self.array_filters {
+            let filters = ejson::parse_documents("--array-filters", filters)?;
+            update.insert("$arrayFilters", filters);
+        }
+        Ok(update)
+    }
 }
 
 impl InsertArgs {

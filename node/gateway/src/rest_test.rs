@@ -516,12 +516,45 @@ async fn commands_are_carried_out_in_order() {
 }
 
 #[tokio::test]
+async fn command_options_travel_in_the_filter_and_the_update() {
+    let node = node();
+    let commands = json!([
+        {"count": "c", "hint": "a_1"},
+        {"update": "c", "let": {"x": 1}, "updates": [
+            {"q": {}, "u": {"$set": {"a.$[i]": 2}}, "arrayFilters": [{"i": 1}], "hint": "a_1"},
+            {"q": {}, "u": [{"$unset": "a"}]},
+        ]},
+        {"delete": "c", "deletes": [{"q": {}, "limit": 0, "collation": {"locale": "zh"}}]},
+    ]);
+    call(&node, "POST", "/commands", json!({"commands": commands})).await;
+    let mut sent = Vec::new();
+    for call in node.calls.lock().iter() {
+        match &call.op {
+            Op::Count { filter, .. } | Op::Remove { filter, .. } => sent.push(filter.clone()),
+            Op::Update { update, .. } => {
+                sent.extend([update.filter.clone(), update.update.clone()]);
+            }
+            other => panic!("{other:?}"),
+        }
+    }
+    let expected = [
+        rawdoc! { "$hint": "a_1" },
+        rawdoc! { "$hint": "a_1", "$let": { "x": 1 } },
+        rawdoc! { "$set": { "a.$[i]": 2 }, "$arrayFilters": [{ "i": 1 }] },
+        rawdoc! { "$let": { "x": 1 } },
+        rawdoc! { "$pipeline": [{ "$unset": "a" }] },
+        rawdoc! { "$collation": { "locale": "zh" } },
+    ];
+    assert_eq!(sent, expected);
+}
+
+#[tokio::test]
 async fn commands_that_are_not_understood_change_nothing() {
     let node = node();
     for (command, code) in [
         (json!({"aggregate": "c", "pipeline": []}), "INVALID_ACTION"),
         (json!({"dropDatabase": 1}), "INVALID_ACTION"),
-        (json!({"find": "c", "hint": "x"}), "INVALID_PARAM"),
+        (json!({"find": "c", "tailable": true}), "INVALID_PARAM"),
         (json!({"find": 1}), "INVALID_PARAM"),
         (json!({"find": "c", "limit": "x"}), "INVALID_PARAM"),
         (json!({"insert": "c", "documents": []}), "INVALID_PARAM"),
@@ -538,7 +571,7 @@ async fn commands_that_are_not_understood_change_nothing() {
             "INVALID_PARAM",
         ),
         (
-            json!({"update": "c", "updates": [{"q": {}, "u": [], "multi": true}]}),
+            json!({"update": "c", "updates": [{"q": {}, "u": {"a": 1}, "arrayFilters": [{"i": 1}]}]}),
             "INVALID_PARAM",
         ),
         (

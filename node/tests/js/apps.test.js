@@ -156,6 +156,16 @@ test('js-sdk 3.7.0: DB10 runCommands', async () => {
   assert.match(unknown.message, /dropDatabase/);
 });
 
+test('js-sdk 3.7.0: runCommands with array filters, a pipeline and variables', async () => {
+  const c = (await collection([{ _id: 'a', l: [1, 2, 3] }])).collectionName;
+  const { list } = await (await js3()).database().runCommands({ commands: [
+    { update: c, updates: [{ q: {}, u: { $inc: { 'l.$[i]': 10 } }, arrayFilters: [{ i: { $gt: 1 } }] }] },
+    { update: c, let: { extra: 4 }, updates: [{ q: {}, u: [{ $set: { sum: { $add: [{ $sum: '$l' }, '$$extra'] } } }] }] },
+    { find: c, let: { unit: 'kg' }, projection: { l: 1, total: '$sum', unit: '$$unit' } },
+  ] });
+  assert.deepEqual(list[2], [{ _id: 'a', l: [1, 12, 13], total: 30, unit: 'kg' }]);
+});
+
 test('js-sdk 3.7.0 with a key pair signs its requests', async () => {
   const todo = await collection([{ _id: 'a', n: 1 }]);
   const own = (await signed()).database().collection(todo.collectionName);

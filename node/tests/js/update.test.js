@@ -36,6 +36,7 @@ const cases = [
   ['UC15 addToSet of several', { l: [1] }, { l: _.addToSet({ $each: [1, 2, 3] }) }, { l: [1, 2, 3] }],
   ['UC16 plain values merge nested objects and replace arrays', { o: { a: 1, b: { c: 1 } }, l: [1, 2] }, { o: { b: { d: 2 } }, l: [3] }, { o: { a: 1, b: { c: 1, d: 2 } }, l: [3] }],
   ['UC16 dotted paths', { o: { a: 1 }, l: [{ n: 1 }] }, { 'o.a': 2, 'l.0.n': 5 }, { o: { a: 2 }, l: [{ n: 5 }] }],
+  ['UC16 all elements', { l: [{ n: 1 }, { n: 2 }] }, { 'l.$[].n': _.inc(1), 'l.$[].m': 0 }, { l: [{ n: 2, m: 0 }, { n: 3, m: 0 }] }],
   ['UC16 null, date and text', { a: 1, b: 1, c: 1 }, { a: null, b: new Date(5), c: 'x' }, { a: null, b: new Date(5), c: 'x' }],
 ];
 
@@ -50,6 +51,14 @@ test('updates', async (context) => {
       assert.ok(updated === 1 || JSON.stringify(before) === JSON.stringify(after));
     });
   }
+});
+
+test('the positional operator selects the element that the query matched', async () => {
+  const todo = await collection([{ _id: 'a', l: [{ k: 1 }, { k: 2 }] }, { _id: 'b', l: [{ k: 2 }] }]);
+  assert.equal((await todo().where({ 'l.k': 2 }).update({ 'l.$.v': 'x' })).updated, 2);
+  assert.deepEqual((await todo().get()).data.map(({ l }) => l), [[{ k: 1 }, { k: 2, v: 'x' }], [{ k: 2, v: 'x' }]]);
+  assert.deepEqual((await todo().where({ 'l.k': 1 }).field({ 'l.$': true }).get()).data, [{ _id: 'a', l: [{ k: 1 }] }]);
+  assert.match((await failure(todo().doc('a').update({ 'l.$.v': 'y' }))).message, /matched no array element/);
 });
 
 test('UC03 inc is atomic across nodes', async () => {

@@ -134,6 +134,14 @@ test('update commands', async () => {
   same((await items.doc(id('a')).update({ data: { merged: {} } })).stats, { updated: 0 });
 });
 
+test('positional updates', async () => {
+  const { items, id, fieldsOf, _ } = await user({ a: { parts: [{ k: 1 }, { k: 2 }], list: [1, 2], nested: [{ n: 1 }] } });
+  same((await items.where({ 'parts.k': 2 }).update({ data: { 'parts.$.v': 'x' } })).stats, { updated: 1 });
+  await items.doc(id('a')).update({ data: { 'list.$[]': _.inc(10), nested: { '$[]': { n: 0 } } } });
+  same(await fieldsOf('a'), { parts: [{ k: 1 }, { k: 2, v: 'x' }], list: [11, 12], nested: [{ n: 0 }] });
+  same((await items.where({ list: 12 }).field({ _id: false, 'list.$': true }).get()).data, [{ list: [12] }]);
+});
+
 test('projections', async () => {
   const { items, _ } = await user({ a: { o: { p: 1, q: 2 }, list: [1, 2, 3], parts: [{ k: 1 }, { k: 2 }], other: 1 } });
   const fields = { _id: 0, o: { p: true }, list: _.project.slice([1, 1]), parts: _.project.elemMatch({ k: _.gt(1) }) };

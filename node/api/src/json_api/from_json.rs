@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use bson::{RawArrayBuf, RawDocumentBuf};
 use bytes::Bytes;
 use prost_reflect::{
     DynamicMessage, EnumDescriptor, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value,
@@ -17,6 +18,9 @@ use super::pieces::{Invalid, elements, members};
 
 /// Most values of one request, documents counted as one: a value takes many times the memory of its text.
 const VALUES_MAX: usize = 100_000;
+
+/// The field in which an array stands for a pipeline update.
+const UPDATE_FIELD: &str = "yunbase.v1.Update.update";
 
 /// Reads one request.
 pub(super) struct Reader<'a> {
@@ -130,11 +134,25 @@ impl<'a> Reader<'a> {
             BytesForm::Json => Ok(Bytes::copy_from_slice(text.as_bytes())),
             BytesForm::Document => match ejson::decode(text, &self.documents) {
                 Ok(Root::Document(document)) => Ok(document.into_bytes().into()),
+                Ok(Root::Array(stages)) if field.full_name() == UPDATE_FIELD => {
+                    Ok(pipeline_update(&stages)?.into_bytes().into())
+                }
                 Ok(Root::Array(_)) => Err(Invalid::new("expected an object")),
                 Err(error) => Err(Invalid::new(error)),
             },
         }
     }
+}
+
+/// The update document for `stages`, which is an array in the form of a document.
+fn pipeline_update(stages: &RawDocumentBuf) -> Result<RawDocumentBuf, Invalid> {
+    let mut array = RawArrayBuf::new();
+    for stage in stages {
+        array.push(stage.map_err(Invalid::new)?.1);
+    }
+    let mut update = RawDocumentBuf::new();
+    update.append(bson::cstr!("$pipeline"), array);
+    Ok(update)
 }
 
 /// A number, or a text that is one: 64-bit integers are written so by other tools.

@@ -259,6 +259,14 @@ fn again(message: &str, json: &str) -> String {
 }
 
 #[test]
+fn an_array_as_update_is_a_pipeline() {
+    assert_eq!(
+        again("Update", r#"{"update": [{"$unset": "a"}]}"#),
+        again("Update", r#"{"update": {"$pipeline": [{"$unset": "a"}]}}"#)
+    );
+}
+
+#[test]
 fn every_kind_of_field_has_its_form() {
     for (message, json, expected) in [
         // Texts, numbers, lists, and what is empty.

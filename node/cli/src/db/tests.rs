@@ -208,3 +208,27 @@ fn index_fields_in_every_spelling() {
     );
     assert!(parse(&[":-1"]).is_err() && parse(&[]).is_err());
 }
+
+#[test]
+fn pipelines_and_array_filters_go_into_the_update_document() {
+    let document = |update: &str, array_filters: Option<&str>| {
+        let args = super::UpdateArgs {
+            collection: "c".into(),
+            filter: "{}".into(),
+            update: update.into(),
+            array_filters: array_filters.map(Into::into),
+            many: false,
+            upsert: false,
+            replace: false,
+        };
+        args.document().unwrap()
+    };
+    assert_eq!(
+        document(r#" [{"$unset": "a"}]"#, None),
+        bson::doc! {"$pipeline": [{"$unset": "a"}]}
+    );
+    assert_eq!(
+        document(r#"{"$set": {"a.$[i]": "y"}}"#, Some(r#"[{"i": "x"}]"#)),
+        bson::doc! {"$set": {"a.$[i]": "y"}, "$arrayFilters": [{"i": "x"}]}
+    );
+}

@@ -4,6 +4,7 @@
 //! a transaction, however. An unsupported field that would change the effect of a command is rejected with an error that
 //! names it.
 
+use bson::raw::{CStr, cstr};
 use bson::{RawArray, RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
@@ -15,6 +16,13 @@ use crate::actions::update::{operators, replacement};
 use crate::actions::{self, CallContext, Family, unexpected_reply, unreadable};
 use crate::envelope::Answer;
 use crate::params::{Params, wrong};
+
+/// Options of a command or statement, and the keys under which the database expects them in the filter.
+const FILTER_OPTIONS: [(&str, &CStr); 3] = [
+    ("let", cstr!("$let")),
+    ("hint", cstr!("$hint")),
+    ("collation", cstr!("$collation")),
+];
 
 /// A command, as the operations that it takes.
 enum Command {
@@ -72,11 +80,20 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
         .map_err(|error| unreadable(&error))?;
     let name = name.as_str();
     let known: &[&str] = match name {
-        "find" => &["filter", "sort", "projection", "skip", "limit"],
-        "count" => &["query"],
+        "find" => &[
+            "filter",
+            "sort",
+            "projection",
+            "skip",
+            "limit",
+            "let",
+            "hint",
+            "collation",
+        ],
+        "count" => &["query", "let", "hint", "collation"],
         "insert" => &["documents", "ordered"],
-        "update" => &["updates", "ordered"],
-        "delete" => &["deletes", "ordered"],
+        "update" => &["updates", "ordered", "let"],
+        "delete" => &["deletes", "ordered", "let"],
         _ => {
             let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
             let message = format!("the command `{shown}` is not supported by this version");
@@ -110,7 +127,7 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
                 .unwrap_or(params.limits.find_limit_default)
                 .min(params.limits.find_limit_max);
             let find = FindOp {
-                filter: fields.document("filter")?.unwrap_or_default(),
+                filter: fields.with_options(fields.document("filter")?.unwrap_or_default()),
                 projection: fields.document("projection")?.unwrap_or_default(),
                 sort: fields.document("sort")?.unwrap_or_default(),
                 skip: fields.count("skip")?.unwrap_or(0),
@@ -122,7 +139,7 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
         }
         "count" => Command::Count(Op::Count {
             collection,
-            filter: fields.document("query")?.unwrap_or_default(),
+            filter: fields.with_options(fields.document("query")?.unwrap_or_default()),
         }),
         "insert" => {
             let documents = fields.documents("documents", params)?;
@@ -140,7 +157,7 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
             let op = |update: &RawDocumentBuf| {
                 Ok(Op::Update {
                     collection: collection.clone(),
-                    update: update_of(update, params)?,
+                    update: update_of(update, &fields, params)?,
                 })
             };
             Command::Update(updates.iter().map(op).collect::<Result<_, Failure>>()?)
@@ -148,15 +165,16 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
         _ => {
             let deletes = fields.documents("deletes", params)?;
             let op = |delete: &RawDocumentBuf| {
-                let fields = Fields::of_element(delete, "deletes", &["q", "limit"])?;
-                let multi = match fields.count("limit")? {
+                let known = ["q", "limit", "hint", "collation"];
+                let statement = Fields::of_element(delete, "deletes", &known)?;
+                let multi = match statement.count("limit")? {
                     Some(0) => true,
                     Some(1) => false,
                     _ => return Err(wrong("limit", "0 (all matches) or 1")),
                 };
                 Ok(Op::Remove {
                     collection: collection.clone(),
-                    filter: fields.needed("q")?,
+                    filter: fields.with_options(statement.with_options(statement.needed("q")?)),
                     multi,
                 })
             };
@@ -165,9 +183,29 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
     })
 }
 
-fn update_of(update: &RawDocumentBuf, params: &Params<'_>) -> Result<UpdateOp, Failure> {
-    let fields = Fields::of_element(update, "updates", &["q", "u", "multi", "upsert"])?;
-    let change = fields.needed("u")?;
+fn update_of(
+    update: &RawDocumentBuf,
+    command: &Fields<'_>,
+    params: &Params<'_>,
+) -> Result<UpdateOp, Failure> {
+    let known = [
+        "q",
+        "u",
+        "multi",
+        "upsert",
+        "arrayFilters",
+        "hint",
+        "collation",
+    ];
+    let fields = Fields::of_element(update, "updates", &known)?;
+    let change = match fields.get("u") {
+        Some(RawBsonRef::Array(stages)) => {
+            let mut pipeline = RawDocumentBuf::new();
+            pipeline.append(cstr!("$pipeline"), RawBsonRef::Array(stages));
+            pipeline
+        }
+        _ => fields.needed("u")?,
+    };
     let first = change
         .iter()
         .next()
@@ -178,13 +216,27 @@ fn update_of(update: &RawDocumentBuf, params: &Params<'_>) -> Result<UpdateOp, F
     if replace && multi {
         return Err(wrong("multi", "false when `u` is a whole document"));
     }
+    let mut change = if replace {
+        replacement(change)?
+    } else {
+        operators(&change)?
+    };
+    match fields.get("arrayFilters") {
+        None | Some(RawBsonRef::Null) => {}
+        Some(RawBsonRef::Array(filters)) if filters.is_empty() => {}
+        Some(filters @ RawBsonRef::Array(_)) if !replace => {
+            change.append(cstr!("$arrayFilters"), filters);
+        }
+        Some(_) => {
+            return Err(wrong(
+                "arrayFilters",
+                "an array, and only when `u` has operators",
+            ));
+        }
+    }
     Ok(UpdateOp {
-        filter: fields.needed("q")?,
-        update: if replace {
-            replacement(change)?
-        } else {
-            operators(&change)?
-        },
+        filter: command.with_options(fields.with_options(fields.needed("q")?)),
+        update: change,
         replace,
         upsert: fields.flag("upsert")?,
         multi,
@@ -316,6 +368,17 @@ impl<'a> Fields<'a> {
             Some(RawBsonRef::Document(document)) => Ok(Some(document.to_owned())),
             Some(_) => Err(wrong(name, "an object")),
         }
+    }
+
+    /// `filter` with the options among these members. The database checks their values.
+    fn with_options(&self, mut filter: RawDocumentBuf) -> RawDocumentBuf {
+        for (name, key) in FILTER_OPTIONS {
+            match self.get(name) {
+                None | Some(RawBsonRef::Null) => {}
+                Some(value) => filter.append(key, value),
+            }
+        }
+        filter
     }
 
     fn needed(&self, name: &str) -> Result<RawDocumentBuf, Failure> {

@@ -120,7 +120,6 @@ fn unsupported_features_are_reported_at_their_lines_after_the_edit() {
         "cloudfunctions/f/index.js:2 openapi",
         "cloudfunctions/f/index.js:3 openapi",
         "cloudfunctions/f/index.js:4 openapi",
-        "cloudfunctions/f/index.js:5 positional-update",
         "miniprogram_npm/bot/index.js:2 library",
     ];
     assert_eq!(places(&report), expected);

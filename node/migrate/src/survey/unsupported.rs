@@ -103,18 +103,8 @@ fn in_code(previous: &str, rest: &[Token<'_>]) -> Option<(&'static str, &'static
 }
 
 fn in_string(text: &str, is_game_source: bool) -> Option<(&'static str, &'static str)> {
-    let is_positional = |part: &str| part == "$" || (part.starts_with("$[") && part.ends_with(']'));
     Some(
-        if !text.contains(char::is_whitespace)
-            && text.split('.').skip(1).any(is_positional)
-            && text.starts_with(char::is_alphabetic)
-        {
-            (
-                "positional-update",
-                "positional updates are not supported; read the array and update the element by its index",
-            )
-        } else if text.contains(FILE_ID_SCHEME) && (text.contains("<img") || text.contains("url("))
-        {
+        if text.contains(FILE_ID_SCHEME) && (text.contains("<img") || text.contains("url(")) {
             (
                 "rich-text",
                 "cloud:// ids do not load in rich text or styles; use the URL from fileUrl(id)",
