@@ -98,6 +98,20 @@ ensure_nextest() {
   command -v cargo-nextest >/dev/null || install_tool cargo-nextest 0.9.132
 }
 
+# Installs MongoDB, its tools and pymongo from conda-forge into the cache, and prints the folder of their programs. The
+# release is pinned, because tests take its answers as correct.
+mongodb_programs() {
+  local into=$cache/tools/mongodb
+  if [[ ! -x $into/bin/mongod || ! -x $into/bin/mongodump ]]; then
+    command -v micromamba >/dev/null ||
+      fail "MongoDB is installed from conda-forge with micromamba, which is missing; put micromamba on PATH, then run this again"
+    say "installing MongoDB from conda-forge into $into"
+    micromamba create --quiet --yes --prefix "$into" --override-channels --channel conda-forge mongodb=8.3 mongo-tools pymongo >&2 ||
+      fail "micromamba could not install MongoDB; see its output above"
+  fi
+  printf '%s\n' "$into/bin"
+}
+
 # Gives the nodes that are started from here Node.js and the packages that most cloud functions use.
 ensure_functions_runtime() {
   export YUNBASE_FUNCTIONS_RUNTIME=${YUNBASE_FUNCTIONS_RUNTIME:-$cache/functions-runtime}
