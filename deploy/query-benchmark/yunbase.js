@@ -1,0 +1,131 @@
+// The yunbase side of the benchmark: the JSON API for the administrator, and the browser SDK's REST API for the end user.
+'use strict';
+
+const { execFile } = require('node:child_process');
+const fs = require('node:fs');
+const http = require('node:http');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { promisify } = require('node:util');
+const { INDEXES } = require('./data');
+const { BSON } = require('./driver');
+
+/** @typedef {import('./shapes').Query} Query */
+
+const ORDERS_ROUTE = '/v1/database/instances/(default)/databases/(default)/collections/orders/documents';
+
+class Yunbase {
+  /** @param {string} folder The folder of a development cluster. */
+  constructor(folder) {
+    this.folder = folder;
+    this.dev = JSON.parse(fs.readFileSync(`${folder}/dev.json`, 'utf8'));
+    this.agent = new http.Agent({ keepAlive: true });
+    this.endUser = { token: '', openid: '' };
+  }
+
+  /**
+   * Uses `node:http`, because `fetch` takes longer than the fastest queries.
+   * @param {string} route
+   * @param {string} token
+   * @param {object} [body] Sent by POST; without it the request is a GET.
+   * @returns {Promise<any>}
+   */
+  async request(route, token, body) {
+    const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+    const options = { method: body ? 'POST' : 'GET', agent: this.agent, headers };
+    const text = await new Promise((resolve, reject) => {
+      const request = http.request(this.dev.http[0] + route, options, (response) => {
+        /** @type {Buffer[]} */
+        const chunks = [];
+        response.on('data', (chunk) => chunks.push(chunk)).on('error', reject);
+        response.on('end', () => resolve(Buffer.concat(chunks).toString()));
+      });
+      request.on('error', reject).end(body && BSON.EJSON.stringify(body));
+    });
+    const answer = JSON.parse(text);
+    const failure = answer.failure ?? answer;
+    if (failure.code ?? failure.error) throw new Error(`${failure.error ?? failure.code}: ${failure.message ?? text}`);
+    return answer;
+  }
+
+  /** @param {object} operation */
+  execute(operation) {
+    return this.request('/yunbase.v1.Data/Execute', `${this.dev.secretId}.${this.dev.secretKey}`, { env: this.dev.env, ...operation });
+  }
+
+  async signIn() {
+    const session = await this.request(`/auth/v1/signin/anonymously?client_id=${this.dev.env}`, '', {});
+    this.endUser = { token: session.access_token, openid: session.sub };
+  }
+
+  /**
+   * Creates the indexes first, which saves a scan of the collection for each.
+   * @param {string} program
+   * @param {string} dump
+   */
+  async load(program, dump) {
+    for (const [collection, indexes] of Object.entries(INDEXES)) {
+      await this.execute({ createCollection: { collection } });
+      for (const paths of indexes) {
+        const name = paths.map((path) => `${path}_1`).join('_');
+        await this.execute({ createIndex: { collection, name, fields: paths.map((path) => ({ path })) } });
+      }
+      await this.awaitIndexes(collection);
+      const file = `${dump}/${collection}.bson`;
+      await promisify(execFile)(program, ['db', 'import', collection, file, '--target', this.folder], { maxBuffer: Infinity });
+      await this.awaitIndexes(collection);
+    }
+  }
+
+  /** @param {string} collection */
+  async awaitIndexes(collection) {
+    for (;;) {
+      /** @type {any[]} */
+      const indexes = (await this.execute({ listIndexes: { collection } })).described.documents;
+      const failed = indexes.find((index) => index.state === 'failed');
+      if (failed) throw new Error(`the index ${failed.name} of ${collection} failed: ${failed.error}`);
+      if (indexes.every((index) => index.state !== 'building')) return;
+      await sleep(50);
+    }
+  }
+
+  /**
+   * @param {Query} query
+   * @returns {Promise<any>} Documents in Extended JSON, or the number counted or changed.
+   */
+  async run(query) {
+    if (query.asEndUser) return this.runAsEndUser(query);
+    const { found, counted, updated, removed } = await this.execute(operation(query));
+    // The JSON form of a message omits zeros and empty lists.
+    return found ? (found.documents ?? []) : Number(counted?.count ?? updated?.modified ?? removed?.removed ?? 0);
+  }
+
+  /** @param {Query} query */
+  async runAsEndUser({ op, filter, sort, limit }) {
+    const parameters = new URLSearchParams({ query: BSON.EJSON.stringify(filter) });
+    if (op === 'count') parameters.set('count', 'true');
+    if (sort) parameters.set('order', JSON.stringify(sort));
+    if (limit) parameters.set('limit', String(limit));
+    const answer = await this.request(`${ORDERS_ROUTE}?${parameters}`, this.endUser.token);
+    return op === 'count' ? answer.total : answer.list;
+  }
+
+  /**
+   * End users cannot explain a query, so the administrator explains it with the condition that the default rule adds.
+   * @param {Query} query
+   * @returns {Promise<number[]>} The keys and the documents examined.
+   */
+  async examined(query) {
+    const explained = query.asEndUser ? { ...query, filter: { ...query.filter, _openid: this.endUser.openid } } : query;
+    const [plan] = BSON.EJSON.deserialize((await this.execute({ explain: operation(explained) })).described.documents);
+    return [plan.keysExamined, plan.documentsExamined];
+  }
+}
+
+/** @param {Query} query */
+function operation({ op, filter, sort, skip, limit, pipeline, update }) {
+  const members = { find: { filter, sort, skip, limit }, count: { filter }, aggregate: { pipeline }, update: { filter, update, multi: true }, remove: { filter, multi: true } };
+  const given = Object.entries(members[op]).filter(([, value]) => value !== undefined);
+  return { [op]: { collection: 'orders', ...Object.fromEntries(given) } };
+}
+
+module.exports = { Yunbase };
