@@ -8,3 +8,4 @@ mod garbage;
 mod generate;
 mod key_order;
 mod mingo;
+mod mongod;

@@ -1,0 +1,134 @@
+//! The accepted differences from MongoDB. Each predicate must be as narrow as its reason.
+
+use bson::Bson;
+
+use super::difference::{Aspect, Difference};
+
+/// The reason for a case on which MongoDB agrees with yunbase once its optimizations are off.
+pub(super) const OPTIMIZER: &str =
+    "MongoDB's result depends on its optimizer, and equals yunbase's without it";
+
+type Predicate = fn(&Difference) -> bool;
+
+const EXPLAINED: [(&str, Predicate); 8] = [
+    (
+        "MongoDB reports an error in a constant expression even if no document reaches it",
+        unreached_constant_error,
+    ),
+    (
+        "an upsert whose filter can match nothing keeps its equalities; MongoDB drops them, including _id",
+        upsert_of_impossible_filter,
+    ),
+    (
+        "$group by an object keeps null and missing apart; MongoDB merges them only if the object has one field",
+        group_by_object_of_one_field,
+    ),
+    (
+        "a double used as a string keeps all its digits; MongoDB keeps six",
+        double_as_string,
+    ),
+    (
+        "\\u escapes in patterns, time zone names in lower case and U+3000 in $trim are understood",
+        more_lenient_text,
+    ),
+    (
+        "the minimum or maximum of equal numbers of different types is any of them",
+        extreme_of_equal_numbers,
+    ),
+    (
+        "a field that is removed and set again comes last; MongoDB may reuse its former position",
+        position_of_recreated_field,
+    ),
+    (
+        "null or an object as _id, Decimal128, and top-level names that begin with $ cannot be stored",
+        unstorable_document,
+    ),
+];
+
+pub(super) fn reason(difference: &Difference) -> Option<&'static str> {
+    let entry = EXPLAINED.iter().find(|(_, applies)| applies(difference));
+    entry.map(|(reason, _)| *reason)
+}
+
+fn unreached_constant_error(difference: &Difference) -> bool {
+    matches!(&difference.ours, Ok(Bson::Array(documents)) if documents.is_empty())
+        && matches!(&difference.theirs, Err(refusal) if refusal.message.starts_with("Failed to optimize"))
+}
+
+fn upsert_of_impossible_filter(difference: &Difference) -> bool {
+    let upserted = |outcome: &Bson| {
+        let flag = outcome.as_document().and_then(|it| it.get("upserted"));
+        flag == Some(&Bson::Boolean(true))
+    };
+    let mut answers = [&difference.ours, &difference.theirs].into_iter().flatten();
+    answers.all(upserted)
+        && difference.case.has(|name, value| {
+            ["$in", "$all"].contains(&name) && value.as_array().is_some_and(Vec::is_empty)
+        })
+}
+
+fn group_by_object_of_one_field(difference: &Difference) -> bool {
+    difference.aspect == Aspect::Value
+        && difference.case.has(|name, value| {
+            let key = value
+                .as_document()
+                .and_then(|it| it.get_document("_id").ok());
+            name == "$group"
+                && key.is_some_and(|it| it.len() == 1 && it.keys().all(|it| !it.starts_with('$')))
+        })
+}
+
+fn double_as_string(difference: &Difference) -> bool {
+    let operators = [
+        "$substr",
+        "$substrBytes",
+        "$substrCP",
+        "$toLower",
+        "$toUpper",
+    ];
+    let needs_more_digits = |it: f64| it.abs() >= 1e6 || format!("{it:.5e}").parse() != Ok(it);
+    difference.aspect == Aspect::Value
+        && difference.case.has(|name, value| {
+            let input = value.as_array().and_then(|it| it.first()).unwrap_or(value);
+            operators.contains(&name) && input.as_f64().is_some_and(needs_more_digits)
+        })
+}
+
+fn more_lenient_text(difference: &Difference) -> bool {
+    let case = &difference.case;
+    let has_text = |part| case.has(|_, value| value.as_str().is_some_and(|it| it.contains(part)));
+    match &difference.theirs {
+        Err(refusal) => {
+            (has_text("\\u") && refusal.message.contains("\\u"))
+                || refusal.message.contains("asia/shanghai")
+        }
+        Ok(_) => {
+            difference.aspect == Aspect::Value
+                && has_text("\u{3000}")
+                && case.uses(&["$trim", "$ltrim", "$rtrim"])
+        }
+    }
+}
+
+fn extreme_of_equal_numbers(difference: &Difference) -> bool {
+    difference.aspect == Aspect::NumberType
+        && difference.case.op() == "aggregate"
+        && difference.case.uses(&["$min", "$max", "$minN", "$maxN"])
+}
+
+fn position_of_recreated_field(difference: &Difference) -> bool {
+    let stages = difference.case.pipeline();
+    let mut names = stages.iter().flat_map(|stage| stage.keys());
+    difference.aspect == Aspect::FieldOrder
+        && names.any(|name| ["$project", "$unset", "$unwind"].contains(&&**name))
+        && names.any(|name| ["$set", "$addFields"].contains(&&**name))
+}
+
+fn unstorable_document(difference: &Difference) -> bool {
+    let case = &difference.case;
+    let document = case.document("document");
+    matches!(difference.aspect, Aspect::OnlyYunbaseRefuses(_))
+        && (matches!(document.get("_id"), Some(Bson::Null | Bson::Document(_)))
+            || document.keys().any(|name| name.starts_with('$'))
+            || case.has(|_, value| matches!(value, Bson::Decimal128(_))))
+}
