@@ -1,8 +1,9 @@
 //! Sort specifications and the bytes that documents are sorted by.
 //!
-//! Ascending, a field sorts by the smallest value its path leads to, descending by the largest; a
-//! missing field sorts as null, an empty array before null. Each field is taken by itself, also where
-//! several lie in the same array. Ties are the caller's to break.
+//! A missing field sorts as null, and an empty array before null. An array sorts by its smallest element in ascending
+//! order and by its largest in descending order; see `arrays`. The caller breaks ties.
+
+mod arrays;
 
 #[cfg(test)]
 mod sort_test;
@@ -10,16 +11,20 @@ mod sort_test;
 use bson::{RawBsonRef, RawDocument};
 
 use crate::error::{Error, Result};
+use crate::legacy;
 use crate::limits::SORT_FIELDS_MAX;
 use crate::op::IndexField;
 use crate::value::compare::Number;
 use crate::value::path::overlaps;
 use crate::value::{Path, check_document, compare, encode_value, index_values, malformed};
+use arrays::Place;
 
 /// A parsed sort specification.
 #[derive(Debug, Clone, Default)]
 pub struct Sort {
     fields: Vec<SortField>,
+    /// Arrays are compared as whole values.
+    whole_arrays: bool,
 }
 
 /// One field of a sort, in order of significance.
@@ -71,7 +76,10 @@ impl Sort {
                 descending,
             });
         }
-        Ok(Self { fields })
+        Ok(Self {
+            fields,
+            whole_arrays: false,
+        })
     }
 
     /// The order of an index.
@@ -84,7 +92,16 @@ impl Sort {
         });
         Ok(Self {
             fields: fields.collect::<Result<_>>()?,
+            whole_arrays: false,
         })
+    }
+
+    /// The order that `$push` gives to the elements of an array. It compares arrays in them as whole values.
+    pub(crate) fn with_whole_arrays(self) -> Self {
+        Self {
+            whole_arrays: true,
+            ..self
+        }
     }
 
     /// The fields, most significant first.
@@ -97,11 +114,17 @@ impl Sort {
         self.fields.is_empty()
     }
 
-    /// Bytes whose `memcmp` order is the sort order.
+    /// Bytes whose `memcmp` order is the sort order. Fails if the fields are in parallel arrays of the document.
     pub fn key(&self, document: &RawDocument) -> Result<Vec<u8>> {
         let mut key = Vec::with_capacity(16 * self.fields.len());
         for field in &self.fields {
-            encode_value(field.value(document)?, field.descending, &mut key)?;
+            let value = match field.place(document)? {
+                Place::Value(value) => value,
+                Place::Array(..) if legacy::is_active() => field.legacy_value(document)?,
+                place if self.whole_arrays => arrays::whole_value(place)?,
+                Place::Array(..) => return self.key_with_arrays(document),
+            };
+            field.encode(value, &mut key)?;
         }
         Ok(key)
     }
@@ -115,7 +138,17 @@ impl Sort {
 }
 
 impl SortField {
-    fn value<'a>(&self, document: &'a RawDocument) -> Result<RawBsonRef<'a>> {
+    fn place<'a>(&'a self, document: &'a RawDocument) -> Result<Place<'a>> {
+        arrays::follow(RawBsonRef::Document(document), self.path.parts())
+    }
+
+    /// Appends one value of a key. Every part of every key is encoded here.
+    fn encode(&self, value: RawBsonRef<'_>, key: &mut Vec<u8>) -> Result<()> {
+        encode_value(value, self.descending, key)
+    }
+
+    /// Release 0.1.0 took the smallest or largest value of each field independently.
+    fn legacy_value<'a>(&self, document: &'a RawDocument) -> Result<RawBsonRef<'a>> {
         let values = index_values(document, &self.path)?.values.into_iter();
         let values = values.map(|value| value.unwrap_or(RawBsonRef::Null));
         let value = if self.descending {

@@ -6,6 +6,8 @@ use bson::{Bson, Document, RawDocumentBuf, doc};
 
 use super::Sort;
 use crate::error::ErrorCode;
+use crate::legacy::Scope;
+use crate::update::{Update, UpdateContext};
 
 fn raw(document: &Document) -> RawDocumentBuf {
     RawDocumentBuf::try_from(document).unwrap()
@@ -103,4 +105,62 @@ fn impossible_sorts_are_refused() {
     }
     let many: Document = (0..40).map(|i| (format!("f{i}"), Bson::Int32(1))).collect();
     assert!(Sort::parse(&raw(&many)).is_err());
+}
+
+#[test]
+fn fields_of_one_array_sort_element_by_element() {
+    let sort = doc! { "a.x": 1, "a.y": 1 };
+    let one = doc! { "a": [{ "x": 1, "y": 5 }] };
+    let two = doc! { "a": [{ "x": 1, "y": 9 }, { "x": 2, "y": 0 }] };
+    check(&sort, &[one.clone(), two.clone()]);
+    let _level = Scope::of_level(0);
+    check(&sort, &[two, one]);
+}
+
+#[test]
+fn a_scalar_in_an_array_on_the_path_sorts_as_null() {
+    let (mixed, zero) = (doc! { "a": [{ "b": 1 }, 2] }, doc! { "a": { "b": 0 } });
+    check(&doc! { "a.b": 1 }, &[mixed.clone(), zero.clone()]);
+    let _level = Scope::of_level(0);
+    check(&doc! { "a.b": 1 }, &[zero, mixed]);
+}
+
+#[test]
+fn parallel_arrays_are_an_error() {
+    let sort = Sort::parse(&raw(&doc! { "a": 1, "b": 1 })).unwrap();
+    let document = raw(&doc! { "a": [1], "b": [1] });
+    let error = sort.key(&document).unwrap_err();
+    assert_eq!(error.code, ErrorCode::RequestFailed);
+    assert!(error.message.contains("'a' and 'b'"), "{error}");
+    let _level = Scope::of_level(0);
+    assert!(sort.key(&document).is_ok());
+}
+
+#[test]
+fn push_compares_arrays_as_whole_values() {
+    let document = raw(&doc! { "l": [
+        { "i": 0, "a": [1, 9], "b": [1] }, { "i": 1, "a": 5 }, { "i": 2, "a": [0] }, { "i": 3, "a": [] },
+        { "i": 4, "a": [{ "b": 1 }] }, { "i": 5, "a": { "b": 0 } },
+    ] });
+    let order = |sort: Document| -> Vec<i32> {
+        let push = raw(&doc! { "$push": { "l": { "$each": [], "$sort": sort } } });
+        let update = Update::parse(&push, &UpdateContext::default()).unwrap();
+        let after = update.apply(&document, false).unwrap().unwrap();
+        let elements = after.get_array("l").unwrap().into_iter();
+        elements
+            .map(|element| {
+                element
+                    .unwrap()
+                    .as_document()
+                    .unwrap()
+                    .get_i32("i")
+                    .unwrap()
+            })
+            .collect()
+    };
+    assert_eq!(order(doc! { "a": 1, "b": 1 }), [1, 5, 3, 2, 0, 4]);
+    assert_eq!(order(doc! { "a.b": -1 }), [5, 0, 1, 2, 3, 4]);
+    assert_eq!(order(doc! { "a.0": -1 }), [4, 0, 2, 1, 3, 5]);
+    let _level = Scope::of_level(0);
+    assert_eq!(order(doc! { "a": 1, "b": 1 }), [3, 2, 0, 1, 5, 4]);
 }

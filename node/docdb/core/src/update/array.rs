@@ -117,7 +117,7 @@ impl PushSort {
     fn parse(path: &str, value: RawBsonRef<'_>) -> Result<Self> {
         match value {
             RawBsonRef::Document(document) if !document.is_empty() => {
-                Ok(Self::Fields(Sort::parse(document)?))
+                Ok(Self::Fields(Sort::parse(document)?.with_whole_arrays()))
             }
             value => match Number::of(value).and_then(Number::as_exact_i64) {
                 Some(1) => Ok(Self::Elements { descending: false }),

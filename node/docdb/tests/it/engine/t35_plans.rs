@@ -36,7 +36,11 @@ fn any_index_gives_the_result_of_a_scan() {
             }
         }
         for _ in 0..150 {
-            let (filter, sort) = (generator.filter(), generator.sort());
+            let (filter, mut sort) = (generator.filter(), generator.sort());
+            if let Err(error) = plain.find_op("c", query(filter.clone(), sort.clone())) {
+                assert!(error.message.contains("parallel arrays"), "{error}");
+                sort = sort.into_iter().take(1).collect();
+            }
             let context = format!("seed {seed}, filter {filter}, sort {sort}");
             let expected = sorted(&plain, &filter, &sort);
             assert_eq!(sorted(&indexed, &filter, &sort), expected, "{context}");
