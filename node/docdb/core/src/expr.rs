@@ -22,6 +22,7 @@ mod function;
 mod json;
 mod object;
 mod parse;
+pub(crate) mod percentile;
 mod random;
 mod regex;
 mod round;

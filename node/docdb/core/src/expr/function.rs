@@ -53,7 +53,7 @@ pub(super) const fn named(
 }
 
 pub(super) fn find(name: &str) -> Option<&'static Function> {
-    let tables: [&'static [Function]; 13] = [
+    let tables: [&'static [Function]; 14] = [
         &arithmetic::FUNCTIONS,
         &bits::FUNCTIONS,
         &text::FUNCTIONS,
@@ -67,6 +67,7 @@ pub(super) fn find(name: &str) -> Option<&'static Function> {
         &date_text::FUNCTIONS,
         &date_arithmetic::FUNCTIONS,
         &transcendental::FUNCTIONS,
+        &super::percentile::FUNCTIONS,
     ];
     tables
         .into_iter()
