@@ -108,11 +108,6 @@ impl Parser<'_> {
     }
 
     pub(super) fn add_fields(&self, stage: &'static str, spec: &RawDocument) -> Result<Shape> {
-        if spec.is_empty() {
-            return Err(Error::invalid(format!(
-                "stage '{stage}' needs at least one field, such as {{total: {{$add: ['$a', '$b']}}}}"
-            )));
-        }
         let (mut root, mut fields) = (Level::default(), 0);
         self.add_level(stage, "", spec, 1, &mut root, &mut fields)?;
         Ok(Shape::new(stage, Kind::Add, root))
@@ -136,12 +131,7 @@ impl Parser<'_> {
             *fields += 1;
             check_count(stage, *fields)?;
             match value {
-                RawBsonRef::Document(inner) if inner.is_empty() => {
-                    return Err(Error::invalid(format!(
-                        "field '{at}' of stage '{stage}' is an empty object; use {{$literal: {{}}}}"
-                    )));
-                }
-                RawBsonRef::Document(inner) if !is_operator(inner)? => {
+                RawBsonRef::Document(inner) if !inner.is_empty() && !is_operator(inner)? => {
                     self.add_level(stage, &format!("{at}."), inner, depth + 1, root, fields)?;
                 }
                 value => {
@@ -195,7 +185,7 @@ fn check_count(stage: &str, fields: usize) -> Result<()> {
     Ok(())
 }
 
-fn insert(stage: &str, root: &mut Level, text: &str, field: Field) -> Result<()> {
+pub(super) fn insert(stage: &str, root: &mut Level, text: &str, field: Field) -> Result<()> {
     let parts = path(stage, text)?;
     let parts: Vec<&str> = parts.iter().map(|part| &**part).collect();
     if root.insert(&parts, field) {
