@@ -13,6 +13,7 @@ mod edit;
 mod engine;
 mod facet;
 mod geo_near;
+mod granularity;
 mod graph_lookup;
 mod group;
 mod lookup;
@@ -27,11 +28,16 @@ mod stage;
 mod stream;
 mod unwind;
 mod update_pipeline;
+mod window;
 
 #[cfg(test)]
 mod aggregate_test;
 #[cfg(test)]
 mod carry_out_test;
+#[cfg(test)]
+mod recorded_test;
+#[cfg(test)]
+mod resources_test;
 
 use bson::{Document, RawDocument, RawDocumentBuf, doc};
 

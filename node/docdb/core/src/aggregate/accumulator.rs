@@ -3,18 +3,26 @@
 //! The state of each can be written down and merged, so that groups can be spilled: merging the states
 //! of two parts of the input, in order, gives the state of the whole.
 
+mod selection;
+mod states;
+
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use bson::spec::BinarySubtype;
 use bson::{RawBinaryRef, RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
 
 use crate::error::{Error, ErrorCode, Result};
+use crate::expr::percentile::{Percentiles, sample};
 use crate::expr::{Computed, Expression};
 use crate::limits::DOCUMENT_BYTES_MAX;
 use crate::value::element::elements;
 use crate::value::sum::{Deviation, Sum};
 use crate::value::writer::{Writer, index_name};
 use crate::value::{compare, encode_value, malformed, type_name};
+use selection::Selection;
+pub(super) use selection::{Count, Order, Selector};
+pub(super) use states::States;
 
 /// One field of a group.
 #[derive(Debug, Clone)]
@@ -24,7 +32,7 @@ pub(super) struct Accumulation {
     pub(super) argument: Expression,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub(super) enum Accumulator {
     Sum,
     Average,
@@ -37,29 +45,14 @@ pub(super) enum Accumulator {
     DeviationOfAll,
     DeviationOfSample,
     MergeObjects,
-}
-
-impl Accumulator {
-    pub(super) fn named(name: &str) -> Option<Self> {
-        Some(match name {
-            "$sum" => Self::Sum,
-            "$avg" => Self::Average,
-            "$min" => Self::Min,
-            "$max" => Self::Max,
-            "$first" => Self::First,
-            "$last" => Self::Last,
-            "$push" => Self::Push,
-            "$addToSet" => Self::AddToSet,
-            "$stdDevPop" => Self::DeviationOfAll,
-            "$stdDevSamp" => Self::DeviationOfSample,
-            "$mergeObjects" => Self::MergeObjects,
-            _ => return None,
-        })
-    }
+    ConcatArrays,
+    SetUnion,
+    Select(Arc<Selector>),
+    Percentile(Arc<Percentiles>),
 }
 
 /// What one accumulator has gathered so far.
-pub(super) enum State {
+pub(super) enum State<'p> {
     Sum(Sum),
     Average(Sum),
     Min(Option<RawBson>),
@@ -70,6 +63,10 @@ pub(super) enum State {
     AddToSet(Array, HashSet<Box<[u8]>>),
     Deviation(Deviation, bool),
     Merge(RawDocumentBuf),
+    Concat(Array),
+    Union(Array, HashSet<Box<[u8]>>),
+    Select(Selection<'p>),
+    Percentile(&'p Percentiles, Vec<f64>),
 }
 
 /// An array under construction.
@@ -113,6 +110,24 @@ fn broken() -> Error {
     Error::internal("a spilled group cannot be read back")
 }
 
+fn binary(bytes: &[u8]) -> RawBsonRef<'_> {
+    RawBsonRef::Binary(RawBinaryRef {
+        subtype: BinarySubtype::Generic,
+        bytes,
+    })
+}
+
+/// Completes the document in `out` without the limit on document size, which does not apply to spilled states.
+fn spill_record(out: &Writer) -> Vec<u8> {
+    let length = (out.len() as u32 + 1).to_le_bytes();
+    [
+        &length,
+        out.bytes().get(length.len()..).unwrap_or_default(),
+        &[0],
+    ]
+    .concat()
+}
+
 /// Bytes of a value outside of its state.
 fn size_of_value(value: &RawBson) -> usize {
     match value {
@@ -124,9 +139,10 @@ fn size_of_value(value: &RawBson) -> usize {
     }
 }
 
-impl State {
-    pub(super) fn new(accumulator: Accumulator) -> Self {
-        match accumulator {
+impl<'p> State<'p> {
+    /// The state of an empty group with the key `id`.
+    pub(super) fn new(accumulator: &'p Accumulator, id: RawBsonRef<'_>) -> Result<Self> {
+        Ok(match accumulator {
             Accumulator::Sum => Self::Sum(Sum::default()),
             Accumulator::Average => Self::Average(Sum::default()),
             Accumulator::Min => Self::Min(None),
@@ -138,11 +154,25 @@ impl State {
             Accumulator::DeviationOfAll => Self::Deviation(Deviation::default(), false),
             Accumulator::DeviationOfSample => Self::Deviation(Deviation::default(), true),
             Accumulator::MergeObjects => Self::Merge(RawDocumentBuf::new()),
+            Accumulator::ConcatArrays => Self::Concat(Array::default()),
+            Accumulator::SetUnion => Self::Union(Array::default(), HashSet::new()),
+            Accumulator::Select(selector) => Self::Select(Selection::new(selector, id)?),
+            Accumulator::Percentile(percentiles) => Self::Percentile(percentiles, Vec::new()),
+        })
+    }
+
+    /// Adds the value of `argument` for one document. Returns by how many bytes the state has grown.
+    pub(super) fn add(&mut self, argument: &Expression, document: &RawDocument) -> Result<usize> {
+        let value = argument.value(document)?;
+        match self {
+            Self::Select(selection) => {
+                selection.add(value.get().unwrap_or(RawBsonRef::Null), document)
+            }
+            _ => self.add_value(value.get()),
         }
     }
 
-    /// Takes the value of one document; returns by how many bytes the state has grown.
-    pub(super) fn add(&mut self, value: Option<RawBsonRef<'_>>) -> Result<usize> {
+    fn add_value(&mut self, value: Option<RawBsonRef<'_>>) -> Result<usize> {
         match self {
             Self::Sum(sum) | Self::Average(sum) => {
                 if let Some(value) = value {
@@ -178,11 +208,21 @@ impl State {
                 value.map_or(Ok(0), |value| insert(array, known, value))
             }
             Self::Merge(merged) => merge_object(merged, value),
+            Self::Concat(array) => add_elements("$concatArrays", value, |value| array.push(value)),
+            Self::Union(array, known) => {
+                add_elements("$setUnion", value, |value| insert(array, known, value))
+            }
+            Self::Percentile(_, samples) => {
+                let before = samples.capacity();
+                samples.extend(value.and_then(sample));
+                Ok((samples.capacity() - before) * size_of::<f64>())
+            }
+            Self::Select(_) => Err(Error::internal("a selected value needs its document")),
         }
     }
 
     /// Appends the result as a field.
-    pub(super) fn write(&self, name: &[u8], out: &mut Writer) -> Result<()> {
+    pub(super) fn write(&mut self, name: &[u8], out: &mut Writer) -> Result<()> {
         let optional = |value: Option<f64>| value.map_or(RawBsonRef::Null, RawBsonRef::Double);
         match self {
             Self::Sum(sum) => out.value(name, sum.total().as_raw_bson_ref()),
@@ -195,23 +235,31 @@ impl State {
                 out.value(name, value.unwrap_or(RawBsonRef::Null))
             }
             Self::First(None) => out.value(name, RawBsonRef::Null),
-            Self::Push(array) | Self::AddToSet(array, _) => array.write(name, out),
+            Self::Push(array)
+            | Self::AddToSet(array, _)
+            | Self::Concat(array)
+            | Self::Union(array, _) => array.write(name, out),
+            Self::Select(selection) => selection.write(name, out),
+            Self::Percentile(percentiles, samples) => {
+                out.value(name, percentiles.of(samples).as_raw_bson_ref())
+            }
             Self::Merge(merged) => out.value(name, RawBsonRef::Document(merged)),
         }
     }
 
     /// Appends everything about the state as an element; undefined stands for nothing.
-    pub(super) fn write_state(&self, out: &mut Writer) -> Result<()> {
-        let binary = |out: &mut Writer, bytes: &[u8]| {
-            let value = RawBsonRef::Binary(RawBinaryRef {
-                subtype: BinarySubtype::Generic,
-                bytes,
-            });
-            out.value(b"", value)
-        };
+    fn write_state(&mut self, out: &mut Writer) -> Result<()> {
         match self {
-            Self::Sum(sum) | Self::Average(sum) => binary(out, &sum.to_bytes()),
-            Self::Deviation(deviation, _) => binary(out, &deviation.to_bytes()),
+            Self::Sum(sum) | Self::Average(sum) => out.value(b"", binary(&sum.to_bytes())),
+            Self::Deviation(deviation, _) => out.value(b"", binary(&deviation.to_bytes())),
+            Self::Select(selection) => out.value(b"", binary(&selection.to_bytes()?)),
+            Self::Percentile(_, samples) => {
+                let bytes: Vec<u8> = samples
+                    .iter()
+                    .flat_map(|sample| sample.to_le_bytes())
+                    .collect();
+                out.value(b"", binary(&bytes))
+            }
             Self::Min(value) | Self::Max(value) | Self::Last(value) => {
                 let value = value.as_ref().map(RawBson::as_raw_bson_ref);
                 out.value(b"", value.unwrap_or(RawBsonRef::Undefined))
@@ -221,12 +269,16 @@ impl State {
                 let value = value.map(RawBson::as_raw_bson_ref);
                 out.value(b"", value.unwrap_or(RawBsonRef::Undefined))
             }
-            Self::Push(_) | Self::AddToSet(..) | Self::Merge(_) => self.write(b"", out),
+            Self::Push(_)
+            | Self::AddToSet(..)
+            | Self::Merge(_)
+            | Self::Concat(_)
+            | Self::Union(..) => self.write(b"", out),
         }
     }
 
     /// Takes in the state of a later part of the input.
-    pub(super) fn merge(&mut self, state: RawBsonRef<'_>) -> Result<()> {
+    fn merge(&mut self, state: RawBsonRef<'_>) -> Result<()> {
         let value = (state != RawBsonRef::Undefined).then_some(state);
         match (self, state) {
             (Self::Sum(sum) | Self::Average(sum), RawBsonRef::Binary(binary)) => {
@@ -234,6 +286,12 @@ impl State {
             }
             (Self::Deviation(deviation, _), RawBsonRef::Binary(binary)) => {
                 deviation.merge(binary.bytes).ok_or_else(broken)
+            }
+            (Self::Select(selection), RawBsonRef::Binary(binary)) => selection.merge(binary.bytes),
+            (Self::Percentile(_, samples), RawBsonRef::Binary(binary)) => {
+                let (written, _) = binary.bytes.as_chunks();
+                samples.extend(written.iter().copied().map(f64::from_le_bytes));
+                Ok(())
             }
             (Self::Push(array), RawBsonRef::Array(values)) => {
                 for value in values {
@@ -252,11 +310,35 @@ impl State {
                 | Self::Max(_)
                 | Self::First(_)
                 | Self::Last(_)
-                | Self::Merge(_)),
+                | Self::Merge(_)
+                | Self::Concat(_)
+                | Self::Union(..)),
                 _,
-            ) => state.add(value).map(|_| ()),
+            ) => state.add_value(value).map(|_| ()),
             _ => Err(broken()),
         }
+    }
+}
+
+/// Passes the elements of an array to `add` and returns the sum of its results. A missing value is ignored.
+fn add_elements(
+    operator: &str,
+    value: Option<RawBsonRef<'_>>,
+    mut add: impl FnMut(RawBsonRef<'_>) -> Result<usize>,
+) -> Result<usize> {
+    match value {
+        None => Ok(0),
+        Some(RawBsonRef::Array(array)) => array
+            .into_iter()
+            .map(|element| add(element.map_err(malformed)?))
+            .sum(),
+        Some(other) => Err(Error::new(
+            ErrorCode::RequestFailed,
+            format!(
+                "accumulator '{operator}' takes arrays, not {}; use '$ifNull' or filter out such documents",
+                type_name(other)
+            ),
+        )),
     }
 }
 
@@ -341,55 +423,4 @@ fn find<'a>(document: &'a RawDocument, name: &[u8]) -> Result<Option<&'a [u8]>> 
         }
     }
     Ok(None)
-}
-
-/// The states of one group, in the order of its accumulations.
-pub(super) struct States(Vec<State>);
-
-impl States {
-    pub(super) fn new(fields: &[Accumulation]) -> Self {
-        Self(
-            fields
-                .iter()
-                .map(|field| State::new(field.operator))
-                .collect(),
-        )
-    }
-
-    /// Takes one document; returns by how many bytes the states have grown.
-    pub(super) fn add(&mut self, fields: &[Accumulation], document: &RawDocument) -> Result<usize> {
-        let mut grown = 0;
-        for (state, field) in self.0.iter_mut().zip(fields) {
-            grown += state.add(field.argument.value(document)?.get())?;
-        }
-        Ok(grown)
-    }
-
-    /// Appends the results.
-    pub(super) fn write(&self, fields: &[Accumulation], out: &mut Writer) -> Result<()> {
-        for (state, field) in self.0.iter().zip(fields) {
-            state.write(field.name.as_bytes(), out)?;
-        }
-        Ok(())
-    }
-
-    /// Appends the states themselves.
-    pub(super) fn write_states(&self, out: &mut Writer) -> Result<()> {
-        self.0.iter().try_for_each(|state| state.write_state(out))
-    }
-
-    /// Takes in what `write_states` wrote: the elements of `document` behind the first.
-    pub(super) fn merge(&mut self, document: &RawDocument) -> Result<()> {
-        let mut written = document.iter().skip(1);
-        for state in &mut self.0 {
-            let (_, value) = written.next().ok_or_else(broken)?.map_err(malformed)?;
-            state.merge(value)?;
-        }
-        Ok(())
-    }
-
-    /// Bytes of one set of fresh states.
-    pub(super) fn size(fields: &[Accumulation]) -> usize {
-        size_of::<Self>() + fields.len() * size_of::<State>()
-    }
 }

@@ -246,9 +246,9 @@ fn refusals_name_what_is_wrong() {
         "$what",
     );
     refused(
-        doc! { "$group": { "_id": 1, "n": { "$topN": 1 } } },
+        doc! { "$group": { "_id": 1, "n": { "$accumulator": {} } } },
         InvalidOperator,
-        "$topN",
+        "$accumulator",
     );
     refused(
         doc! { "$group": { "_id": 1, "n": { "$sum": ["$a"] } } },

@@ -24,6 +24,7 @@ use super::stream::{
     Counting, Limiting, Matching, Replacing, Sampling, Skipping, Sorting, next_random,
 };
 use super::unwind::Unwinding;
+use super::window::Windowing;
 use crate::catalog::Collection;
 use crate::error::{Error, Result};
 use crate::executor::Effort;
@@ -275,6 +276,7 @@ impl<'a> Engine<'a> {
             Stage::Sort(sort, limit) => Link::new(name, Sorting::new(sort, *limit, resources)),
             Stage::Group(group) => Link::new(name, Grouping::new(group, resources)),
             Stage::BucketAuto(buckets) => Link::new(name, Bucketing::new(buckets, resources)),
+            Stage::Window(window) => Link::new(name, Windowing::new(window, resources)),
             Stage::Count(field) => Link::new(name, Counting::new(field)),
             Stage::Sample(size) => {
                 let mut random = self.random.get();

@@ -26,7 +26,7 @@ pub(super) struct Grouping<'p> {
     memory: Memory<'p>,
     /// Positions in `groups` by key.
     table: HashMap<Box<[u8]>, usize>,
-    groups: Vec<(RawBson, States)>,
+    groups: Vec<(RawBson, States<'p>)>,
     runs: Runs<'p>,
     /// The key of the document at hand.
     key: Vec<u8>,
@@ -46,15 +46,15 @@ impl<'p> Grouping<'p> {
     }
 
     /// The position of the group that `self.key` belongs to.
-    fn new_group(&mut self, id: RawBsonRef<'_>) -> usize {
+    fn new_group(&mut self, id: RawBsonRef<'_>) -> Result<usize> {
         let at = self.groups.len();
         // Key and id hold the value, each with what a table and a vector add.
         self.memory
             .grow(2 * self.key.len() + 96 + States::size(&self.spec.fields));
         self.table.insert(self.key.as_slice().into(), at);
         self.groups
-            .push((id.into(), States::new(&self.spec.fields)));
-        at
+            .push((id.into(), States::new(&self.spec.fields, id)?));
+        Ok(at)
     }
 
     fn spill(&mut self) -> Result<()> {
@@ -64,11 +64,8 @@ impl<'p> Grouping<'p> {
         let mut run = RunWriter::new(self.resources)?;
         let mut out = Writer::default();
         for (key, at) in order {
-            let (id, states) = &self.groups[at];
-            out.begin();
-            out.value(b"", id.as_raw_bson_ref())?;
-            states.write_states(&mut out)?;
-            run.record(key, out.finish()?.as_bytes())?;
+            let (id, states) = &mut self.groups[at];
+            run.record(key, &states.record(id.as_raw_bson_ref(), &mut out)?)?;
         }
         self.runs.add(run)?;
         self.table.clear();
@@ -80,7 +77,7 @@ impl<'p> Grouping<'p> {
     fn emit_merged(&mut self, next: &mut Chain<'_, '_>) -> Result<()> {
         let mut merge = std::mem::replace(&mut self.runs, Runs::new(self.resources)).merge()?;
         let mut out = Writer::default();
-        let mut open: Option<(Vec<u8>, RawBson, States)> = None;
+        let mut open: Option<(Vec<u8>, RawBson, States<'_>)> = None;
         let mut count = 0;
         loop {
             let record = merge.next()?;
@@ -89,9 +86,9 @@ impl<'p> Grouping<'p> {
                 _ => false,
             };
             if !is_same {
-                if let Some((_, id, states)) = open.take() {
+                if let Some((_, id, mut states)) = open.take() {
                     let id = id.as_raw_bson_ref();
-                    if emit(id, &states, &self.spec.fields, &mut out, next)? == Flow::Enough {
+                    if emit(id, &mut states, &self.spec.fields, &mut out, next)? == Flow::Enough {
                         return Ok(());
                     }
                 }
@@ -106,7 +103,8 @@ impl<'p> Grouping<'p> {
             if open.is_none() {
                 let id = written.iter().next().transpose().map_err(malformed)?;
                 let id = id.map_or(RawBson::Null, |(_, id)| id.into());
-                open = Some((key.to_vec(), id, States::new(&self.spec.fields)));
+                let states = States::new(&self.spec.fields, id.as_raw_bson_ref())?;
+                open = Some((key.to_vec(), id, states));
             }
             if let Some((.., states)) = &mut open {
                 states.merge(written)?;
@@ -119,7 +117,7 @@ impl<'p> Grouping<'p> {
 
 fn emit(
     id: RawBsonRef<'_>,
-    states: &States,
+    states: &mut States<'_>,
     fields: &[Accumulation],
     out: &mut Writer,
     next: &mut Chain<'_, '_>,
@@ -169,7 +167,7 @@ impl Operator for Grouping<'_> {
         encode_value(id, false, &mut self.key)?;
         let at = match self.table.get(self.key.as_slice()) {
             Some(at) => *at,
-            None => self.new_group(id),
+            None => self.new_group(id)?,
         };
         let grown = self.groups[at].1.add(&spec.fields, document)?;
         let least = SPILL_RUN_BYTES_MIN.min(self.resources.budget.aggregate_memory_bytes_max);
@@ -187,10 +185,10 @@ impl Operator for Grouping<'_> {
             return self.emit_merged(next);
         }
         let mut out = Writer::default();
-        for (count, (id, states)) in (0..).zip(std::mem::take(&mut self.groups)) {
+        for (count, (id, mut states)) in (0..).zip(std::mem::take(&mut self.groups)) {
             self.resources.budget.check_time(count)?;
             let id = id.as_raw_bson_ref();
-            if emit(id, &states, &self.spec.fields, &mut out, next)? == Flow::Enough {
+            if emit(id, &mut states, &self.spec.fields, &mut out, next)? == Flow::Enough {
                 break;
             }
         }

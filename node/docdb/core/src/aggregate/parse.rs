@@ -1,9 +1,11 @@
 //! From a client's pipeline to typed stages; whatever can be wrong with a stage is refused here by name.
 
+mod accumulator;
 mod geo_near;
 mod group;
 mod join;
 mod shape;
+mod window;
 
 use std::cell::Cell;
 
@@ -24,7 +26,7 @@ use crate::value::compare::Number;
 use crate::value::{check_document, malformed, type_name};
 
 /// Stages of MongoDB that this database knows of and does not offer.
-const UNSUPPORTED: [&str; 16] = [
+const UNSUPPORTED: [&str; 15] = [
     "$collStats",
     "$indexStats",
     "$planCacheStats",
@@ -34,7 +36,6 @@ const UNSUPPORTED: [&str; 16] = [
     "$documents",
     "$densify",
     "$fill",
-    "$setWindowFields",
     "$changeStream",
     "$search",
     "$searchMeta",
@@ -122,6 +123,7 @@ impl<'a> Parser<'a> {
             "$group" => Stage::Group(self.group(object(name, value)?)?),
             "$bucket" => return self.bucket(object(name, value)?, out),
             "$bucketAuto" => Stage::BucketAuto(self.bucket_auto(object(name, value)?)?),
+            "$setWindowFields" => Stage::Window(Box::new(self.window(object(name, value)?)?)),
             "$sortByCount" => return self.sort_by_count(value, out),
             "$count" => Stage::Count(count_field(value)?),
             "$sample" => {

@@ -118,6 +118,16 @@ impl Shape {
         self.level(document, &self.root, document, out)
     }
 
+    /// Writes the fields of `document`, with the computed fields evaluated on `source`.
+    pub(super) fn apply_from(
+        &self,
+        document: &RawDocument,
+        source: &RawDocument,
+        out: &mut Writer,
+    ) -> Result<()> {
+        self.level(document, &self.root, source, out)
+    }
+
     fn level(
         &self,
         document: &RawDocument,

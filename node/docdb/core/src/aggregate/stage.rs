@@ -3,8 +3,10 @@
 use bson::{RawBson, RawDocumentBuf};
 
 use super::accumulator::Accumulation;
+use super::granularity::Granularity;
 use super::shape::Shape;
 use super::unwind::Unwind;
+use super::window::Window;
 use crate::expr::{Computed, Expression};
 use crate::filter::Filter;
 use crate::geo::Near;
@@ -28,6 +30,8 @@ pub(super) enum Stage {
     /// `$group`, `$bucket`
     Group(Group),
     BucketAuto(BucketAuto),
+    /// `$setWindowFields`
+    Window(Box<Window>),
     /// The name of the field.
     Count(String),
     Sample(u64),
@@ -77,6 +81,7 @@ pub(super) enum GroupKey {
 pub(super) struct BucketAuto {
     pub(super) by: Expression,
     pub(super) buckets: u64,
+    pub(super) granularity: Option<Granularity>,
     pub(super) fields: Vec<Accumulation>,
 }
 
@@ -128,6 +133,7 @@ impl Stage {
             Self::Sort(..) => "$sort",
             Self::Group(_) => "$group",
             Self::BucketAuto(_) => "$bucketAuto",
+            Self::Window(_) => "$setWindowFields",
             Self::Count(_) => "$count",
             Self::Sample(_) => "$sample",
             Self::Facet(_) => "$facet",

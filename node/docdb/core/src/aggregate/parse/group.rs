@@ -2,32 +2,15 @@
 
 use bson::{RawBson, RawBsonRef, RawDocument};
 
-use super::{Parser, check_members, count, object, optional, required};
+use super::{Parser, check_members, count, object, optional, required, text_of};
 use crate::aggregate::accumulator::{Accumulation, Accumulator};
+use crate::aggregate::granularity::Granularity;
 use crate::aggregate::stage::{BucketAuto, Group, GroupKey, Stage};
 use crate::error::{Error, Result};
 use crate::limits::{BUCKETS_MAX, GROUP_FIELDS_MAX};
 use crate::sort::Sort;
 use crate::value::compare::rank_of;
 use crate::value::{compare, malformed, type_name};
-
-/// Accumulators of MongoDB that this database knows of and does not offer.
-const UNSUPPORTED: [&str; 14] = [
-    "$accumulator",
-    "$bottom",
-    "$bottomN",
-    "$concatArrays",
-    "$firstN",
-    "$lastN",
-    "$maxN",
-    "$median",
-    "$minN",
-    "$percentile",
-    "$setUnion",
-    "$top",
-    "$topN",
-    "$function",
-];
 
 impl Parser<'_> {
     pub(super) fn group(&self, spec: &RawDocument) -> Result<Group> {
@@ -62,7 +45,7 @@ impl Parser<'_> {
                     "stage '{stage}' has more than {GROUP_FIELDS_MAX} fields; remove some"
                 )));
             }
-            let (operator, argument) = self.accumulator(stage, name, value)?;
+            let (operator, argument) = self.group_field(stage, name, value)?;
             fields.push(Accumulation {
                 name: name.into(),
                 operator,
@@ -72,7 +55,7 @@ impl Parser<'_> {
         Ok(fields)
     }
 
-    fn accumulator(
+    fn group_field(
         &self,
         stage: &str,
         field: &str,
@@ -89,32 +72,7 @@ impl Parser<'_> {
             return Err(malformed_field());
         };
         let (name, argument) = member.map_err(malformed)?;
-        let name = name.as_str();
-        if name == "$count" {
-            if !argument.as_document().is_some_and(RawDocument::is_empty) {
-                return Err(Error::invalid(format!(
-                    "field '{field}' of stage '{stage}': '$count' takes an empty object"
-                )));
-            }
-            let one = self.expression(RawBsonRef::Int32(1))?;
-            return Ok((Accumulator::Sum, one));
-        }
-        let Some(operator) = Accumulator::named(name) else {
-            let what = if UNSUPPORTED.contains(&name) {
-                "is not supported yet"
-            } else {
-                "is not an accumulator; check its spelling"
-            };
-            return Err(Error::operator(format!(
-                "field '{field}' of stage '{stage}': '{name}' {what}"
-            )));
-        };
-        if let RawBsonRef::Array(_) = argument {
-            return Err(Error::invalid(format!(
-                "field '{field}' of stage '{stage}': '{name}' takes one expression here, not a list"
-            )));
-        }
-        Ok((operator, self.expression(argument)?))
+        self.accumulator(stage, field, name.as_str(), argument)
     }
 
     /// `output`, or a count.
@@ -141,7 +99,7 @@ impl Parser<'_> {
         };
         let mut boundaries: Vec<RawBson> = Vec::new();
         for boundary in list {
-            let boundary = self.constant("boundaries", boundary.map_err(malformed)?)?;
+            let boundary = self.constant(stage, "boundaries", boundary.map_err(malformed)?)?;
             if let Some(last) = boundaries.last() {
                 let (last, next) = (last.as_raw_bson_ref(), boundary.as_raw_bson_ref());
                 if rank_of(last) != rank_of(next) || !compare(last, next).is_lt() {
@@ -167,7 +125,7 @@ impl Parser<'_> {
         let default = match optional(spec, "default")? {
             None => None,
             Some(default) => {
-                let default = self.constant("default", default)?;
+                let default = self.constant(stage, "default", default)?;
                 let value = default.as_raw_bson_ref();
                 if compare(value, least.as_raw_bson_ref()).is_ge()
                     && compare(value, most.as_raw_bson_ref()).is_lt()
@@ -193,12 +151,15 @@ impl Parser<'_> {
 
     pub(super) fn bucket_auto(&self, spec: &RawDocument) -> Result<BucketAuto> {
         let stage = "$bucketAuto";
-        if optional(spec, "granularity")?.is_some() {
-            return Err(Error::operator(
-                "'granularity' of stage '$bucketAuto' is not supported yet",
-            ));
-        }
-        check_members(stage, spec, &["groupBy", "buckets", "output"])?;
+        check_members(
+            stage,
+            spec,
+            &["groupBy", "buckets", "output", "granularity"],
+        )?;
+        let granularity = match optional(spec, "granularity")? {
+            Some(name) => Some(Granularity::named(text_of(stage, "granularity", name)?)?),
+            None => None,
+        };
         let buckets = count(stage, required(stage, spec, "buckets")?, 1)?;
         if buckets > BUCKETS_MAX as u64 {
             return Err(Error::invalid(format!(
@@ -208,6 +169,7 @@ impl Parser<'_> {
         Ok(BucketAuto {
             by: self.group_by(stage, required(stage, spec, "groupBy")?)?,
             buckets,
+            granularity,
             fields: self.output(stage, spec)?,
         })
     }
@@ -228,12 +190,17 @@ impl Parser<'_> {
     }
 
     /// A value that is the same for all documents.
-    fn constant(&self, member: &str, value: RawBsonRef<'_>) -> Result<RawBson> {
+    pub(super) fn constant(
+        &self,
+        owner: &str,
+        member: &str,
+        value: RawBsonRef<'_>,
+    ) -> Result<RawBson> {
         let expression = self.expression(value)?;
         let constant = expression.fold()?;
         constant.ok_or_else(|| {
             Error::invalid(format!(
-                "'{member}' of stage '$bucket' takes constants, not expressions that depend on the document"
+                "'{member}' of '{owner}' takes constants, not expressions that depend on the document"
             ))
         })
     }
