@@ -8,7 +8,7 @@ use yunbase_docdb::ErrorCode;
 use super::case::Case;
 use super::notation::show;
 
-/// Doubles whose relative difference is below this differ only by rounding.
+/// Doubles differ only by rounding if their relative difference, or their difference from zero, is below this.
 const ROUNDING: f64 = 1e-12;
 
 #[derive(Debug)]
@@ -74,11 +74,12 @@ pub(super) fn compare(ours: &Bson, theirs: &Bson) -> Option<Aspect> {
             fields.max().max(order)
         }
         (Bson::Double(a), Bson::Double(b)) => {
+            let scale = if *a == 0.0 || *b == 0.0 { 1.0 } else { a.abs() };
             if a.to_bits() == b.to_bits() || (a.is_nan() && b.is_nan()) {
                 None
             } else if a == b {
                 Some(Aspect::NumberType)
-            } else if (a - b).abs() < ROUNDING * a.abs().max(b.abs()) {
+            } else if (a - b).abs() < ROUNDING * scale {
                 Some(Aspect::Rounding)
             } else {
                 Some(Aspect::Value)

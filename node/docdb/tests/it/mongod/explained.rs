@@ -10,7 +10,7 @@ pub(super) const OPTIMIZER: &str =
 
 type Predicate = fn(&Difference) -> bool;
 
-const EXPLAINED: [(&str, Predicate); 8] = [
+const EXPLAINED: [(&str, Predicate); 13] = [
     (
         "MongoDB reports an error in a constant expression even if no document reaches it",
         unreached_constant_error,
@@ -43,6 +43,26 @@ const EXPLAINED: [(&str, Predicate); 8] = [
         "null or an object as _id, Decimal128, and top-level names that begin with $ cannot be stored",
         unstorable_document,
     ),
+    (
+        "sums, logarithms and statistics of doubles can differ in the last digit or in the type of zero",
+        last_digit,
+    ),
+    (
+        "a null operand beside an invalid one gives null or an error, depending on the order of evaluation",
+        null_beside_invalid,
+    ),
+    (
+        "a 64-bit array index, $expr beside a positional projection, and numeric names in an indexed array are accepted",
+        more_lenient_input,
+    ),
+    (
+        "an array element that is not an object adds no null key to an index on a nested field",
+        scalar_under_unique_index,
+    ),
+    (
+        "an upsert adds the fields of a nested $and in the order of the filter",
+        order_of_upserted_fields,
+    ),
 ];
 
 pub(super) fn reason(difference: &Difference) -> Option<&'static str> {
@@ -61,9 +81,11 @@ fn upsert_of_impossible_filter(difference: &Difference) -> bool {
         flag == Some(&Bson::Boolean(true))
     };
     let mut answers = [&difference.ours, &difference.theirs].into_iter().flatten();
+    let has_negation = difference.case.uses(&["$not", "$nor"]);
     answers.all(upserted)
         && difference.case.has(|name, value| {
-            ["$in", "$all"].contains(&name) && value.as_array().is_some_and(Vec::is_empty)
+            (["$in", "$all"].contains(&name) || (name == "$nin" && has_negation))
+                && value.as_array().is_some_and(Vec::is_empty)
         })
 }
 
@@ -119,8 +141,10 @@ fn extreme_of_equal_numbers(difference: &Difference) -> bool {
 fn position_of_recreated_field(difference: &Difference) -> bool {
     let stages = difference.case.pipeline();
     let mut names = stages.iter().flat_map(|stage| stage.keys());
+    // `$set` removes a field if the value is missing.
+    let removing = ["$project", "$unset", "$unwind", "$set", "$addFields"];
     difference.aspect == Aspect::FieldOrder
-        && names.any(|name| ["$project", "$unset", "$unwind"].contains(&&**name))
+        && names.any(|name| removing.contains(&&**name))
         && names.any(|name| ["$set", "$addFields"].contains(&&**name))
 }
 
@@ -131,4 +155,95 @@ fn unstorable_document(difference: &Difference) -> bool {
         && (matches!(document.get("_id"), Some(Bson::Null | Bson::Document(_)))
             || document.keys().any(|name| name.starts_with('$'))
             || case.has(|_, value| matches!(value, Bson::Decimal128(_))))
+}
+
+fn last_digit(difference: &Difference) -> bool {
+    let case = &difference.case;
+    match difference.aspect {
+        Aspect::Rounding => {
+            case.op() == "aggregate"
+                || case.uses(&["$pipeline", "$ln", "$exp", "$pow", "$sum", "$avg"])
+        }
+        Aspect::NumberType => case.uses(&[
+            "$stdDevPop",
+            "$stdDevSamp",
+            "$covariancePop",
+            "$covarianceSamp",
+        ]),
+        // MongoDB does not store the product if it differs from the old value only by the sign of zero.
+        Aspect::Value => {
+            case.uses(&["$mul"])
+                && contains(&difference.ours, &|it| {
+                    it.as_f64()
+                        .is_some_and(|it| it.to_bits() == (-0.0_f64).to_bits())
+                })
+        }
+        _ => false,
+    }
+}
+
+fn null_beside_invalid(difference: &Difference) -> bool {
+    let is_null = |value: &Bson| *value == Bson::Null;
+    match (&difference.ours, &difference.theirs) {
+        (Err(ours), Ok(_)) => {
+            ours.message.starts_with("expression operator")
+                && ours.message.contains(" takes ")
+                && contains(&difference.theirs, &is_null)
+        }
+        (Ok(_), Err(theirs)) => {
+            theirs.message.contains("can't convert from BSON type")
+                && difference.case.uses(&["timezone"])
+                && contains(&difference.ours, &is_null)
+        }
+        _ => false,
+    }
+}
+
+fn more_lenient_input(difference: &Difference) -> bool {
+    let accepted = [
+        "as a 32-bit integer",
+        "$expr is not allowed in this context",
+        "Ambiguous field name",
+    ];
+    difference.ours.is_ok()
+        && matches!(&difference.theirs, Err(refusal) if accepted.iter().any(|it| refusal.message.contains(it)))
+}
+
+fn scalar_under_unique_index(difference: &Difference) -> bool {
+    let case = &difference.case;
+    let is_nested_unique = |index: &bson::Document| {
+        let keys = index
+            .get_document("key")
+            .into_iter()
+            .flat_map(|key| key.keys());
+        index.get_bool("unique").unwrap_or_default()
+            && keys.into_iter().any(|path| path.contains('.'))
+    };
+    let is_mixed = |elements: &Vec<Bson>| {
+        let objects = elements
+            .iter()
+            .filter(|it| it.as_document().is_some())
+            .count();
+        objects > 0 && objects < elements.len()
+    };
+    case.documents("indexes").iter().any(is_nested_unique)
+        && case.has(|_, value| value.as_array().is_some_and(is_mixed))
+}
+
+fn order_of_upserted_fields(difference: &Difference) -> bool {
+    difference.aspect == Aspect::FieldOrder
+        && difference.case.flag("upsert")
+        && difference.case.uses(&["$and"])
+}
+
+/// Whether an answer contains a value that satisfies `test`.
+fn contains(answer: &super::difference::Answer, test: &dyn Fn(&Bson) -> bool) -> bool {
+    fn within(value: &Bson, test: &dyn Fn(&Bson) -> bool) -> bool {
+        match value {
+            Bson::Array(values) => values.iter().any(|it| within(it, test)),
+            Bson::Document(fields) => fields.values().any(|it| within(it, test)),
+            value => test(value),
+        }
+    }
+    answer.as_ref().is_ok_and(|value| within(value, test))
 }

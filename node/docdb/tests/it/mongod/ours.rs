@@ -133,7 +133,11 @@ fn request(case: &Case) -> Op {
                 sort,
                 projection: raw(&case.document("projection")),
                 skip: case.number("skip").unwrap_or(0).into(),
-                limit: case.number("limit").map(u64::from),
+                // Every protocol treats zero as no limit before it builds the operation.
+                limit: case
+                    .number("limit")
+                    .filter(|limit| *limit > 0)
+                    .map(u64::from),
                 ..FindOp::default()
             },
         },
@@ -143,10 +147,16 @@ fn request(case: &Case) -> Op {
             pipeline: case.pipeline().iter().map(raw).collect(),
             seed: 1,
         },
-        "insert" => Op::Insert {
-            collection,
-            documents: vec![raw(&case.document("document"))],
-        },
+        "insert" => {
+            // A node moves the `_id` to the front before it builds the operation.
+            let mut fields: Vec<_> = case.document("document").into_iter().collect();
+            fields.sort_by_key(|(name, _)| name != "_id");
+            let documents = vec![raw(&fields.into_iter().collect())];
+            Op::Insert {
+                collection,
+                documents,
+            }
+        }
         "remove" => Op::Remove {
             collection,
             filter,
