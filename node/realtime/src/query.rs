@@ -98,6 +98,11 @@ impl Compiled {
             now_ms: query.now_ms,
         };
         let filter = Filter::parse(&query.restricted(), &context)?;
+        if filter.has_text_search() {
+            return Err(Error::operator(
+                "a watch cannot use '$text'; use a regular expression instead",
+            ));
+        }
         if filter.orders_by_distance() {
             return Err(Error::operator(
                 "a watch cannot be ordered by distance: use '$geoWithin' with '$centerSphere' instead of '$near' or '$nearSphere'",

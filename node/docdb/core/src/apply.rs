@@ -25,7 +25,9 @@ use crate::session::{self, Seen, StepProgress};
 use crate::state::State;
 use crate::validator::Validator;
 use crate::write::{Failure, Writer};
-use crate::{change, definition, expiry, index_build, legacy, manage, total, transaction};
+use crate::{
+    change, definition, expiry, index_build, legacy, manage, owner_index, total, transaction,
+};
 
 /// What the operation of one command needs to know about its place.
 pub(crate) struct Place {
@@ -339,7 +341,9 @@ fn create_collection(
 ) -> Result<Executed, Failure> {
     state.catalog.check_create(env, name)?;
     let id = CollectionId(state.new_id());
-    state.put_collection(draft, Collection::new(id, env, name, place.now_ms))?;
+    let mut collection = Collection::new(id, env, name, place.now_ms);
+    owner_index::add_to_new(state, &mut collection)?;
+    state.put_collection(draft, collection)?;
     let change = ChangeRef::new(ChangeKind::CreateCollection, env, name, place.now_ms);
     state.log_change_ref(draft, place.log_index, &change)?;
     Ok(OpReply::Done.into())
@@ -356,7 +360,7 @@ pub(crate) fn delete_collection(state: &mut State, draft: &mut Draft<'_>, collec
 }
 
 /// Everything of a collection hangs on its id, so a new name is all there is to it.
-fn rename_collection(
+pub(crate) fn rename_collection(
     state: &mut State,
     draft: &mut Draft<'_>,
     place: &Place,

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::Filter;
+use crate::index_entries::PAIRED_KEY_ENCODING;
 use crate::index_options;
 use crate::keys::{self, CollectionId, IndexId};
 use crate::kv::{Direction, Family, StorageResult, View};
@@ -24,6 +25,9 @@ use crate::limits::{
 };
 use crate::mutant;
 use crate::op::{IndexOptions, IndexSpec};
+use crate::owner_index;
+use crate::sample::SharedDirectory;
+use crate::text;
 use crate::total::Total;
 use crate::validator::Validator;
 use crate::value::{Path, check_document};
@@ -71,6 +75,16 @@ impl Index {
     /// The position of the field whose entries are cells of the earth.
     pub(crate) fn geo_field(&self) -> Option<usize> {
         usize::try_from(self.options.geo?).ok()
+    }
+
+    /// Whether fields of one array are combined only within an element.
+    pub(crate) fn is_paired(&self) -> bool {
+        self.key_encoding == PAIRED_KEY_ENCODING
+    }
+
+    /// Whether its entries are the tokens of text fields.
+    pub(crate) fn is_text(&self) -> bool {
+        text::is_index(&self.spec)
     }
 
     /// Whether writes maintain it.
@@ -129,6 +143,8 @@ pub(crate) struct Collection {
     pub(crate) validator: Option<Validator>,
     /// What is summed up over its documents.
     pub(crate) total: Option<Total>,
+    /// In memory only.
+    pub(crate) directory: SharedDirectory,
 }
 
 impl Collection {
@@ -143,6 +159,7 @@ impl Collection {
             access: None,
             validator: None,
             total: None,
+            directory: SharedDirectory::default(),
         }
     }
 
@@ -169,13 +186,26 @@ impl Collection {
             .position(|index| index.spec.name == name)
     }
 
+    /// The indexes in the order in which they are listed: the automatic one last.
+    pub(crate) fn listed_indexes(&self) -> impl Iterator<Item = &Index> {
+        let automatic = self
+            .indexes
+            .iter()
+            .filter(|index| owner_index::is_automatic(index));
+        let created = self
+            .indexes
+            .iter()
+            .filter(|index| !owner_index::is_automatic(index));
+        created.chain(automatic)
+    }
+
     pub(crate) fn push_index(&mut self, mut index: Index) -> Result<()> {
         index.partial = index_options::partial_filter(&index.options)?.map(Arc::new);
         let paths = index
             .spec
             .fields
             .iter()
-            .map(|field| Path::parse(&field.path))
+            .map(|field| Path::parse(text::field_path(&field.path)))
             .collect::<Result<_>>()?;
         self.indexes.push(index);
         self.index_paths.push(paths);
@@ -310,7 +340,12 @@ pub(crate) fn check_name(what: &str, name: &str) -> Result<()> {
 /// Whether an index of this definition may exist.
 pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<()> {
     check_name("index", &spec.name)?;
-    if collection.indexes.len() >= INDEXES_PER_COLLECTION_MAX {
+    text::check_index(collection, spec)?;
+    let created = collection
+        .indexes
+        .iter()
+        .filter(|index| !owner_index::is_automatic(index));
+    if created.count() >= INDEXES_PER_COLLECTION_MAX {
         return Err(Error::new(
             ErrorCode::CollectionExceedLimit,
             format!(
@@ -326,12 +361,8 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
         )));
     }
     for (position, field) in spec.fields.iter().enumerate() {
-        if field.path.is_empty()
-            || field
-                .path
-                .split('.')
-                .any(|part| part.is_empty() || part.starts_with('$'))
-        {
+        let mut parts = text::field_path(&field.path).split('.');
+        if parts.any(|part| part.is_empty() || part.starts_with('$')) {
             return Err(Error::invalid(format!(
                 "index '{}' has the invalid field path '{}'; specify a field name",
                 spec.name, field.path

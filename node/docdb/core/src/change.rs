@@ -162,8 +162,16 @@ impl<'a> Parsed<'a> {
     fn upsert(&self, writer: &mut Writer<'_, '_>, now_ms: i64) -> Result<RawDocumentBuf, Failure> {
         // From the request's own filter: what it may see is no field of a new document.
         let filter = Filter::parse(&self.target.filter, &FilterContext { now_ms })?;
-        let seed = filter.equality_document()?;
-        let seed = RawDocumentBuf::try_from(&seed).map_err(malformed)?;
+        let is_replacement = matches!(self.target.change, Change::Replace(_));
+        let seed = match filter.equality_document() {
+            Ok(seed) => RawDocumentBuf::try_from(&seed).map_err(malformed)?,
+            // A replacement takes only the `_id`, so conflicts between other fields do not matter.
+            Err(_) if is_replacement && !crate::legacy::is_active() => {
+                let id = filter.id_equality().map(|id| (bson::cstr!("_id"), id));
+                id.into_iter().collect()
+            }
+            Err(error) => return Err(error.into()),
+        };
         let document = match &self.target.change {
             Change::Replace(document) => replace(Some(&seed), document)?,
             _ => self.effect(&seed, true)?.after.unwrap_or(seed),
@@ -236,21 +244,24 @@ fn insert_held(
     Ok(document)
 }
 
-/// The document with an `_id`: its own or, as first field, the one made at the edge.
+/// The document with an `_id` as its first field: its own, or the one made at the edge.
 fn with_id(document: RawDocumentBuf, id: &str) -> Result<RawDocumentBuf> {
-    if document.get("_id").map_err(malformed)?.is_some() {
-        return Ok(document);
-    }
-    if id.is_empty() {
-        return Err(Error::invalid(
-            "the upsert has no _id for the new document; specify one",
-        ));
-    }
     let mut out = RawDocumentBuf::new();
-    out.append(bson::cstr!("_id"), id);
+    match document.get("_id").map_err(malformed)? {
+        Some(_) if crate::legacy::is_active() => return Ok(document),
+        Some(own) => out.append(bson::cstr!("_id"), own),
+        None if id.is_empty() => {
+            return Err(Error::invalid(
+                "the upsert has no _id for the new document; specify one",
+            ));
+        }
+        None => out.append(bson::cstr!("_id"), id),
+    }
     for element in document.iter() {
         let (name, value) = element.map_err(malformed)?;
-        out.append(name, value);
+        if name.as_str() != "_id" {
+            out.append(name, value);
+        }
     }
     Ok(out)
 }
@@ -263,6 +274,7 @@ pub(crate) fn write_one(
     now_ms: i64,
 ) -> Result<OpReply, Failure> {
     let parsed = Parsed::new(&one.target, guard, now_ms)?;
+    parsed.filter.bind(&writer.collection)?;
     for id in &one.candidates {
         let Some(before) = writer.get(id)? else {
             continue;
@@ -303,6 +315,7 @@ pub(crate) fn write_step(
     now_ms: i64,
 ) -> Result<Executed, Failure> {
     let parsed = Parsed::new(&step.target, guard, now_ms)?;
+    parsed.filter.bind(&writer.collection)?;
     let (mut is_first, mut is_cut) = (true, false);
     for id in &step.ids {
         // A retry after a change of leader begins anew; what is done stays done.

@@ -3,6 +3,8 @@
 //! One thread applies, any number read. Readers share the catalog as it was written together with the
 //! view that they read; a change of the catalog and its batch become visible together.
 
+use crate::manage::Management;
+use crate::owner_index;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -112,6 +114,7 @@ pub struct Database {
     published: RwLock<Arc<Catalog>>,
     /// A batch could not be written: memory may be ahead of the store.
     is_poisoned: AtomicBool,
+    is_restoring: AtomicBool,
     /// The level of `state`, readable during an apply.
     level: AtomicU32,
     supported_level: AtomicU32,
@@ -132,6 +135,7 @@ impl Database {
             state: Mutex::new(state),
             published,
             is_poisoned: AtomicBool::new(false),
+            is_restoring: AtomicBool::new(false),
         })
     }
 
@@ -323,6 +327,18 @@ impl Database {
         let catalog = Arc::clone(&self.published.read_recursive());
         let documents_max = INDEX_STEP_DOCUMENTS_MAX as u32;
         let mut commands = Vec::new();
+        // One at a time, so that an upgrade does not index all collections at once.
+        if self.level() >= 1
+            && !catalog
+                .all()
+                .any(|collection| owner_index::is_building(collection))
+            && let Some(next) = catalog
+                .all()
+                .find(|collection| owner_index::is_missing(collection))
+        {
+            commands
+                .push(Management::IndexOwners(next.name.to_string()).encode(&next.env, now_ms)?);
+        }
         for collection in catalog.all() {
             let indexes = collection.indexes.iter();
             let indexes =
@@ -424,9 +440,10 @@ impl Database {
     pub fn restore(&self, from: &Path) -> StorageResult<()> {
         let mut state = self.state.lock();
         let mut published = self.published.write();
-        let restored = self
-            .store
-            .restore(from)
+        self.is_restoring.store(true, Ordering::Release);
+        let replaced = self.store.restore(from);
+        self.is_restoring.store(false, Ordering::Release);
+        let restored = replaced
             .and_then(|()| load(&*self.store, self.options))
             .and_then(|state| self.accept_level(state.level()).map(|()| state));
         match restored {
@@ -442,6 +459,11 @@ impl Database {
                 Err(error)
             }
         }
+    }
+
+    /// Whether a restore is waiting for open snapshots, whose holders must then release them.
+    pub fn is_restoring(&self) -> bool {
+        self.is_restoring.load(Ordering::Acquire)
     }
 
     /// A hash of all content but `progress`: equal on replicas that applied the same commands.

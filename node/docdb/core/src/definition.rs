@@ -49,7 +49,7 @@ pub(crate) fn log(
 
 fn describe(collection: &Collection) -> Result<RawDocumentBuf> {
     // A failed index is described with the text of its error, which may differ between replicas.
-    let indexes = collection.indexes.iter();
+    let indexes = collection.listed_indexes();
     let indexes = indexes.filter(|index| !matches!(index.state, IndexState::Failed { .. }));
     let indexes: Vec<Document> = indexes.map(index_document).collect();
     let mut described = doc! { "name": &*collection.name, "indexes": indexes };

@@ -62,6 +62,7 @@ pub(crate) fn rehearse<I: AsRef<[u8]>>(
     let _shared = WorkScope::of_command(0);
     let tried = || {
         let parsed = Parsed::new(target, guard, snapshot.now_ms)?;
+        parsed.filter.bind(collection)?;
         for id in ids {
             let key = keys::document(collection.id, id.as_ref());
             if let Some(bytes) = snapshot.view.get(Family::Docs, &key)? {

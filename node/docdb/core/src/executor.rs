@@ -1,207 +1,15 @@
-//! Carries out a plan over one consistent view: examines entries, matches documents, sorts, skips,
-//! cuts and projects, within a budget.
+//! Turns the matches of a scan into the result of a find: sorts, skips, cuts and projects, within a budget.
 //!
 //! Documents stream; only what must be sorted is held, and of that no more than the result needs.
 
-use std::collections::{BinaryHeap, HashSet};
-use std::sync::atomic::Ordering;
+use std::collections::BinaryHeap;
 
 use bson::{RawDocument, RawDocumentBuf};
 
-use crate::catalog::{Collection, Index};
-use crate::error::{Error, Result};
-use crate::filter::Filter;
-use crate::index_entries;
-use crate::keys;
-use crate::kv::{Direction, Family, KeyRange, View};
-use crate::planner::{Access, Plan};
-use crate::query::{Budget, Examined, Query, exceeded};
+use crate::error::Result;
+use crate::query::{Budget, Query, exceeded};
+use crate::scan::Scan;
 use crate::value::malformed;
-
-/// What carrying out a plan took.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Effort {
-    pub(crate) keys_examined: u64,
-    pub(crate) documents_examined: u64,
-    pub(crate) documents_matched: u64,
-}
-
-/// The walk through what a plan says must be examined.
-pub(crate) struct Scan<'a> {
-    pub(crate) view: &'a dyn View,
-    pub(crate) collection: &'a Collection,
-    pub(crate) plan: &'a Plan,
-    pub(crate) filter: &'a Filter,
-    /// Only documents behind this encoded `_id`; empty: all.
-    pub(crate) after: &'a [u8],
-    pub(crate) budget: &'a Budget<'a>,
-    pub(crate) effort: Effort,
-}
-
-/// Takes a match with its encoded `_id`; answers whether to go on.
-pub(crate) type Visit<'v> = dyn FnMut(&[u8], &RawDocument) -> Result<bool> + 'v;
-
-impl Scan<'_> {
-    /// Calls `visit` for each match, in the plan's order, until it answers false.
-    pub(crate) fn run(&mut self, visit: &mut Visit<'_>) -> Result<()> {
-        self.noted(|scan| scan.walk(visit))
-    }
-
-    /// The same in the order of `_id`, whatever order the plan's index has.
-    pub(crate) fn run_by_id(&mut self, visit: &mut Visit<'_>) -> Result<()> {
-        self.noted(|scan| scan.walk_by_id(visit))
-    }
-
-    /// Notes what a walk has looked at, and that its index was of use.
-    fn noted(&mut self, walk: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
-        let before = self.effort;
-        let walked = walk(self);
-        let index = self.plan.access.index();
-        let index = index.map(|at| &self.collection.indexes[at]);
-        if let Some(index) = index {
-            index.noted.uses.fetch_add(1, Ordering::Relaxed);
-        }
-        self.budget.note(Examined {
-            keys: self.effort.keys_examined - before.keys_examined,
-            documents: self.effort.documents_examined - before.documents_examined,
-            index: index.map(|index| index.id),
-        });
-        walked
-    }
-
-    fn walk(&mut self, visit: &mut Visit<'_>) -> Result<()> {
-        let (collection, plan) = (self.collection, self.plan);
-        match &plan.access {
-            Access::Nothing => Ok(()),
-            Access::Ids(ids) => self.ids(ids, visit),
-            Access::Collection { ranges } => self.documents(ranges, visit),
-            Access::Index { at, ranges } => self.index(&collection.indexes[*at], ranges, visit),
-            Access::Near { at, prefixes } => self.near(&collection.indexes[*at], prefixes, visit),
-        }
-    }
-
-    fn walk_by_id(&mut self, visit: &mut Visit<'_>) -> Result<()> {
-        let (collection, plan) = (self.collection, self.plan);
-        let Access::Index { at, ranges } = &plan.access else {
-            return self.walk(visit);
-        };
-        let index = &collection.indexes[*at];
-        let mut ids: Vec<Vec<u8>> = Vec::new();
-        let mut bytes = 0;
-        for range in ranges {
-            let mut cursor = self.view.scan(Family::Index, range, Direction::Forward);
-            while cursor.advance()? {
-                self.effort.keys_examined += 1;
-                self.budget.check_time(self.effort.keys_examined)?;
-                let id = index_entries::entry_id(index, cursor.key(), cursor.value())?;
-                bytes += id.len() + size_of::<Vec<u8>>();
-                if bytes > self.budget.memory_bytes_max {
-                    // So many that reading everything in order is no worse.
-                    drop(ids);
-                    return self.documents(&[keys::documents(collection.id)], visit);
-                }
-                ids.push(id.to_vec());
-            }
-        }
-        ids.sort_unstable();
-        ids.dedup();
-        self.ids(&ids, visit)
-    }
-
-    fn ids(&mut self, ids: &[Vec<u8>], visit: &mut Visit<'_>) -> Result<()> {
-        for (number, id) in (0..).zip(in_direction(ids, self.plan.direction)) {
-            self.budget.check_time(number)?;
-            if id.as_slice() <= self.after {
-                continue;
-            }
-            let key = keys::document(self.collection.id, id);
-            if let Some(document) = self.view.get(Family::Docs, &key)?
-                && !self.examine(id, &document, visit)?
-            {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    fn documents(&mut self, ranges: &[KeyRange], visit: &mut Visit<'_>) -> Result<()> {
-        let behind = keys::documents_after(self.collection.id, self.after).start;
-        for range in in_direction(ranges, self.plan.direction) {
-            let mut range = range.clone();
-            if !self.after.is_empty() && range.start < behind {
-                range.start.clone_from(&behind);
-            }
-            let mut cursor = self.view.scan(Family::Docs, &range, self.plan.direction);
-            while cursor.advance()? {
-                if !self.examine(keys::document_id(cursor.key()), cursor.value(), visit)? {
-                    return Ok(());
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn index(&mut self, index: &Index, ranges: &[KeyRange], visit: &mut Visit<'_>) -> Result<()> {
-        // A document with several entries is examined at its first.
-        let mut seen = index.is_multikey().then(HashSet::new);
-        for range in in_direction(ranges, self.plan.direction) {
-            let mut cursor = self.view.scan(Family::Index, range, self.plan.direction);
-            while cursor.advance()? {
-                self.effort.keys_examined += 1;
-                self.budget.check_time(self.effort.keys_examined)?;
-                let id = index_entries::entry_id(index, cursor.key(), cursor.value())?;
-                if id <= self.after || seen.as_mut().is_some_and(|seen| !seen.insert(id.to_vec())) {
-                    continue;
-                }
-                let Some(document) = self
-                    .view
-                    .get(Family::Docs, &keys::document(self.collection.id, id))?
-                else {
-                    return Err(Error::internal(format!(
-                        "index '{}' names a document that does not exist",
-                        index.spec.name
-                    )));
-                };
-                if !self.examine(id, &document, visit)? {
-                    return Ok(());
-                }
-            }
-        }
-        Ok(())
-    }
-
-    pub(crate) fn examine(
-        &mut self,
-        id: &[u8],
-        document: &[u8],
-        visit: &mut Visit<'_>,
-    ) -> Result<bool> {
-        self.effort.documents_examined += 1;
-        if self.effort.documents_examined > self.budget.documents_examined_max {
-            let limit = format!(
-                "the limit of {} documents examined",
-                self.budget.documents_examined_max
-            );
-            return Err(exceeded(&limit, "add an index or narrow the filter"));
-        }
-        self.budget.check_time(self.effort.documents_examined)?;
-        let document = RawDocument::from_bytes(document).map_err(malformed)?;
-        if !self.filter.matches(document)? {
-            return Ok(true);
-        }
-        self.effort.documents_matched += 1;
-        visit(id, document)
-    }
-}
-
-/// What is ascending, in the direction of a plan.
-fn in_direction<T>(ascending: &[T], direction: Direction) -> impl Iterator<Item = &T> {
-    let last = ascending.len().saturating_sub(1);
-    (0..ascending.len()).map(move |number| match direction {
-        Direction::Forward => &ascending[number],
-        Direction::Backward => &ascending[last - number],
-    })
-}
 
 /// Documents found, and where to continue.
 #[derive(Debug, Default, PartialEq)]
@@ -211,68 +19,73 @@ pub(crate) struct Found {
     pub(crate) next: Vec<u8>,
 }
 
-/// Carries out a find.
-pub(crate) fn find(mut scan: Scan<'_>, query: &Query) -> Result<(Found, Effort)> {
+/// Executes a find.
+pub(crate) fn find(scan: &mut Scan<'_>, query: &Query) -> Result<Found> {
     let mut output = Output::new(query, scan.budget);
-    if output.limit == 0 {
-        return Ok((Found::default(), scan.effort));
+    if query.limit == Some(0) {
+        return Ok(Found::default());
     }
     if scan.plan.ordered {
-        scan.run(&mut |id, document| output.take(id, document))?;
-    } else {
-        // One more than wanted tells whether a limit cut the result.
-        let wanted = query.skip.saturating_add(output.limit).saturating_add(1);
-        let mut top = Top::new(wanted, scan.budget);
-        scan.run(&mut |id, document| {
-            let mut key = query.sort.key(document)?;
-            key.extend_from_slice(id);
-            top.offer(key, id, document)?;
-            Ok(true)
-        })?;
-        for row in top.into_sorted() {
-            if !output.take(
-                &row.id,
-                RawDocument::from_bytes(&row.document).map_err(malformed)?,
-            )? {
-                break;
-            }
+        scan.run(query, &mut |id, document| output.take(id, document))?;
+        return Ok(output.finish());
+    }
+    // Most rows of a deep page are skipped, so their documents would only take memory.
+    let keeps_documents = query.skip <= output.limit || query.needs_score;
+    let rows = sorted(scan, query, keeps_documents)?;
+    for row in rows
+        .into_iter()
+        .skip(query.skip.try_into().unwrap_or(usize::MAX))
+    {
+        let document = match keeps_documents {
+            true => row.document,
+            false => scan.fetch(&row.id)?,
+        };
+        if !output.take(
+            &row.id,
+            RawDocument::from_bytes(&document).map_err(malformed)?,
+        )? {
+            break;
         }
     }
-    Ok((output.finish(), scan.effort))
+    Ok(output.finish())
 }
 
-/// The encoded `_id`s of the first matches, at most `count_max`, in the query's order.
-pub(crate) fn ids(
-    mut scan: Scan<'_>,
-    query: &Query,
-    count_max: u64,
-) -> Result<(Vec<Vec<u8>>, Effort)> {
-    let mut ids = Vec::new();
-    if scan.plan.ordered {
-        scan.run(&mut |id, _| {
-            ids.push(id.to_vec());
-            Ok((ids.len() as u64) < count_max)
-        })?;
-    } else {
-        let mut top = Top::new(count_max, scan.budget);
-        let empty = RawDocumentBuf::new();
-        scan.run(&mut |id, document| {
-            let mut key = query.sort.key(document)?;
-            key.extend_from_slice(id);
-            top.offer(key, id, &empty)?;
-            Ok(true)
-        })?;
-        ids.extend(top.into_sorted().into_iter().map(|row| row.id));
+/// The encoded `_id`s of the first matches, up to the query's limit, in the query's order.
+pub(crate) fn ids(scan: &mut Scan<'_>, query: &Query) -> Result<Vec<Vec<u8>>> {
+    if !scan.plan.ordered {
+        let rows = sorted(scan, query, false)?;
+        return Ok(rows.into_iter().map(|row| row.id).collect());
     }
-    Ok((ids, scan.effort))
+    let mut ids = Vec::new();
+    scan.run(query, &mut |id, _| {
+        ids.push(id.to_vec());
+        Ok(query.limit.is_none_or(|limit| (ids.len() as u64) < limit))
+    })?;
+    Ok(ids)
 }
 
-/// Skips, projects and cuts documents that come in the right order.
+/// The wanted matches of an unordered scan.
+fn sorted(scan: &mut Scan<'_>, query: &Query, keeps_documents: bool) -> Result<Vec<Row>> {
+    let mut top = Top::new(query.wanted().unwrap_or(u64::MAX), scan.budget);
+    scan.run(query, &mut |id, document| {
+        let mut key = query.sort.key(document)?;
+        key.extend_from_slice(id);
+        let kept = if keeps_documents {
+            document.as_bytes()
+        } else {
+            &[]
+        };
+        top.offer(key, id, kept)?;
+        Ok(true)
+    })?;
+    Ok(top.rows.into_sorted_vec())
+}
+
+/// Projects and cuts documents that come in the right order.
 struct Output<'a> {
     query: &'a Query,
     bytes_max: usize,
     limit: u64,
-    skipped: u64,
     bytes: usize,
     documents: Vec<RawDocumentBuf>,
     last_id: Vec<u8>,
@@ -284,11 +97,7 @@ impl<'a> Output<'a> {
         Self {
             query,
             bytes_max: budget.result_bytes_max,
-            limit: query
-                .limit
-                .unwrap_or(u64::MAX)
-                .min(budget.result_documents_max),
-            skipped: 0,
+            limit: query.limit.unwrap_or(u64::MAX),
             bytes: 0,
             documents: Vec::new(),
             last_id: Vec::new(),
@@ -297,18 +106,15 @@ impl<'a> Output<'a> {
     }
 
     fn take(&mut self, id: &[u8], document: &RawDocument) -> Result<bool> {
-        if self.skipped < self.query.skip {
-            self.skipped += 1;
-            return Ok(true);
-        }
         if self.documents.len() as u64 >= self.limit {
             self.is_cut = true;
             return Ok(false);
         }
-        let document = self.query.projection.apply(document)?;
+        let query = self.query;
+        let document = query.project(document)?;
         self.bytes += document.as_bytes().len();
         if self.bytes > self.bytes_max && !self.documents.is_empty() {
-            if !self.query.sort.is_empty() || self.query.filter.near().is_some() {
+            if !query.is_paged {
                 let limit = format!("the limit of {} bytes in a result", self.bytes_max);
                 return Err(exceeded(&limit, "lower the limit or project fewer fields"));
             }
@@ -318,19 +124,17 @@ impl<'a> Output<'a> {
         self.documents.push(document);
         self.last_id.clear();
         self.last_id.extend_from_slice(id);
-        Ok(true)
+        Ok(query.is_paged || (self.documents.len() as u64) < self.limit)
     }
 
     fn finish(self) -> Found {
-        let by_id = self.query.sort.is_empty() && self.query.filter.near().is_none();
-        let next = if self.is_cut && by_id {
-            self.last_id
-        } else {
-            Vec::new()
-        };
         Found {
             documents: self.documents,
-            next,
+            next: if self.is_cut {
+                self.last_id
+            } else {
+                Vec::new()
+            },
         }
     }
 }
@@ -367,7 +171,7 @@ impl Top {
         }
     }
 
-    fn offer(&mut self, key: Vec<u8>, id: &[u8], document: &RawDocument) -> Result<()> {
+    fn offer(&mut self, key: Vec<u8>, id: &[u8], document: &[u8]) -> Result<()> {
         if self.rows.len() as u64 >= self.count_max {
             match self.rows.peek() {
                 Some(last) if key < last.key => {
@@ -380,7 +184,7 @@ impl Top {
         let row = Row {
             key,
             id: id.to_vec(),
-            document: document.as_bytes().to_vec(),
+            document: document.to_vec(),
         };
         self.bytes += row.bytes();
         if self.bytes > self.bytes_max {
@@ -393,21 +197,4 @@ impl Top {
         self.rows.push(row);
         Ok(())
     }
-
-    fn into_sorted(self) -> Vec<Row> {
-        self.rows.into_sorted_vec()
-    }
-}
-
-/// Counts entries of an index range without fetching documents.
-pub(crate) fn count_keys(mut scan: Scan<'_>, range: &KeyRange) -> Result<u64> {
-    scan.noted(|scan| {
-        let mut cursor = scan.view.scan(Family::Index, range, Direction::Forward);
-        while cursor.advance()? {
-            scan.effort.keys_examined += 1;
-            scan.budget.check_time(scan.effort.keys_examined)?;
-        }
-        Ok(())
-    })?;
-    Ok(scan.effort.keys_examined)
 }

@@ -6,15 +6,18 @@ use bson::{Bson, Document, RawDocument, doc};
 use crate::aggregate::{self, Request};
 use crate::catalog::{Collection, Index};
 use crate::error::{Error, Result};
-use crate::executor::{self, Effort};
+use crate::executor;
 use crate::index_options;
 use crate::keys;
 use crate::kv::{Direction, KeyRange, after_prefix};
-use crate::op::{Op, OpReply, UpdateOp};
-use crate::planner::{Access, Choice, Plan};
+use crate::limits::CANDIDATES_MAX;
+use crate::op::{Op, OpReply};
+use crate::planner::{Access, Plan};
 use crate::query::{EMPTY_DOCUMENT, Query, parse_filter};
 use crate::read::{Snapshot, raw};
+use crate::scan::Scan;
 use crate::sort::Sort;
+use crate::state::load_tally;
 use crate::value::decode_value;
 
 /// Ranges shown at most; a long `$in` would make the answer unreadable.
@@ -40,78 +43,122 @@ pub(crate) fn explain(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<OpR
     }
     let collection = snapshot.catalog.require(env, name)?;
     let query = explained_query(snapshot, op)?;
-    let choice = snapshot.choose(collection, &query)?;
-    let (returned, effort) = match op {
-        Op::Find { .. } => {
-            let (found, effort) =
-                executor::find(snapshot.scan(collection, &choice.best, &query), &query)?;
-            (found.documents.len() as u64, effort)
-        }
-        _ => {
-            let effort = snapshot.count_matches(collection, &choice.best, &query)?;
-            (effort.documents_matched, effort)
-        }
+    let (mut plan, returned) = if query.is_count && query.filter.is_empty() {
+        let documents = load_tally(snapshot.view, collection.id)?.documents;
+        (stored_count(documents), documents)
+    } else {
+        let mut scan = snapshot.plan(collection, &query)?;
+        let returned = match op {
+            Op::Find { .. } => executor::find(&mut scan, &query)?.documents.len() as u64,
+            _ if query.limit.is_some() => executor::ids(&mut scan, &query)?.len().min(1) as u64,
+            Op::Count { .. } => scan.count(&query)?,
+            _ => {
+                scan.run(&query, &mut |_, _| Ok(true))?;
+                scan.effort.documents_matched
+            }
+        };
+        (plan(&scan, &query), returned)
     };
-    let mut plan = plan(collection, &query, &choice, &effort);
     plan.insert("documentsReturned", returned as i64);
     Ok(OpReply::Described {
         documents: vec![raw(&plan)?],
     })
 }
 
-/// The plan that was chosen, what it examined, and the plans that were not.
-pub(crate) fn plan(
-    collection: &Collection,
-    query: &Query,
-    choice: &Choice,
-    effort: &Effort,
-) -> Document {
-    let mut plan = describe(collection, &choice.best);
-    plan.insert("sort", sort_text(query, &choice.best));
-    plan.insert("keysExamined", effort.keys_examined as i64);
-    plan.insert("documentsExamined", effort.documents_examined as i64);
-    plan.insert("documentsMatched", effort.documents_matched as i64);
-    let others: Vec<_> = choice
-        .others
-        .iter()
-        .map(|other| describe(collection, other))
+/// The plan of a scan that has run, what it examined, and the plans that lost against it.
+pub(crate) fn plan(scan: &Scan<'_>, query: &Query) -> Document {
+    let mut plan = describe(scan.collection, &scan.plan);
+    plan.insert("sort", sort_text(query, &scan.plan));
+    plan.insert(
+        "covered",
+        scan.plan.covered || (scan.plan.exact && query.is_count),
+    );
+    plan.insert("keysExamined", scan.effort.keys_examined as i64);
+    plan.insert("documentsExamined", scan.effort.documents_examined as i64);
+    plan.insert("documentsMatched", scan.effort.documents_matched as i64);
+    let planning = doc! {
+        "keysExamined": scan.planning.keys_examined as i64,
+        "documentsExamined": scan.planning.documents_examined as i64,
+    };
+    plan.insert("planning", planning);
+    let others = scan.rejected.iter();
+    let others: Vec<_> = others
+        .map(|other| describe(scan.collection, other))
         .collect();
     plan.insert("otherPlans", others);
     plan
 }
 
-fn explained_query(snapshot: &Snapshot<'_>, op: &Op) -> Result<Query> {
-    match op {
-        Op::Find { find, .. } => Query::parse(find, snapshot.now_ms),
-        Op::Count { filter, .. } | Op::Remove { filter, .. } => {
-            Query::by_filter(parse_filter(filter, snapshot.now_ms)?)
-        }
-        Op::Update {
-            update: UpdateOp { filter, sort, .. },
-            ..
-        } => {
-            let mut query = Query::by_filter(parse_filter(filter, snapshot.now_ms)?)?;
-            query.sort = Sort::parse(sort)?;
-            Ok(query)
-        }
-        _ => Err(Error::invalid(
-            "only find, count, update, remove and aggregate can be explained",
-        )),
+/// The plan of an operation that uses no query plan.
+pub(crate) fn without_scan(stage: &str, matched: u64) -> Document {
+    doc! {
+        "stage": stage,
+        "sort": "none needed",
+        "keysExamined": 0_i64,
+        "documentsExamined": 0_i64,
+        "documentsMatched": matched as i64,
+        "otherPlans": [],
     }
+}
+
+/// The plan of a count of all documents.
+pub(crate) fn stored_count(documents: u64) -> Document {
+    without_scan("stored count", documents)
+}
+
+fn explained_query(snapshot: &Snapshot<'_>, op: &Op) -> Result<Query> {
+    let (filter, sort, multi) = match op {
+        Op::Find { find, .. } => return snapshot.query(find),
+        Op::Count { filter, .. } => return Query::counting(parse_filter(filter, snapshot.now_ms)?),
+        Op::Remove { filter, multi, .. } => (filter, Sort::default(), multi),
+        Op::Update { update, .. } => (&update.filter, Sort::parse(&update.sort)?, &update.multi),
+        _ => {
+            return Err(Error::invalid(
+                "only find, count, update, remove and aggregate can be explained",
+            ));
+        }
+    };
+    let mut query = Query::by_filter(parse_filter(filter, snapshot.now_ms)?)?;
+    if !multi {
+        query.set_sort(sort);
+        query.limit = Some(CANDIDATES_MAX as u64);
+    }
+    Ok(query)
 }
 
 fn sort_text(query: &Query, plan: &Plan) -> &'static str {
     match (&plan.access, plan.ordered, query.sort.is_empty()) {
         (_, false, _) => "in memory",
         (Access::Near { .. }, true, _) => "by distance",
-        (Access::Index { .. }, true, _) => "by index",
+        _ if query.is_count => "none needed",
+        (access, true, _) if access.index().is_some() && !plan.gathers => "by index",
         (_, true, true) => "by _id",
         (_, true, false) => "none needed",
     }
 }
 
 fn describe(collection: &Collection, plan: &Plan) -> Document {
-    let mut document = match &plan.access {
+    let mut document = describe_access(collection, &plan.access);
+    let direction = match plan.direction {
+        Direction::Forward => "forward",
+        Direction::Backward => "backward",
+    };
+    document.insert("direction", direction);
+    document.insert("expectedExamined", plan.examined as i64);
+    document.insert("cost", plan.cost as f64);
+    document
+}
+
+/// The stage, index and bounds of an access.
+pub(crate) fn describe_access(collection: &Collection, access: &Access) -> Document {
+    match access {
+        Access::Union(branches) => {
+            let shown = branches.iter().take(RANGES_SHOWN_MAX);
+            let shown: Vec<_> = shown
+                .map(|branch| describe_access(collection, branch))
+                .collect();
+            doc! { "stage": "index union", "branches": shown }
+        }
         Access::Near { at, .. } => {
             let index = &collection.indexes[*at];
             let mut scan = doc! { "stage": "near", "index": &index.spec.name };
@@ -132,15 +179,23 @@ fn describe(collection: &Collection, plan: &Plan) -> Document {
         Access::Collection { ranges } => {
             doc! { "stage": "id range scan", "ranges": ranges.len() as i64 }
         }
-        Access::Index { at, ranges } => {
+        Access::Index { at, ranges }
+        | Access::Merge { at, ranges, .. }
+        | Access::Distinct { at, ranges, .. } => {
             let index = &collection.indexes[*at];
+            let stage = match access {
+                Access::Merge { .. } => "index merge",
+                Access::Distinct { .. } => "distinct scan",
+                _ if index.is_text() => "text search",
+                _ => "index scan",
+            };
             let bounds: Vec<_> = ranges
                 .iter()
                 .take(RANGES_SHOWN_MAX)
                 .map(|range| range_text(index, range))
                 .collect();
             let mut scan = doc! {
-                "stage": "index scan",
+                "stage": stage,
                 "index": &index.spec.name,
                 "multikey": index.is_multikey(),
                 "ranges": ranges.len() as i64,
@@ -149,18 +204,7 @@ fn describe(collection: &Collection, plan: &Plan) -> Document {
             index_options::describe(&index.options, &mut scan);
             scan
         }
-    };
-    document.insert(
-        "direction",
-        if plan.direction == Direction::Forward {
-            "forward"
-        } else {
-            "backward"
-        },
-    );
-    document.insert("expectedExamined", plan.examined.round() as i64);
-    document.insert("cost", (plan.cost * 10.0).round() / 10.0);
-    document
+    }
 }
 
 /// The values that a range admits: `a: 1` for one value, `[a: 1 .. a: 5)` for several.

@@ -194,6 +194,14 @@ impl Expression {
         self.root.collect_paths(paths)
     }
 
+    /// The path, if the expression is a reference to a field.
+    pub(crate) fn field_path(&self) -> Option<String> {
+        match &self.root {
+            Node::Field(path) => Some(path.join(".")),
+            _ => None,
+        }
+    }
+
     /// Fields that must equal a constant for the value to be true. Equality of whole values: an array is
     /// not equal to its element.
     pub(crate) fn equalities(&self) -> Vec<(String, RawBsonRef<'_>)> {

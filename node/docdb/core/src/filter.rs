@@ -5,15 +5,18 @@
 //! within one type. The filter also tells the planner what it implies for an index (`bounds`) and an
 //! upsert which fields it fixes (`equality`).
 
+mod bits;
 mod bounds;
 mod condition;
 mod equality;
 mod geo;
 mod implication;
+mod modifier;
 mod parse;
 pub(crate) mod pattern;
 mod position;
 pub(crate) mod schema;
+mod shape;
 
 #[cfg(test)]
 mod bounds_test;
@@ -31,13 +34,16 @@ use bson::{RawBsonRef, RawDocument};
 pub use bounds::Interval;
 pub(crate) use condition::{Condition, Test};
 pub(crate) use geo::{GeoTest, distance, intervals as geo_intervals, only_point};
+pub(crate) use modifier::{Hint, check_references};
 pub(crate) use parse::{Parser, is_operator_document};
 pub(crate) use pattern::WorkScope;
 
+use modifier::Modifier;
 use schema::Schema;
 
 use crate::error::Result;
 use crate::expr::{Bindings, Expression};
+use crate::text::Search;
 use crate::value::Path;
 
 /// What a filter may refer to besides the document.
@@ -80,6 +86,10 @@ pub(crate) enum Node {
     Expression(Box<Expression>),
     /// A JSON schema that the document must satisfy.
     Schema(Box<Schema>),
+    /// A text search. Only in a filter itself, or inside its `$and`.
+    Text(Box<Search>),
+    /// An option of the query, which holds for every document. Allowed where `Text` is.
+    Modifier(Modifier),
 }
 
 impl Filter {
@@ -99,6 +109,7 @@ impl Filter {
             root: Parser::with(*bindings).document(filter)?,
         };
         filter.check_near()?;
+        filter.check_collation()?;
         Ok(filter)
     }
 
@@ -169,6 +180,8 @@ impl Node {
             Self::Field { path, condition } => condition.matches_at(document, path),
             Self::Expression(expression) => expression.is_true(document),
             Self::Schema(schema) => Ok(schema.violation(document)?.is_none()),
+            Self::Text(search) => search.matches(document),
+            Self::Modifier(_) => Ok(true),
         }
     }
 
@@ -177,7 +190,7 @@ impl Node {
             Self::All(nodes) | Self::Any(nodes) | Self::Nor(nodes) => {
                 nodes.iter().any(Self::has_expression)
             }
-            Self::Field { .. } | Self::Schema(_) => false,
+            Self::Field { .. } | Self::Schema(_) | Self::Text(_) | Self::Modifier(_) => false,
             Self::Expression(_) => true,
         }
     }
@@ -193,7 +206,8 @@ impl Node {
             }
             Self::Expression(expression) => expression.collect_paths(paths),
             // It may speak of fields that are not there.
-            Self::Schema(_) => false,
+            Self::Schema(_) | Self::Text(_) => false,
+            Self::Modifier(_) => true,
         }
     }
 

@@ -255,6 +255,12 @@ fn management_commands() {
             created_until_ms: 2,
         },
         Management::Check,
+        Management::IndexOwners(name()),
+        Management::Replace {
+            from: name(),
+            to: "d".into(),
+        },
+        Management::Discard(name()),
     ];
     check(&variants, include_str!("golden/management.txt"));
 }

@@ -16,9 +16,6 @@ use crate::limits::GUARD_FIELDS_MAX;
 use crate::raw_bson;
 use crate::value::{equal, malformed};
 
-/// Top-level keys of a filter that are options of the request. None may change what a guard's conditions match.
-const FILTER_OPTIONS: [&str; 3] = ["$let", "$hint", "$collation"];
-
 /// Conditions on the documents that a guarded operation touches. An empty filter is no condition.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct Guard {
@@ -256,31 +253,13 @@ fn fixed(field: &str, collection: &str) -> Error {
     )
 }
 
-/// The conjunction of two filters. The options of the request stay at the top level.
 fn both(first: &RawDocument, second: &RawDocument) -> RawDocumentBuf {
-    let mut filter = RawDocumentBuf::new();
     let mut branches = RawArrayBuf::new();
-    for branch in [first, second] {
-        branches.push(move_options(branch, &mut filter));
-    }
+    branches.push(first.to_owned());
+    branches.push(second.to_owned());
+    let mut filter = RawDocumentBuf::new();
     filter.append(bson::cstr!("$and"), branches);
     filter
-}
-
-/// Appends the options of `filter` to `options` and returns its conditions.
-fn move_options(filter: &RawDocument, options: &mut RawDocumentBuf) -> RawDocumentBuf {
-    let mut conditions = RawDocumentBuf::new();
-    for element in filter.iter() {
-        match element {
-            Ok((name, value)) if FILTER_OPTIONS.contains(&name.as_str()) => {
-                options.append(name, value);
-            }
-            Ok((name, value)) => conditions.append(name, value),
-            // The parser reports it.
-            Err(_) => return filter.to_owned(),
-        }
-    }
-    conditions
 }
 
 #[cfg(test)]
@@ -305,27 +284,6 @@ mod tests {
             rawdoc! { "a": 2 }
         );
         assert_eq!(guard.forbidden(&rawdoc! {}), None);
-    }
-
-    #[test]
-    fn filter_options_stay_at_the_top_level() {
-        let guard = Guard {
-            visible: rawdoc! { "o": 1 },
-            before: rawdoc! { "p": 1 },
-            ..Guard::default()
-        };
-        let filter = rawdoc! { "a": 2, "$let": { "x": 1 }, "$hint": "a_1" };
-        assert_eq!(
-            guard.narrow(&filter),
-            rawdoc! { "$let": { "x": 1 }, "$hint": "a_1", "$and": [{ "o": 1 }, { "a": 2 }] }
-        );
-        assert_eq!(
-            guard.forbidden(&filter),
-            Some(rawdoc! {
-                "$let": { "x": 1 }, "$hint": "a_1",
-                "$and": [{ "$and": [{ "o": 1 }, { "a": 2 }] }, { "$nor": [{ "p": 1 }] }],
-            })
-        );
     }
 
     #[test]

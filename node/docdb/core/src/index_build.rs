@@ -11,11 +11,13 @@ use crate::apply::{Executed, Place, collection_by_id};
 use crate::catalog::{self, Collection, Index, IndexState, Noted};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, Result};
+use crate::index_entries::PAIRED_KEY_ENCODING;
 use crate::index_options;
 use crate::keys::{self, CollectionId, IndexId};
 use crate::kv::{Family, StorageResult};
 use crate::limits::{STEP_BYTES_MAX, STEP_DOCUMENTS_MAX, STEP_WRITTEN_BYTES_MAX};
 use crate::op::{IndexOptions, IndexSpec, OpReply};
+use crate::owner_index;
 use crate::state::State;
 use crate::value::key::KEY_ENCODING_VERSION;
 use crate::write::{Failure, Writer, stored_document};
@@ -29,7 +31,11 @@ pub(crate) fn create(
     collection: &Arc<Collection>,
     (spec, options): (&IndexSpec, &IndexOptions),
 ) -> Result<Executed, Failure> {
-    if let Some(at) = collection.index_named(&spec.name) {
+    let mut with_index = Collection::clone(collection);
+    if let Some(at) = owner_index::replaced_by(collection, spec, options) {
+        let replaced = with_index.remove_index(at);
+        draft.delete_range(Family::Index, keys::index_entries(replaced.id));
+    } else if let Some(at) = collection.index_named(&spec.name) {
         let there = &collection.indexes[at];
         return if there.spec == *spec && there.options == *options && there.is_maintained() {
             Ok(OpReply::Done.into())
@@ -43,27 +49,36 @@ pub(crate) fn create(
             )))
         };
     }
-    catalog::check_index(collection, spec)?;
+    catalog::check_index(&with_index, spec)?;
     index_options::check(spec, options)?;
-    let index = Index {
+    with_index.push_index(new_index(state, spec, options))?;
+    let at = with_index.indexes.len() - 1;
+    let with_index = Arc::new(with_index);
+    enter_next(state, draft, place, &with_index, (at, STEP_DOCUMENTS_MAX))?;
+    Ok(OpReply::Done.into())
+}
+
+/// An index whose build has not entered a document yet.
+pub(crate) fn new_index(state: &mut State, spec: &IndexSpec, options: &IndexOptions) -> Index {
+    let nested = spec.fields.iter().filter(|field| field.path.contains('.'));
+    let is_paired = spec.unique && nested.count() > 1 && state.level() >= 1;
+    Index {
         id: IndexId(state.new_id()),
         spec: spec.clone(),
         state: IndexState::Building { cursor: Vec::new() },
         multikey: vec![false; spec.fields.len()],
-        key_encoding: KEY_ENCODING_VERSION,
+        key_encoding: if is_paired {
+            PAIRED_KEY_ENCODING
+        } else {
+            KEY_ENCODING_VERSION
+        },
         options: options.clone(),
         partial: None,
         noted: Noted {
             entered: Some(0),
             ..Noted::default()
         },
-    };
-    let mut with_index = Collection::clone(collection);
-    with_index.push_index(index)?;
-    let at = with_index.indexes.len() - 1;
-    let with_index = Arc::new(with_index);
-    enter_next(state, draft, place, &with_index, (at, STEP_DOCUMENTS_MAX))?;
-    Ok(OpReply::Done.into())
+    }
 }
 
 /// One step of a build.

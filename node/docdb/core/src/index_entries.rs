@@ -1,8 +1,10 @@
 //! Which entries a document has in an index, and how an entry names its document.
 //!
-//! A compound index holds every combination of the fields' values, also when two fields lie in the same
-//! array. So ranges of several fields may be combined without missing a match; a unique index over two
-//! fields of one array is thereby stricter than MongoDB's, which pairs them element by element.
+//! A compound index holds every combination of the fields' values, also when two fields lie in the same array, so that a
+//! query can use the ranges of all fields. That would make a unique index too strict. From feature level 1, a new one
+//! therefore combines only the values of one array element (`paired`).
+
+mod paired;
 
 use bson::{RawBsonRef, RawDocument};
 
@@ -13,8 +15,12 @@ use crate::keys;
 use crate::limits::{
     INDEX_ENTRIES_PER_DOCUMENT_MAX, INDEX_ENTRY_BYTES_PER_DOCUMENT_MAX, INDEX_KEY_BYTES_MAX,
 };
+use crate::text;
 use crate::value::key::encoded;
-use crate::value::{Path, encode_value, index_values, skip_value, type_name};
+use crate::value::{IndexValues, Path, encode_value, index_values, skip_value, type_name};
+
+/// The key encoding of an index that pairs the fields of an array element by element. Values are encoded as in version 1.
+pub(crate) const PAIRED_KEY_ENCODING: u8 = 2;
 
 /// Room for a key that is not reallocated while it grows.
 const KEY_BYTES_USUAL: usize = 80;
@@ -40,6 +46,32 @@ pub(crate) fn of_document(
     {
         return Ok(Entries::default());
     }
+    if index.is_text() {
+        let keys = text::index_keys(index, paths, document, id)?;
+        let multikey = if keys.len() > 1 { vec![0] } else { Vec::new() };
+        return Ok(Entries { keys, multikey });
+    }
+    let paired = match index.is_paired() {
+        true => paired::of_document(index, paths, document, id)?,
+        false => None,
+    };
+    let (entries, is_empty) = match paired {
+        Some(paired) => paired,
+        None => combine(index, paths, &|at| index_values(document, &paths[at]), id)?,
+    };
+    Ok(match is_empty && index.options.sparse {
+        true => Entries::default(),
+        false => entries,
+    })
+}
+
+/// An entry for each combination of the values that `values_of` gives for the fields, and whether all are missing.
+fn combine<'d>(
+    index: &Index,
+    paths: &[Path],
+    values_of: &dyn Fn(usize) -> Result<IndexValues<'d>>,
+    id: &[u8],
+) -> Result<(Entries, bool)> {
     let (mut is_empty, mut is_too_long) = (true, false);
     // Most keys are short and grow by a value and the `_id`.
     let mut first = Vec::with_capacity(KEY_BYTES_USUAL);
@@ -47,11 +79,11 @@ pub(crate) fn of_document(
     let mut keys = vec![first];
     let mut multikey: Vec<usize> = Vec::new();
     for (at, (path, field)) in paths.iter().zip(&index.spec.fields).enumerate() {
-        let found = index_values(document, path)?;
+        let found = values_of(at)?;
         if index.geo_field() == Some(at) {
             let cells = cells(index, path, &found.values)?;
             if cells.is_empty() {
-                return Ok(Entries::default());
+                return Ok((Entries::default(), true));
             }
             if found.multikey || cells.len() > 1 {
                 multikey.push(at);
@@ -93,9 +125,6 @@ pub(crate) fn of_document(
             many => combinations(index, &keys, many)?,
         };
     }
-    if is_empty && index.options.sparse {
-        return Ok(Entries::default());
-    }
     if is_too_long {
         return Err(Error::new(
             ErrorCode::ExceedSize,
@@ -108,7 +137,7 @@ pub(crate) fn of_document(
     if !index.spec.unique {
         keys.iter_mut().for_each(|key| key.extend_from_slice(id));
     }
-    Ok(Entries { keys, multikey })
+    Ok((Entries { keys, multikey }, is_empty))
 }
 
 /// The encoded cells of the geometries at a path, ascending. Nothing and null are no geometry; anything else is refused.
@@ -156,8 +185,14 @@ fn longest(parts: &[Vec<u8>]) -> usize {
 /// Refuses what would be too much as combinations of `keys` and `values`.
 fn check_bytes(index: &Index, keys: &[Vec<u8>], values: &[Vec<u8>]) -> Result<()> {
     let bytes = |parts: &[Vec<u8>]| parts.iter().map(Vec::len).sum::<usize>();
-    let combined = bytes(keys) * values.len() + bytes(values) * keys.len();
-    if combined > INDEX_ENTRY_BYTES_PER_DOCUMENT_MAX {
+    check_size(
+        index,
+        bytes(keys) * values.len() + bytes(values) * keys.len(),
+    )
+}
+
+fn check_size(index: &Index, bytes: usize) -> Result<()> {
+    if bytes > INDEX_ENTRY_BYTES_PER_DOCUMENT_MAX {
         return Err(Error::new(
             ErrorCode::ExceedSize,
             format!(
@@ -169,8 +204,8 @@ fn check_bytes(index: &Index, keys: &[Vec<u8>], values: &[Vec<u8>]) -> Result<()
     Ok(())
 }
 
-fn combinations(index: &Index, keys: &[Vec<u8>], values: &[Vec<u8>]) -> Result<Vec<Vec<u8>>> {
-    if keys.len().saturating_mul(values.len()) > INDEX_ENTRIES_PER_DOCUMENT_MAX {
+fn check_count(index: &Index, entries: usize) -> Result<()> {
+    if entries > INDEX_ENTRIES_PER_DOCUMENT_MAX {
         return Err(Error::new(
             ErrorCode::ExceedSize,
             format!(
@@ -179,6 +214,11 @@ fn combinations(index: &Index, keys: &[Vec<u8>], values: &[Vec<u8>]) -> Result<V
             ),
         ));
     }
+    Ok(())
+}
+
+fn combinations(index: &Index, keys: &[Vec<u8>], values: &[Vec<u8>]) -> Result<Vec<Vec<u8>>> {
+    check_count(index, keys.len().saturating_mul(values.len()))?;
     check_bytes(index, keys, values)?;
     Ok(keys
         .iter()
@@ -225,13 +265,21 @@ pub(crate) fn entry_id<'a>(index: &Index, key: &'a [u8], value: &'a [u8]) -> Res
     if index.spec.unique {
         return Ok(value);
     }
-    let mut rest = key
-        .get(keys::index_prefix(index.id).len()..)
-        .unwrap_or_default();
-    for field in &index.spec.fields {
-        rest = &rest[skip_value(rest, field.descending)?..];
+    let fields = if index.is_text() {
+        1
+    } else {
+        index.spec.fields.len()
+    };
+    Ok(&key[prefix_length(index, key, fields)?..])
+}
+
+/// The length of the part of a key that ends with its first `fields` fields.
+pub(crate) fn prefix_length(index: &Index, key: &[u8], fields: usize) -> Result<usize> {
+    let mut length = size_of_val(&index.id.0).min(key.len());
+    for field in &index.spec.fields[..fields] {
+        length += skip_value(&key[length..], field.descending)?;
     }
-    Ok(rest)
+    Ok(length)
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use crate::error::{Error, Result};
 use crate::filter::{Filter, FilterContext};
 use crate::limits::{EXPIRE_AFTER_SECONDS_MAX, PARTIAL_FILTER_BYTES_MAX};
 use crate::op::{IndexOptions, IndexSpec};
+use crate::text;
 
 /// Whether an index of this definition may have these options.
 pub(crate) fn check(spec: &IndexSpec, options: &IndexOptions) -> Result<()> {
@@ -21,6 +22,13 @@ pub(crate) fn check(spec: &IndexSpec, options: &IndexOptions) -> Result<()> {
     if options.partial.as_bytes().len() > PARTIAL_FILTER_BYTES_MAX {
         return Err(Error::invalid(format!(
             "the partial filter of index '{}' exceeds {PARTIAL_FILTER_BYTES_MAX} bytes; shorten it",
+            spec.name
+        )));
+    }
+    let is_plain = !spec.unique && options.geo.is_none() && options.expire_after_seconds.is_none();
+    if text::is_index(spec) && !(is_plain && options.partial.is_empty()) {
+        return Err(Error::invalid(format!(
+            "text index '{}' cannot be unique, partial, geospatial or have a TTL; remove the option",
             spec.name
         )));
     }

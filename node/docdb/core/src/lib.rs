@@ -22,10 +22,10 @@
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
 //! | feature level, dropped collections, restores | `manage`, `legacy`, `definition` |
-//! | indexes | `index_options`, `index_entries`, `index_build`, `expiry` |
-//! | queries | `query`, `query_check`, `planner`, `executor`, `near_scan`, `explain` |
-//! | aggregation | `aggregate`, `spill` |
-//! | the query language | `value`, `filter`, `update`, `projection`, `sort`, `expr` |
+//! | indexes | `index_options`, `index_entries`, `index_build`, `owner_index`, `text`, `expiry` |
+//! | queries | `query`, `query_check`, `planner`, `scan`, `executor`, `near_scan`, `sample`, `explain`, `reader` |
+//! | aggregation | `aggregate`, `output`, `spill` |
+//! | the query language | `value`, `filter`, `update`, `projection`, `sort`, `collation`, `expr` |
 //! | places on the earth | `geo` |
 //! | bytes | `keys`, `codec` |
 //! | storage | `kv`, `memory`; the RocksDB store is in `yunbase-docdb` |
@@ -37,7 +37,8 @@
 //! * A command is visible, and after a crash present, as a whole or not at all. Applying what follows the stored
 //!   `progress` carries out each command once.
 //! * A request retried under its [`SessionSequence`] takes effect once and returns its first outcome.
-//! * A query gives the same result whatever plan is chosen, from one consistent view.
+//! * A query gives the same result whatever plan is chosen, from one consistent view. Only the order of documents with
+//!   equal sort keys, of groups, and of the fields of a covered query depends on the plan.
 //! * A guarded operation touches and shows only what its [`Guard`] allows, and nothing at all once the access document
 //!   that the guard was made from has changed.
 //! * A transaction is committed only while every document and query that it read would be read the same: strictly
@@ -52,6 +53,7 @@ mod catalog;
 mod change;
 pub mod change_log;
 mod codec;
+mod collation;
 pub mod command;
 pub mod database;
 pub mod definition;
@@ -79,6 +81,8 @@ pub mod memory;
 mod mutant;
 mod near_scan;
 pub mod op;
+pub mod output;
+mod owner_index;
 mod partial_apply;
 mod planner;
 mod point_read;
@@ -87,11 +91,15 @@ mod query;
 mod query_check;
 pub mod raw_bson;
 mod read;
+pub mod reader;
+mod sample;
+mod scan;
 mod session;
 pub mod sort;
 pub mod spill;
 mod state;
 mod statistics;
+pub mod text;
 mod total;
 pub mod transaction;
 pub mod update;
@@ -101,6 +109,8 @@ mod work_meter;
 mod write;
 pub mod write_plan;
 
+#[cfg(test)]
+mod fixture;
 #[cfg(test)]
 mod golden_test;
 

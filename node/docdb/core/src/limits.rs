@@ -242,7 +242,7 @@ pub const CHANGE_LOG_BYTES_MAX: u64 = 256 * 1024 * 1024;
 /// Age of changes that a group keeps.
 pub const CHANGE_LOG_AGE_MS_MAX: i64 = 24 * 60 * 60 * 1000;
 
-/// Documents that one read may examine.
+/// Documents that one read may examine, unless its budget says otherwise.
 pub const READ_DOCUMENTS_EXAMINED_MAX: u64 = 1_000_000;
 
 /// Documents that one read may return.
@@ -254,11 +254,35 @@ pub const READ_RESULT_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Memory that sorting one read may take.
 pub const READ_MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Keys that the planner looks at in each index to judge its selectivity.
+/// Documents that one step of an administrator's write to many documents examines.
+pub const STEP_EXAMINED_MAX: u64 = 16_384;
+
+/// Keys that are read to compare the indexes for one branch of an `$or`, or to estimate the size of an index.
 pub const PLANNER_PROBE_KEYS_MAX: u64 = 128;
 
-/// Ranges that one index scan may consist of (values of `$in`, products over compound fields).
+/// Ranges that the values of several fields of a compound index may be combined into.
 pub const PLANNER_RANGES_MAX: usize = 1000;
+
+/// Ranges that are merged in order. Each holds a cursor open.
+pub const PLANNER_MERGE_RANGES_MAX: usize = 200;
+
+/// Branches of an `$or` that may each use an index of their own.
+pub const PLANNER_UNION_BRANCHES_MAX: usize = 64;
+
+/// Matches after which the trial of a plan ends and its remaining cost is extrapolated.
+pub const PLANNER_TRIAL_MATCHES_MAX: u64 = 1024;
+
+/// Bytes of matches after which the trial of a plan ends.
+pub const PLANNER_TRIAL_BYTES_MAX: usize = 1024 * 1024;
+
+/// Bytes of text that one document may have in a text index.
+pub const TEXT_BYTES_PER_DOCUMENT_MAX: usize = 1024 * 1024;
+
+/// Distinct tokens that one document may have in a text index.
+pub const TEXT_TOKENS_PER_DOCUMENT_MAX: usize = 50_000;
+
+/// Bytes of the search string of `$text`.
+pub const TEXT_SEARCH_BYTES_MAX: usize = 1024;
 
 /// Entries between two looks at the clock.
 pub const DEADLINE_CHECK_ENTRIES: u64 = 128;

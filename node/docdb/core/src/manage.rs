@@ -19,11 +19,13 @@ use crate::error::{Error, Result};
 use crate::kv::StorageResult;
 use crate::limits::{DROPPED_LIFE_MS, DROPPED_PER_ENV_MAX};
 use crate::op::{Op, OpReply};
+use crate::owner_index;
 use crate::state::State;
 use crate::write::Failure;
 
 /// The highest feature level that this release applies. Level 0 is the behavior of release 0.1.0. From level 1, dropped
-/// collections are retained and definitions are written to the change log.
+/// collections are retained, definitions are written to the change log, collections have an index on `_openid`, text
+/// indexes exist, and writes use the corrected query semantics.
 pub const LEVEL: u32 = 1;
 
 /// An insert into this collection carries a [`Management`], because the public [`Op`] cannot gain a variant.
@@ -97,6 +99,17 @@ pub enum Management {
     },
     /// Changes nothing, and makes every replica hash its state as of this command.
     Check,
+    /// Starts to build the automatic `_openid` index of the collection with this name, if it needs one.
+    IndexOwners(String),
+    /// Gives a collection another name. A collection that has this name is dropped.
+    Replace {
+        /// The collection.
+        from: String,
+        /// Its new name.
+        to: String,
+    },
+    /// Deletes the collection with this name permanently, if it exists.
+    Discard(String),
 }
 
 impl Management {
@@ -169,6 +182,22 @@ pub(crate) fn execute(
     match management {
         Management::RaiseLevel(level) => state.raise_level(draft, *level)?,
         Management::Check => state.is_check_due = true,
+        Management::IndexOwners(name) => owner_index::add_to_existing(state, draft, env, name)?,
+        Management::Replace { from, to } => {
+            let collection = state.catalog.require(env, from)?.clone();
+            // Checked first, because a refusal does not restore the catalog.
+            crate::catalog::check_name("collection", to)?;
+            if let Some(replaced) = state.catalog.get(env, to).filter(|_| from != to).cloned() {
+                drop_collection(state, draft, place, &replaced)?;
+            }
+            apply::rename_collection(state, draft, place, &collection, to)?;
+        }
+        Management::Discard(name) => {
+            if let Some(collection) = state.catalog.get(env, name).cloned() {
+                apply::delete_collection(state, draft, &collection);
+                log_drop(state, draft, place, &collection)?;
+            }
+        }
         Management::Undrop { stored, to } => {
             let dropped = state.catalog.require(&dropped_area(env), stored)?.clone();
             state.catalog.check_create(env, to)?;

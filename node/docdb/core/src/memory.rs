@@ -1,9 +1,10 @@
 //! The store in memory: ordered maps, for deterministic simulation and as the model that RocksDB is
-//! tested against. A view holds a read lock, so writers wait for it; a checkpoint is one checked file.
+//! tested against. A write copies the maps if a view still shares them; a checkpoint is one checked file.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::sync::Arc;
 
 use parking_lot::RwLock;
 
@@ -20,7 +21,7 @@ const CHECKPOINT_FILE: &str = "memory.kv";
 /// A store in memory.
 #[derive(Debug, Default)]
 pub struct MemoryStore {
-    families: RwLock<[Map; 4]>,
+    families: RwLock<Arc<[Map; 4]>>,
 }
 
 impl MemoryStore {
@@ -84,18 +85,18 @@ impl Cursor for MemoryCursor<'_> {
 
 impl Store for MemoryStore {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
-        Ok(self.families.read_recursive()[family as usize]
-            .get(key)
-            .cloned())
+        Ok(self.families.read()[family as usize].get(key).cloned())
     }
 
     fn with_view(&self, read: &mut dyn FnMut(&dyn View)) -> StorageResult<()> {
-        read(&MemoryView(&self.families.read_recursive()));
+        let families = Arc::clone(&self.families.read());
+        read(&MemoryView(&families));
         Ok(())
     }
 
     fn write(&self, batch: &WriteBatch) -> StorageResult<()> {
-        let mut families = self.families.write();
+        let mut shared = self.families.write();
+        let families = Arc::make_mut(&mut shared);
         for (family, range) in &batch.deleted_ranges {
             families[*family as usize].retain(|key, _| !range.contains(key));
         }
@@ -131,7 +132,7 @@ impl Store for MemoryStore {
     }
 
     fn restore(&self, from: &Path) -> StorageResult<()> {
-        *self.families.write() = read_checkpoint(from)?;
+        *self.families.write() = Arc::new(read_checkpoint(from)?);
         Ok(())
     }
 

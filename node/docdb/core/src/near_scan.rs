@@ -8,16 +8,15 @@ use bson::RawDocument;
 
 use crate::catalog::Index;
 use crate::error::{Error, Result};
-use crate::executor::{Scan, Visit};
-use crate::filter::geo_intervals;
+use crate::filter::{Filter, geo_intervals};
 use crate::geo::cell;
 use crate::geo::sphere::EARTH_RADIUS_METRES;
 use crate::index_entries;
-use crate::keys;
 use crate::kv::{Direction, Family, KeyRange};
 use crate::limits::GEO_NEAR_FIRST_METRES;
 use crate::planner;
 use crate::query::exceeded;
+use crate::scan::{Scan, Visit};
 use crate::value::{Path, malformed};
 
 /// Half the way around the earth: nothing is farther.
@@ -31,11 +30,11 @@ impl Scan<'_> {
     /// Calls `visit` for each match, nearest first and equally near ones by `_id`, until it answers false.
     pub(crate) fn near(
         &mut self,
+        filter: &Filter,
         index: &Index,
         prefixes: &[Vec<u8>],
         visit: &mut Visit<'_>,
     ) -> Result<()> {
-        let filter = self.filter;
         let Some((path, near)) = filter.near() else {
             return Err(Error::internal("distance query plan has no origin point"));
         };
@@ -49,7 +48,7 @@ impl Scan<'_> {
             let reach = metres.min(near.distance_max);
             let intervals = geo_intervals(&cell::ranges(&[near.cap(reach)]))?;
             for range in planner::ranges(prefixes, &intervals) {
-                self.unseen(index, &range, &mut seen, &mut |id, document| {
+                self.unseen(filter, index, &range, &mut seen, &mut |id, document| {
                     let Some((distance, _)) = near.closest(document, &path)? else {
                         return Ok(true);
                     };
@@ -94,6 +93,7 @@ impl Scan<'_> {
     /// Calls `visit` for the matches in a range of entries that were not seen before.
     fn unseen(
         &mut self,
+        filter: &Filter,
         index: &Index,
         range: &KeyRange,
         seen: &mut HashSet<Vec<u8>>,
@@ -101,21 +101,16 @@ impl Scan<'_> {
     ) -> Result<()> {
         let mut cursor = self.view.scan(Family::Index, range, Direction::Forward);
         while cursor.advance()? {
-            self.effort.keys_examined += 1;
-            self.budget.check_time(self.effort.keys_examined)?;
+            self.count_key()?;
             let id = index_entries::entry_id(index, cursor.key(), cursor.value())?;
             if seen.contains(id) {
                 continue;
             }
             seen.insert(id.to_vec());
-            let key = keys::document(self.collection.id, id);
-            let Some(document) = self.view.get(Family::Docs, &key)? else {
-                return Err(Error::internal(format!(
-                    "index '{}' names a document that does not exist",
-                    index.spec.name
-                )));
-            };
-            self.examine(id, &document, visit)?;
+            let document = self.fetch(id)?;
+            if let Some(document) = self.examine(filter, &document)? {
+                visit(id, document)?;
+            }
         }
         Ok(())
     }

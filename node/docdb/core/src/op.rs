@@ -268,6 +268,9 @@ pub enum Op {
 impl Op {
     /// Whether the operation only reads, so that any replica may serve it after a read barrier.
     pub fn is_read(&self) -> bool {
+        if self.has_output() {
+            return false;
+        }
         matches!(
             self,
             Self::ListCollections

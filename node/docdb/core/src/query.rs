@@ -2,11 +2,12 @@
 
 use std::cell::Cell;
 
-use bson::RawDocument;
+use bson::{RawDocument, RawDocumentBuf};
 
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::{Filter, FilterContext};
 use crate::keys::IndexId;
+use crate::kv::Direction;
 use crate::limits::{
     AGGREGATE_MEMORY_BYTES_MAX, AGGREGATE_SPILL_BYTES_MAX, DEADLINE_CHECK_ENTRIES,
     READ_DOCUMENTS_EXAMINED_MAX, READ_MEMORY_BYTES_MAX, READ_RESULT_BYTES_MAX,
@@ -16,6 +17,7 @@ use crate::op::FindOp;
 use crate::projection::Projection;
 use crate::sort::Sort;
 use crate::spill::Spill;
+use crate::text;
 
 /// What queries have looked at.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -126,30 +128,45 @@ pub(crate) struct Query {
     pub(crate) limit: Option<u64>,
     /// Encoded `_id` to continue after; empty: from the beginning.
     pub(crate) after: Vec<u8>,
+    /// The paths that are read from a match; `None`: any.
+    pub(crate) reads: Option<Vec<String>>,
+    /// Only the number of matches is needed.
+    pub(crate) is_count: bool,
+    /// The result can be continued, so one more match is read to learn whether there is a next page.
+    pub(crate) is_paged: bool,
+    /// Matches carry their text score in a hidden field.
+    pub(crate) needs_score: bool,
+    /// The fields of a result that receive the text score.
+    score_fields: Vec<String>,
 }
 
 impl Query {
-    pub(crate) fn parse(find: &FindOp, now_ms: i64) -> Result<Self> {
-        let sort = normal(Sort::parse(&find.sort)?);
-        if !find.after.is_empty() && !sort.is_empty() {
+    /// Parses a find that returns at most `documents_max` documents.
+    pub(crate) fn parse(find: &FindOp, now_ms: i64, documents_max: u64) -> Result<Self> {
+        let mut query = Self::by_filter(parse_filter(&find.filter, now_ms)?)?;
+        let (projection, score_fields) = text::split_projection(&find.projection)?;
+        let sort = text::sort_by_score(&find.sort)?;
+        query.needs_score = sort.is_some() || !score_fields.is_empty();
+        if query.needs_score && query.filter.text().is_none() {
+            return Err(text::no_score());
+        }
+        query.score_fields = score_fields;
+        query.set_sort(Sort::parse(sort.as_deref().unwrap_or(&find.sort))?);
+        query.projection = Projection::for_query(&projection, &query.filter, now_ms)?;
+        query.reads = query.projection.included_paths();
+        query.is_paged = query.sort.is_empty() && query.filter.near().is_none();
+        if !find.after.is_empty() && !query.is_paged {
             return Err(Error::invalid(
-                "a continuation cursor requires results in _id order; remove the sort",
+                "'after' continues only results in _id order; remove the sort or '$near', or use a cursor",
             ));
         }
-        let filter = parse_filter(&find.filter, now_ms)?;
-        if !find.after.is_empty() && filter.near().is_some() {
-            return Err(Error::invalid(
-                "a continuation cursor requires results in _id order, but these are sorted by distance; use a larger limit instead",
-            ));
-        }
-        Ok(Self {
-            projection: Projection::for_query(&find.projection, &filter, now_ms)?,
-            filter,
-            sort,
-            skip: find.skip,
-            limit: find.limit,
-            after: find.after.clone(),
-        })
+        query.skip = find.skip;
+        query.limit = Some(
+            find.limit
+                .map_or(documents_max, |limit| limit.min(documents_max)),
+        );
+        query.after.clone_from(&find.after);
+        Ok(query)
     }
 
     /// A query for documents in `_id` order.
@@ -163,17 +180,53 @@ impl Query {
             skip: 0,
             limit: None,
             after: Vec::new(),
+            reads: None,
+            is_count: false,
+            is_paged: false,
+            needs_score: false,
+            score_fields: Vec::new(),
         })
     }
 
-    /// Asks for another order.
+    /// A query for the number of matches.
+    pub(crate) fn counting(filter: Filter) -> Result<Self> {
+        Ok(Self {
+            is_count: true,
+            ..Self::by_filter(filter)?
+        })
+    }
+
+    /// Sets the order, under the filter's collation.
     pub(crate) fn set_sort(&mut self, sort: Sort) {
-        self.sort = normal(sort);
+        self.sort = match self.filter.is_collated() {
+            true => sort.collated(),
+            false => normal(sort),
+        };
+    }
+
+    /// A match as the result shows it.
+    pub(crate) fn project(&self, document: &RawDocument) -> Result<RawDocumentBuf> {
+        match self.needs_score {
+            true => text::project(document, &self.projection, &self.score_fields),
+            false => self.projection.apply(document),
+        }
+    }
+
+    /// The direction in which documents ordered by `_id` are in the requested order, if there is one.
+    pub(crate) fn id_order(&self) -> Option<Direction> {
+        match self.sort.fields() {
+            [] => Some(Direction::Forward),
+            [only] if only.path.as_str() == "_id" && !self.sort.is_collated() => {
+                Some(Direction::Backward)
+            }
+            _ => None,
+        }
     }
 
     /// How many matches are needed before the result is complete; `None`: all.
     pub(crate) fn wanted(&self) -> Option<u64> {
-        self.limit.map(|limit| limit.saturating_add(self.skip))
+        let extra = self.skip.saturating_add(u64::from(self.is_paged));
+        self.limit.map(|limit| limit.saturating_add(extra))
     }
 }
 

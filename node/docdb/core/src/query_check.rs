@@ -23,7 +23,10 @@ impl Op {
     pub fn check_query(&self) -> Result<()> {
         // No limit and no form depends on the time.
         match self {
-            Self::Aggregate { pipeline, .. } => aggregate::check(pipeline, 0),
+            Self::Aggregate { pipeline, .. } => match self.split_output()? {
+                Some((source, _)) if !source.has_output() => source.check_query(),
+                _ => aggregate::check(pipeline, 0),
+            },
             _ => self
                 .filter()
                 .map_or(Ok(()), |filter| parse_filter(filter, 0).map(drop)),

@@ -7,14 +7,15 @@ use bson::{RawDocument, RawDocumentBuf, doc};
 use crate::aggregate::{self, Request};
 use crate::catalog::{self, Catalog, Collection, Index, IndexState};
 use crate::error::{Error, Result};
-use crate::executor::{self, Effort, Scan};
+use crate::executor;
 use crate::explain;
 use crate::guard::{self, Guard, Joined, denied};
 use crate::index_options;
-use crate::kv::{KeyRange, View};
+use crate::kv::View;
 use crate::op::{FindOp, Op, OpReply};
-use crate::planner::{self, Access, Choice, Plan};
+use crate::planner;
 use crate::query::{Budget, EMPTY_DOCUMENT, Query, parse_filter};
+use crate::scan::Scan;
 use crate::state::{Counters, load_tally};
 use crate::statistics;
 use crate::value::malformed;
@@ -33,7 +34,7 @@ impl<'a> Snapshot<'a> {
         match op {
             Op::Find { collection, find } => {
                 let collection = self.catalog.require(env, collection)?;
-                self.find(collection, &Query::parse(find, self.now_ms)?)
+                self.find(collection, &self.query(find)?)
             }
             Op::Count { collection, filter } => {
                 let collection = self.catalog.require(env, collection)?;
@@ -126,9 +127,7 @@ impl<'a> Snapshot<'a> {
         if let Some(forbidden) = guard.forbidden(filter) {
             let mut query = Query::by_filter(parse_filter(&forbidden, self.now_ms)?)?;
             query.limit = Some(1);
-            let choice = self.choose(collection, &query)?;
-            let (ids, _) = executor::ids(self.scan(collection, &choice.best, &query), &query, 1)?;
-            if !ids.is_empty() {
+            if !executor::ids(&mut self.plan(collection, &query)?, &query)?.is_empty() {
                 return Err(denied("reading a document that the query matches", name));
             }
         }
@@ -138,7 +137,7 @@ impl<'a> Snapshot<'a> {
                     filter: guard.narrow(filter),
                     ..find.clone()
                 };
-                let mut query = Query::parse(&narrowed, self.now_ms)?;
+                let mut query = self.query(&narrowed)?;
                 query.projection.use_own_filter(filter, self.now_ms)?;
                 self.find(collection, &query)
             }
@@ -148,9 +147,12 @@ impl<'a> Snapshot<'a> {
         }
     }
 
+    pub(crate) fn query(&self, find: &FindOp) -> Result<Query> {
+        Query::parse(find, self.now_ms, self.budget.result_documents_max)
+    }
+
     fn find(&self, collection: &Collection, query: &Query) -> Result<OpReply> {
-        let choice = self.choose(collection, query)?;
-        let (found, _) = executor::find(self.scan(collection, &choice.best, query), query)?;
+        let found = executor::find(&mut self.plan(collection, query)?, query)?;
         Ok(OpReply::Found {
             documents: found.documents,
             next: found.next,
@@ -161,53 +163,17 @@ impl<'a> Snapshot<'a> {
         if filter.is_empty() {
             return Ok(load_tally(self.view, collection.id)?.documents);
         }
-        let query = Query::by_filter(parse_filter(filter, self.now_ms)?)?;
-        let choice = self.choose(collection, &query)?;
-        if let Some(range) = covered_range(collection, &choice.best, filter)? {
-            let scan = self.scan(collection, &choice.best, &query);
-            return executor::count_keys(scan, range);
-        }
-        Ok(self
-            .count_matches(collection, &choice.best, &query)?
-            .documents_matched)
+        let query = Query::counting(parse_filter(filter, self.now_ms)?)?;
+        self.plan(collection, &query)?.count(&query)
     }
 
-    pub(crate) fn count_matches(
-        &self,
-        collection: &Collection,
-        plan: &Plan,
-        query: &Query,
-    ) -> Result<Effort> {
-        let mut scan = self.scan(collection, plan, query);
-        scan.run(&mut |_, _| Ok(true))?;
-        Ok(scan.effort)
-    }
-
-    pub(crate) fn choose(&self, collection: &Collection, query: &Query) -> Result<Choice> {
-        // Planning needs the size of the collection only when there is something to choose from.
-        let documents = if collection.indexes.is_empty() {
-            0
-        } else {
-            load_tally(self.view, collection.id)?.documents
-        };
-        planner::choose(self.view, collection, documents, query)
-    }
-
-    pub(crate) fn scan<'s>(
+    /// The scan of the best plan for a query.
+    pub(crate) fn plan<'s>(
         &'s self,
         collection: &'s Collection,
-        plan: &'s Plan,
-        query: &'s Query,
-    ) -> Scan<'s> {
-        Scan {
-            view: self.view,
-            collection,
-            plan,
-            filter: &query.filter,
-            after: &query.after,
-            budget: self.budget,
-            effort: Effort::default(),
-        }
+        query: &Query,
+    ) -> Result<Scan<'s>> {
+        planner::choose(self, collection, query)
     }
 
     fn describe<'c>(
@@ -223,62 +189,11 @@ impl<'a> Snapshot<'a> {
     fn list_indexes(&self, collection: &Collection) -> Result<OpReply> {
         let documents = load_tally(self.view, collection.id)?.documents;
         let documents = collection
-            .indexes
-            .iter()
+            .listed_indexes()
             .map(|index| raw(&statistics::describe_index(self.view, index, documents)?.0))
             .collect::<Result<_>>()?;
         Ok(OpReply::Described { documents })
     }
-}
-
-/// The range whose keys are exactly the matches: each condition is equality of a field with a plain
-/// value, the plan's index holds these fields and no others before them, and no document twice.
-fn covered_range<'p>(
-    collection: &Collection,
-    plan: &'p Plan,
-    filter: &RawDocument,
-) -> Result<Option<&'p KeyRange>> {
-    let Access::Index { at, ranges } = &plan.access else {
-        return Ok(None);
-    };
-    let (index, [range]) = (&collection.indexes[*at], ranges.as_slice()) else {
-        return Ok(None);
-    };
-    if index.is_multikey() || index.geo_field().is_some() {
-        return Ok(None);
-    }
-    let mut conditions = 0;
-    for element in filter.iter() {
-        let (path, value) = element.map_err(malformed)?;
-        let is_plain = matches!(
-            value,
-            bson::RawBsonRef::String(_)
-                | bson::RawBsonRef::Int32(_)
-                | bson::RawBsonRef::Int64(_)
-                | bson::RawBsonRef::Boolean(_)
-                | bson::RawBsonRef::ObjectId(_)
-                | bson::RawBsonRef::DateTime(_)
-        );
-        let is_operator = path.as_str().starts_with('$');
-        if !is_plain || is_operator {
-            return Ok(None);
-        }
-        conditions += 1;
-        if conditions > index.spec.fields.len() {
-            return Ok(None);
-        }
-    }
-    let is_prefix = |name: &str| {
-        index.spec.fields[..conditions]
-            .iter()
-            .any(|field| field.path == name)
-    };
-    for element in filter.iter() {
-        if !is_prefix(element.map_err(malformed)?.0.as_str()) {
-            return Ok(None);
-        }
-    }
-    Ok(Some(range))
 }
 
 /// The definition of an index, and how its build stands.

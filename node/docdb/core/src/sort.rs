@@ -10,6 +10,7 @@ mod sort_test;
 
 use bson::{RawBsonRef, RawDocument};
 
+use crate::collation;
 use crate::error::{Error, Result};
 use crate::legacy;
 use crate::limits::SORT_FIELDS_MAX;
@@ -25,6 +26,8 @@ pub struct Sort {
     fields: Vec<SortField>,
     /// Arrays are compared as whole values.
     whole_arrays: bool,
+    /// Strings are ordered by pinyin.
+    is_collated: bool,
 }
 
 /// One field of a sort, in order of significance.
@@ -79,6 +82,7 @@ impl Sort {
         Ok(Self {
             fields,
             whole_arrays: false,
+            is_collated: false,
         })
     }
 
@@ -93,6 +97,7 @@ impl Sort {
         Ok(Self {
             fields: fields.collect::<Result<_>>()?,
             whole_arrays: false,
+            is_collated: false,
         })
     }
 
@@ -102,6 +107,18 @@ impl Sort {
             whole_arrays: true,
             ..self
         }
+    }
+
+    /// The same sort with strings in Chinese order.
+    pub(crate) fn collated(self) -> Self {
+        Self {
+            is_collated: !self.is_empty(),
+            ..self
+        }
+    }
+
+    pub(crate) fn is_collated(&self) -> bool {
+        self.is_collated
     }
 
     /// The fields, most significant first.
@@ -124,9 +141,21 @@ impl Sort {
                 place if self.whole_arrays => arrays::whole_value(place)?,
                 Place::Array(..) => return self.key_with_arrays(document),
             };
-            field.encode(value, &mut key)?;
+            self.encode(field, value, &mut key)?;
         }
         Ok(key)
+    }
+
+    /// Appends one value of a key. Every part of every key is encoded here.
+    fn encode(&self, field: &SortField, value: RawBsonRef<'_>, key: &mut Vec<u8>) -> Result<()> {
+        match value {
+            RawBsonRef::String(text) if self.is_collated => encode_value(
+                RawBsonRef::String(&collation::key(text)),
+                field.descending,
+                key,
+            ),
+            value => encode_value(value, field.descending, key),
+        }
     }
 
     /// Whether the order depends on the field at `path`.
@@ -140,11 +169,6 @@ impl Sort {
 impl SortField {
     fn place<'a>(&'a self, document: &'a RawDocument) -> Result<Place<'a>> {
         arrays::follow(RawBsonRef::Document(document), self.path.parts())
-    }
-
-    /// Appends one value of a key. Every part of every key is encoded here.
-    fn encode(&self, value: RawBsonRef<'_>, key: &mut Vec<u8>) -> Result<()> {
-        encode_value(value, self.descending, key)
     }
 
     /// Release 0.1.0 took the smallest or largest value of each field independently.

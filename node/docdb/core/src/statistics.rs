@@ -19,7 +19,7 @@ pub(crate) fn describe(view: &dyn View, collection: &Collection) -> Result<Docum
     let tally = load_tally(view, collection.id)?;
     let mut indexes = Vec::with_capacity(collection.indexes.len());
     let mut index_bytes = 0;
-    for index in &collection.indexes {
+    for index in collection.listed_indexes() {
         let (described, bytes) = describe_index(view, index, tally.documents)?;
         index_bytes += bytes;
         indexes.push(described);

@@ -135,13 +135,19 @@ impl Update {
         let is_positional = |change: &Change| Selector::all_in(&change.path).next().is_some();
         let (mut positional, mut pipeline) = (None, None);
         if stages.is_none() && array_filters.is_empty() && !changes.iter().any(is_positional) {
-            changes.sort_by(|a: &Change, b| compare_paths(&a.path, &b.path));
+            let compare = if legacy::is_active() {
+                legacy_compare_paths
+            } else {
+                positional::compare_paths
+            };
+            changes.sort_by(|a: &Change, b| compare(&a.path, &b.path));
             for pair in changes.windows(2) {
                 check_disjoint(&pair[0].path, &pair[1].path)?;
             }
         } else {
             let now_ms = context.now_ms;
             let filter = Filter::parse(filter, &FilterContext { now_ms })?;
+            crate::filter::check_references(filter.variables(), [update])?;
             let bindings = Bindings {
                 now_ms,
                 variables: filter.variables(),
@@ -427,8 +433,8 @@ fn check_disjoint(a: &Path, b: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Component by component; array indexes by their value.
-fn compare_paths(a: &Path, b: &Path) -> Ordering {
+/// The order of release 0.1.0. It is not transitive for names such as `2`, `10` and `1a`.
+fn legacy_compare_paths(a: &Path, b: &Path) -> Ordering {
     let mut left = a.parts().iter();
     let mut right = b.parts().iter();
     loop {

@@ -22,19 +22,20 @@ use crate::command::{
 use crate::database::Database;
 use crate::dry_run::{has_patterns, rehearse};
 use crate::error::{Error, ErrorCode, Result};
-use crate::executor::{self, Scan};
+use crate::executor;
 use crate::filter::{Filter, FilterContext};
 use crate::guard::Guard;
 use crate::index_options;
 use crate::legacy;
 use crate::limits::{
-    CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, PLANNED_IDS_MAX, REPLANS_MAX, STEP_BYTES_MAX,
-    STEP_DOCUMENTS_MAX,
+    CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, PLANNED_IDS_MAX, READ_DOCUMENTS_EXAMINED_MAX,
+    REPLANS_MAX, STEP_BYTES_MAX, STEP_DOCUMENTS_MAX, STEP_EXAMINED_MAX,
 };
 use crate::op::{Op, OpReply};
 use crate::planner::{self, Access};
 use crate::query::{Budget, Examined, Query, parse_filter};
 use crate::read::Snapshot;
+use crate::scan::Scan;
 use crate::session::{self, Seen};
 use crate::sort::Sort;
 use crate::total::Total;
@@ -76,6 +77,7 @@ pub struct WritePlan {
     replans: u32,
     outcome: Option<OpReply>,
     examined: Examined,
+    documents_examined_max: u64,
 }
 
 enum Work {
@@ -102,6 +104,8 @@ enum Work {
 struct ManyProgress {
     /// The session's own memory of earlier steps has been asked.
     is_resumed: bool,
+    /// The planner has decided between an index and a scan of the collection.
+    is_planned: bool,
     /// Encoded `_id` up to which all is done; empty before the first step.
     done_to: Vec<u8>,
     /// Encoded `_id`s of the step that was planned last.
@@ -138,7 +142,15 @@ impl WritePlan {
             replans: 0,
             outcome: None,
             examined: Examined::default(),
+            documents_examined_max: READ_DOCUMENTS_EXAMINED_MAX,
         })
+    }
+
+    /// Sets how many documents each step may examine to find its targets.
+    #[must_use]
+    pub fn with_documents_examined_max(mut self, documents: u64) -> Self {
+        self.documents_examined_max = documents;
+        self
     }
 
     /// Whether `next` looks documents up, which takes time and a view as new as a linearizable read's.
@@ -191,7 +203,10 @@ impl WritePlan {
             return Ok(Step::Done(outcome));
         }
         let _semantics = legacy::Scope::of_level(database.level());
-        let budget = Budget::new(expired);
+        let budget = Budget {
+            documents_examined_max: self.documents_examined_max,
+            ..Budget::new(expired)
+        };
         let op = self.plan(database, now_ms, &budget);
         self.examined.add(budget.examined.get());
         let op = match &self.guard {
@@ -501,11 +516,9 @@ fn find_candidates(
     }
     let collection = snapshot.catalog.require(env, &held.0.collection)?;
     let mut query = query_of(snapshot, held)?;
-    query.sort = Sort::parse(sort)?;
+    query.set_sort(Sort::parse(sort)?);
     query.limit = Some(CANDIDATES_MAX as u64);
-    let choice = snapshot.choose(collection, &query)?;
-    let scan = snapshot.scan(collection, &choice.best, &query);
-    let (ids, _) = executor::ids(scan, &query, CANDIDATES_MAX as u64)?;
+    let ids = executor::ids(&mut snapshot.plan(collection, &query)?, &query)?;
     if has_patterns(held.0) {
         rehearse(snapshot, collection, held, &ids)?;
     }
@@ -569,13 +582,13 @@ fn next_ids(
     let collection = snapshot.catalog.require(env, &held.0.collection)?;
     let mut query = query_of(snapshot, held)?;
     query.after.clone_from(&progress.done_to);
-    if progress.found.is_none() {
-        let choice = snapshot.choose(collection, &query)?;
-        if !matches!(choice.best.access, Access::Collection { .. })
-            && choice.best.examined <= PLANNED_IDS_MAX as f64
-        {
-            let scan = snapshot.scan(collection, &choice.best, &query);
-            let (mut ids, _) = executor::ids(scan, &query, PLANNED_IDS_MAX as u64 + 1)?;
+    if !std::mem::replace(&mut progress.is_planned, true) {
+        let mut scan = snapshot.plan(collection, &query)?;
+        if !matches!(scan.plan.access, Access::Collection { .. }) {
+            // The plan must not depend on the limit: a trial would read all documents up to it.
+            query.limit = Some(PLANNED_IDS_MAX as u64 + 1);
+            let mut ids = executor::ids(&mut scan, &query)?;
+            query.limit = None;
             // A query by distance finds the nearest first.
             ids.sort_unstable();
             progress.found = (ids.len() <= PLANNED_IDS_MAX).then(|| ids.into());
@@ -587,14 +600,20 @@ fn next_ids(
         return Ok((ids, found.is_empty()));
     }
     let plan = planner::by_id(collection, &query);
-    walk(snapshot.scan(collection, &plan, &query))
+    query.filter.bind(collection)?;
+    walk(Scan::new(snapshot, collection, plan, &query), &query)
 }
 
 /// The first matches of a scan in `_id` order, as many as one step may touch.
-fn walk(mut scan: Scan<'_>) -> Result<(Vec<Vec<u8>>, bool)> {
+fn walk(mut scan: Scan<'_>, query: &Query) -> Result<(Vec<Vec<u8>>, bool)> {
     let mut ids: Vec<Vec<u8>> = Vec::new();
     let (mut bytes, mut is_last) = (0, true);
-    scan.run(&mut |id, document| {
+    // Without a budget, a step must end in time even if nothing matches.
+    let entries = match scan.budget.documents_examined_max {
+        u64::MAX => STEP_EXAMINED_MAX,
+        _ => u64::MAX,
+    };
+    let paused_at = scan.run_part(query, entries, &mut |id, document| {
         bytes += document.as_bytes().len();
         if ids.len() >= STEP_DOCUMENTS_MAX || (bytes > STEP_BYTES_MAX && !ids.is_empty()) {
             is_last = false;
@@ -603,5 +622,12 @@ fn walk(mut scan: Scan<'_>) -> Result<(Vec<Vec<u8>>, bool)> {
         ids.push(id.to_vec());
         Ok(true)
     })?;
+    if let Some(id) = paused_at {
+        is_last = false;
+        // Applying the step skips this document if it does not match, and records that the write has come this far.
+        if ids.len() < STEP_DOCUMENTS_MAX && ids.last() != Some(&id) {
+            ids.push(id);
+        }
+    }
     Ok((ids, is_last))
 }

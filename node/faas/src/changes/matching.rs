@@ -108,6 +108,9 @@ fn query(text: &str) -> Result<RawDocumentBuf, String> {
 fn filter(query: &RawDocument, now_ms: i64) -> Result<Filter, String> {
     let filter = Filter::parse(query, &FilterContext { now_ms })
         .map_err(|error| format!("the filter is not a valid query: {}", error.message))?;
+    if filter.has_text_search() {
+        return Err("the filter must not use `$text`; use a regular expression".to_owned());
+    }
     if filter.orders_by_distance() {
         return Err(
             "the filter must not sort by distance; use `$geoWithin` with `$centerSphere`"

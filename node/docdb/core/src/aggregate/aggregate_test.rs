@@ -322,8 +322,12 @@ fn lookups_by_field_hash_and_index() {
     db.index("people", "city");
     assert_eq!(db.run("cities", &pipeline), expected);
     let unknown = doc! { "$lookup": { "from": "nowhere", "localField": "a", "foreignField": "b", "as": "c" } };
-    let error = db.try_run("cities", &[unknown]).unwrap_err();
-    assert_eq!(error.code, ErrorCode::CollectionNotExist);
+    assert!(
+        db.run("cities", &[unknown])[0]
+            .get_array("c")
+            .unwrap()
+            .is_empty()
+    );
 }
 
 #[test]

@@ -1,25 +1,22 @@
-//! Carrying out pipelines: where their documents come from, and the operators that they go through.
-//!
-//! The leading filter and the sort behind it go to the planner. Whatever plan it chooses, documents flow in
-//! the same order: that of the sort when an index has it, else that of `_id`; after `$geoNear` that of distance.
+//! Executes the pipelines of one request: pushes the documents of a source through the operators of the stages.
 
-use std::cell::Cell;
-use std::collections::HashMap;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, HashMap};
 
-use bson::{Document, RawDocument};
+use bson::{Document, RawDocument, doc};
 
 use super::Request;
 use super::bucket::Bucketing;
 use super::chain::{Chain, Flow, Link, Sink};
 use super::facet::{Faceting, Uniting};
-use super::geo_near::Measuring;
 use super::graph_lookup::Exploring;
 use super::group::Grouping;
 use super::lookup::LookingUp;
 use super::redact::Redacting;
 use super::resources::Resources;
 use super::shape::Shaping;
-use super::stage::{GeoNear, Stage};
+use super::source::{self, Source};
+use super::stage::Stage;
 use super::stream::{
     Counting, Limiting, Matching, Replacing, Sampling, Skipping, Sorting, next_random,
 };
@@ -27,16 +24,14 @@ use super::unwind::Unwinding;
 use super::window::Windowing;
 use crate::catalog::Collection;
 use crate::error::{Error, Result};
-use crate::executor::Effort;
 use crate::explain;
 use crate::filter::Filter;
-use crate::geo::near::only_path;
 use crate::guard::{Joined, denied};
-use crate::planner::Choice;
-use crate::query::{Query, parse_filter};
+use crate::planner::Plan;
+use crate::query::parse_filter;
 use crate::read::Snapshot;
-use crate::state::load_tally;
-use crate::value::Path;
+use crate::sample;
+use crate::scan::Effort;
 
 /// Carries out the pipelines of one request.
 pub(super) struct Engine<'a> {
@@ -48,28 +43,18 @@ pub(super) struct Engine<'a> {
     examined: Cell<u64>,
     /// What may be seen of each collection that is joined; `None`: everything of all.
     visible: Option<HashMap<&'a str, Filter>>,
+    /// For `explain`: the plan, the number of runs and the effort of joins, by collection and index.
+    joins: Option<RefCell<Joins>>,
 }
 
-/// What carrying out a pipeline took.
-pub(super) struct Ran {
-    /// How its documents were found.
-    pub(super) plan: Document,
-    /// Each operator and how many documents it took.
-    pub(super) stages: Vec<(&'static str, u64)>,
-    pub(super) spilled_bytes: u64,
-}
-
-/// A pipeline after planning.
-struct Planned<'p> {
-    query: Query,
-    choice: Choice,
-    links: Vec<Link<'p>>,
-    /// The answer needs no documents.
-    is_counted: bool,
-}
+type Joins = BTreeMap<(String, Option<usize>), (Document, u64, Effort)>;
 
 impl<'a> Engine<'a> {
-    pub(super) fn new(snapshot: &'a Snapshot<'a>, request: &Request<'a>) -> Result<Self> {
+    pub(super) fn new(
+        snapshot: &'a Snapshot<'a>,
+        request: &Request<'a>,
+        explains: bool,
+    ) -> Result<Self> {
         let parse = |joined: &'a Joined| {
             let filter = parse_filter(&joined.visible, snapshot.now_ms)?;
             Ok::<_, Error>((joined.collection.as_str(), filter))
@@ -84,6 +69,7 @@ impl<'a> Engine<'a> {
             random: Cell::new(request.seed),
             examined: Cell::new(0),
             visible: visible.transpose()?,
+            joins: explains.then(RefCell::default),
         })
     }
 
@@ -95,20 +81,27 @@ impl<'a> Engine<'a> {
         self.snapshot.now_ms
     }
 
-    /// A collection of the request's environment.
-    pub(super) fn collection(&self, name: &str) -> Result<&Collection> {
-        Ok(self.snapshot.catalog.require(self.env, name)?)
+    /// A joined collection. One that does not exist is empty, except for an end user, because it has no rules.
+    pub(super) fn collection(&self, name: &str) -> Result<Option<&Collection>> {
+        let catalog = self.snapshot.catalog;
+        match self.visible {
+            Some(_) => Ok(Some(catalog.require(self.env, name)?)),
+            None => Ok(catalog.get(self.env, name).map(AsRef::as_ref)),
+        }
     }
 
     /// Pushes the result of a pipeline over a collection that is joined, of which only documents that satisfy
     /// `filter` and may be seen take part.
     pub(super) fn run(
         &self,
-        collection: &Collection,
+        collection: Option<&Collection>,
         stages: &[Stage],
         filter: Option<Filter>,
         sink: &mut dyn Sink,
     ) -> Result<()> {
+        let Some(collection) = collection else {
+            return Chain::new(&mut self.links(stages)?, sink).finish();
+        };
         let filter = match &self.visible {
             None => filter,
             Some(visible) => {
@@ -122,138 +115,101 @@ impl<'a> Engine<'a> {
                 })
             }
         };
-        let mut planned = self.plan(collection, stages, filter)?;
-        self.carry_out(collection, &mut planned, sink).map(|_| ())
+        let filter = filter.unwrap_or_else(Filter::everything);
+        let (source, _) = self.execute(collection, (stages, false), filter, sink)?;
+        if let (Some(joins), Source::Scan(scan, _)) = (&self.joins, &source) {
+            note_join(&mut joins.borrow_mut(), collection, &scan.plan, scan.effort);
+        }
+        Ok(())
     }
 
-    /// The same, with an account of it.
-    pub(super) fn run_explained(
+    /// Runs the pipeline of the request itself. Returns its plan if the engine explains, and else an empty document.
+    pub(super) fn run_outermost(
         &self,
         collection: &Collection,
-        stages: &[Stage],
-        filter: Option<Filter>,
-        sink: &mut dyn Sink,
-    ) -> Result<Ran> {
-        let mut planned = self.plan(collection, stages, filter)?;
-        let effort = self.carry_out(collection, &mut planned, sink)?;
-        let plan = explain::plan(collection, &planned.query, &planned.choice, &effort);
-        let links = planned.links.iter();
-        Ok(Ran {
-            plan,
-            stages: links.map(|link| (link.name, link.taken)).collect(),
-            spilled_bytes: self.resources.spilled_bytes(),
-        })
-    }
-
-    fn plan<'p>(
-        &'p self,
-        collection: &Collection,
-        stages: &'p [Stage],
-        filter: Option<Filter>,
-    ) -> Result<Planned<'p>> {
-        let mut filter = filter.unwrap_or_else(Filter::everything);
-        if let [Stage::GeoNear(stage), tail @ ..] = stages {
-            return self.plan_near(collection, stage, tail, filter);
-        }
-        let mut rest = stages;
-        while let [Stage::Match(condition), tail @ ..] = rest {
-            filter = filter.and(condition.clone());
-            rest = tail;
-        }
-        if let [Stage::Count(field), tail @ ..] = rest
-            && filter.is_empty()
-        {
-            let count = load_tally(self.snapshot.view, collection.id)?.documents;
-            let mut links = vec![Link::new("$count", Counting::with(field, count))];
-            links.extend(self.links(tail)?);
-            let query = Query::by_filter(filter)?;
-            return Ok(Planned {
-                choice: self.snapshot.choose(collection, &query)?,
-                query,
-                links,
-                is_counted: true,
-            });
-        }
-        let mut query = Query::by_filter(filter)?;
-        match rest {
-            [Stage::Sort(sort, limit), ..] => {
-                query.set_sort(sort.clone());
-                query.limit = *limit;
-            }
-            [Stage::Limit(limit), ..] => query.limit = Some(*limit),
-            _ => {}
-        }
-        let choice = self.snapshot.choose(collection, &query)?;
-        let mut links = Vec::with_capacity(rest.len());
-        if let [Stage::Sort(_, limit), tail @ ..] = rest
-            && choice.best.ordered
-        {
-            links.extend(limit.map(|limit| Link::new("$limit", Limiting(limit))));
-            rest = tail;
-        }
-        links.extend(self.links(rest)?);
-        Ok(Planned {
-            query,
-            choice,
-            links,
-            is_counted: false,
-        })
-    }
-
-    /// A pipeline that begins with the nearest documents of those that satisfy `filter`.
-    fn plan_near<'p>(
-        &'p self,
-        collection: &Collection,
-        stage: &'p GeoNear,
-        rest: &'p [Stage],
+        stages: (&[Stage], bool),
         filter: Filter,
-    ) -> Result<Planned<'p>> {
-        let key = match &stage.key {
-            Some(key) => key.clone(),
-            None => Path::parse(only_path(collection)?)?,
+        sink: &mut dyn Sink,
+    ) -> Result<Document> {
+        let before = self.snapshot.budget.examined.get();
+        let (source, links) = self.execute(collection, stages, filter, sink)?;
+        let Some(joins) = &self.joins else {
+            return Ok(Document::new());
         };
-        let filter = filter.and(stage.query.clone());
-        let mut query = Query::by_filter(filter.and_near(key.clone(), stage.near.clone())?)?;
-        if let [Stage::Limit(limit), ..] = rest {
-            query.limit = Some(*limit);
-        }
-        let mut links = vec![Link::new("$geoNear", Measuring::new(stage, key))];
-        links.extend(self.links(rest)?);
-        Ok(Planned {
-            choice: self.snapshot.choose(collection, &query)?,
-            query,
-            links,
-            is_counted: false,
-        })
+        let mut plan = match &source {
+            Source::Scan(scan, query) => explain::plan(scan, query),
+            Source::StoredCount(documents) => explain::stored_count(*documents),
+            Source::Sample { size, .. } => explain::without_scan("random cursor", *size),
+        };
+        let after = self.snapshot.budget.examined.get();
+        plan.insert("keysExamined", (after.keys - before.keys) as i64);
+        plan.insert(
+            "documentsExamined",
+            (after.documents - before.documents) as i64,
+        );
+        let stages = links
+            .iter()
+            .map(|link| doc! { "stage": link.name, "documentsIn": link.taken as i64 });
+        plan.insert("stages", stages.collect::<Vec<_>>());
+        let joins = joins.take().into_values().map(|(mut join, runs, effort)| {
+            join.insert("runs", runs as i64);
+            join.insert("keysExamined", effort.keys_examined as i64);
+            join.insert("documentsExamined", effort.documents_examined as i64);
+            join
+        });
+        plan.insert("joins", joins.collect::<Vec<_>>());
+        plan.insert("spilledBytes", self.resources.spilled_bytes() as i64);
+        Ok(plan)
     }
 
-    fn carry_out(
-        &self,
-        collection: &Collection,
-        planned: &mut Planned<'_>,
+    fn execute<'p>(
+        &'p self,
+        collection: &'p Collection,
+        (stages, needs_score): (&'p [Stage], bool),
+        filter: Filter,
         sink: &mut dyn Sink,
-    ) -> Result<Effort> {
-        let mut chain = Chain::new(&mut planned.links, sink);
-        let mut effort = Effort::default();
-        if !planned.is_counted {
-            let before = self.examined.get();
-            let mut scan = self
-                .snapshot
-                .scan(collection, &planned.choice.best, &planned.query);
-            scan.effort.documents_examined = before;
-            let mut visit =
-                |_: &[u8], document: &RawDocument| Ok(chain.push(document)? == Flow::More);
-            if planned.choice.best.ordered {
-                scan.run(&mut visit)?;
-            } else {
-                scan.run_by_id(&mut visit)?;
+    ) -> Result<(Source<'p>, Vec<Link<'p>>)> {
+        let (mut source, mut links, rest) = source::plan(
+            self.snapshot,
+            collection,
+            (stages, needs_score),
+            filter,
+            self.examined.get(),
+        )?;
+        links.extend(self.links(rest)?);
+        let mut chain = Chain::new(&mut links, sink);
+        let mut push = |document: &RawDocument| Ok(chain.push(document)? == Flow::More);
+        match &mut source {
+            Source::Scan(scan, query) => {
+                if !query.is_count {
+                    scan.examined_before = self.examined.get();
+                    scan.run(query, &mut |_, document| push(document))?;
+                }
+                self.examined
+                    .set(self.examined.get() + scan.effort.documents_examined);
             }
-            effort = scan.effort;
-            self.examined.set(effort.documents_examined);
-            effort.documents_examined -= before;
+            Source::StoredCount(_) => {}
+            Source::Sample { size, documents } => {
+                let mut state = self.next_seed();
+                let mut random = || next_random(&mut state);
+                sample::draw(
+                    self.snapshot,
+                    collection,
+                    (*size, *documents),
+                    &mut random,
+                    &mut push,
+                )?;
+            }
         }
         chain.finish()?;
-        Ok(effort)
+        Ok((source, links))
+    }
+
+    fn next_seed(&self) -> u64 {
+        let mut random = self.random.get();
+        let seed = next_random(&mut random);
+        self.random.set(random);
+        seed
     }
 
     /// The operators of some stages.
@@ -279,10 +235,7 @@ impl<'a> Engine<'a> {
             Stage::Window(window) => Link::new(name, Windowing::new(window, resources)),
             Stage::Count(field) => Link::new(name, Counting::new(field)),
             Stage::Sample(size) => {
-                let mut random = self.random.get();
-                let seed = next_random(&mut random);
-                self.random.set(random);
-                Link::new(name, Sampling::new(*size, seed, resources))
+                Link::new(name, Sampling::new(*size, self.next_seed(), resources))
             }
             Stage::Facet(facets) => Link::new(name, Faceting::new(facets, self)?),
             Stage::Lookup(lookup) => Link::new(name, LookingUp::new(lookup, self)?),
@@ -293,4 +246,16 @@ impl<'a> Engine<'a> {
             Stage::Redact(expression) => Link::new(name, Redacting::new(expression)),
         })
     }
+}
+
+fn note_join(joins: &mut Joins, collection: &Collection, plan: &Plan, effort: Effort) {
+    let key = (collection.name.to_string(), plan.access.index());
+    let (_, runs, total) = joins.entry(key).or_insert_with(|| {
+        let mut join = doc! { "collection": &*collection.name };
+        join.extend(explain::describe_access(collection, &plan.access));
+        (join, 0, Effort::default())
+    });
+    *runs += 1;
+    total.keys_examined += effort.keys_examined;
+    total.documents_examined += effort.documents_examined;
 }

@@ -24,7 +24,7 @@ use crate::value::{Path, encode_value, index_values};
 pub(super) struct Exploring<'p> {
     spec: &'p GraphLookup,
     engine: &'p Engine<'p>,
-    collection: &'p Collection,
+    collection: Option<&'p Collection>,
     gathered: Gathered<'p>,
     made: Writer,
 }

@@ -27,7 +27,7 @@ use crate::value::{Path, encode_value, index_values};
 pub(super) struct LookingUp<'p> {
     spec: &'p Lookup,
     engine: &'p Engine<'p>,
-    collection: &'p Collection,
+    collection: Option<&'p Collection>,
     gathered: Gathered<'p>,
     made: Writer,
     table: Table<'p>,
@@ -56,7 +56,9 @@ impl<'p> LookingUp<'p> {
     pub(super) fn new(spec: &'p Lookup, engine: &'p Engine<'p>) -> Result<Self> {
         let collection = engine.collection(&spec.from)?;
         let table = match &spec.join {
-            Some((_, foreign)) if spec.pipeline.is_none() && !is_indexed(collection, foreign) => {
+            Some((_, foreign))
+                if spec.pipeline.is_none() && !is_indexed(collection, foreign, true) =>
+            {
                 Table::Untried
             }
             _ => Table::Unused,
@@ -84,10 +86,12 @@ impl<'p> LookingUp<'p> {
             }
             return Ok(());
         };
-        if let Table::Untried = self.table {
+        let values = local_values(document, local)?;
+        if let Table::Untried = self.table
+            && !is_indexed(self.collection, foreign, values.contains(&RawBsonRef::Null))
+        {
             self.table = self.build(foreign)?;
         }
-        let values = local_values(document, local)?;
         if let Table::Built(table) = &self.table {
             return table.find(&values, &mut self.gathered);
         }
@@ -151,15 +155,18 @@ impl<'p> LookingUp<'p> {
     }
 }
 
-/// Whether equality of the field needs no scan, whatever the value.
-fn is_indexed(collection: &Collection, path: &Path) -> bool {
+/// Whether equality of the field needs no scan. A sparse index cannot find null.
+fn is_indexed(collection: Option<&Collection>, path: &Path, seeks_null: bool) -> bool {
+    let Some(collection) = collection else {
+        return true;
+    };
     let path = path.as_str();
     path == "_id"
         || collection.indexes.iter().any(|index| {
             let first = index.spec.fields.first();
             let has_all = index.is_ready()
                 && index.partial.is_none()
-                && !index.options.sparse
+                && !(index.options.sparse && seeks_null)
                 && index.geo_field().is_none();
             has_all && first.is_some_and(|field| field.path == path)
         })

@@ -257,7 +257,7 @@ impl<'a> Parser<'a> {
 fn refuse(name: &str) -> Error {
     match name {
         "$out" | "$merge" => Error::operator(format!(
-            "stage '{name}' is not supported because aggregations are read-only; write the result with a separate request"
+            "stage '{name}' must be the last stage of the outermost pipeline, and cannot be explained or used in a transaction; move or remove it"
         )),
         _ if UNSUPPORTED.contains(&name) => {
             Error::operator(format!("stage '{name}' is not supported"))
@@ -342,7 +342,7 @@ fn sort(spec: &RawDocument) -> Result<Sort> {
         let (path, direction) = member.map_err(malformed)?;
         if let RawBsonRef::Document(_) = direction {
             return Err(Error::operator(format!(
-                "sort field '{}' uses '$meta', which requires a text query; text queries are not supported yet",
+                "sort field '{}' uses '$meta', which supports only \"textScore\" after a '$text' filter, outside nested pipelines",
                 path.as_str()
             )));
         }

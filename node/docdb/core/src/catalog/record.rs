@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Access, Collection, Index, IndexState, Noted};
 use crate::codec::{self, Magic};
+use crate::index_entries::PAIRED_KEY_ENCODING;
 use crate::keys::{CollectionId, IndexId};
 use crate::kv::{StorageError, StorageResult};
 use crate::op::{IndexOptions, IndexSpec, ValidationLevel};
@@ -133,9 +134,9 @@ impl Collection {
             .into_iter()
             .chain(std::iter::repeat_with(IndexOptions::default));
         for (index, options) in record.indexes.into_iter().zip(options) {
-            if index.key_encoding != KEY_ENCODING_VERSION {
+            if !(KEY_ENCODING_VERSION..=PAIRED_KEY_ENCODING).contains(&index.key_encoding) {
                 return Err(StorageError::corrupt(format!(
-                    "index `{}` of collection `{}` has key encoding {}, but this release reads only {KEY_ENCODING_VERSION}; upgrade this node",
+                    "index `{}` of collection `{}` has key encoding {}, but this release reads only up to {PAIRED_KEY_ENCODING}; upgrade this node",
                     index.spec.name, collection.name, index.key_encoding
                 )));
             }
@@ -384,9 +385,9 @@ mod tests {
             )
         };
         assert!(load(KEY_ENCODING_VERSION).is_ok());
-        let error = load(KEY_ENCODING_VERSION + 1).unwrap_err().to_string();
+        let error = load(PAIRED_KEY_ENCODING + 1).unwrap_err().to_string();
         assert!(
-            error.contains("`by_a`") && error.contains("key encoding 2"),
+            error.contains("`by_a`") && error.contains("key encoding 3"),
             "{error}"
         );
     }

@@ -128,7 +128,7 @@ impl<'a> Parser<'a> {
         match name {
             "$literal" | "$const" => Ok(Node::Constant(Some(value.into()))),
             "$meta" => Err(Error::operator(
-                "expression operator '$meta' needs a text query, which is not supported yet",
+                "expression operator '$meta' supports only \"textScore\" after a '$text' filter, outside nested pipelines",
             )),
             "$function" | "$accumulator" | "$where" => Err(Error::operator(format!(
                 "expression operator '{name}' runs JavaScript, which is not supported; use other operators or a cloud function"

@@ -1,6 +1,6 @@
 //! What a filter implies for an index on one path: the key ranges outside which no match can lie.
 //!
-//! Sound, never exact: whoever scans the ranges still matches each document. An index entry is one of
+//! The ranges may hold more than the matches; `shape` tells when they do not. An index entry is one of
 //! the values of `value::index_values`, encoded ascending by `value::encode_value`.
 //!
 //! Two conditions on one path may be satisfied by different elements of an array. So their ranges may
@@ -263,7 +263,7 @@ fn collect(node: &Node, path: &str, multikey: bool, found: &mut Vec<Ranges>) {
                 }
             }
         }
-        Node::Nor(_) | Node::Schema(_) => {}
+        Node::Nor(_) | Node::Schema(_) | Node::Text(_) | Node::Modifier(_) => {}
     }
 }
 
@@ -346,6 +346,7 @@ fn ranges_of(test: &Test) -> Ranges {
         Test::Exists
         | Test::Type(_)
         | Test::Size(_)
+        | Test::Bits(_)
         | Test::AnyElement(_)
         | Test::AnyDocument(_)
         | Test::Geo(_) => Ranges::all(),
@@ -377,7 +378,13 @@ fn order_ranges(order: OrderTest, operand: &RawBson) -> Ranges {
         _ if is_nan(operand) => Ranges(if inclusive { vec![point] } else { Vec::new() }),
         RawBsonRef::Null => Ranges(if inclusive { vec![point] } else { Vec::new() }),
         _ => {
-            let class = Interval::of_rank(rank_of(operand));
+            let mut class = Interval::of_rank(rank_of(operand));
+            // NaN has the smallest key of all numbers, but is not less than any of them.
+            if rank_of(operand) == rank::NUMBER
+                && let Some(smallest) = Interval::of_value(RawBsonRef::Double(f64::NEG_INFINITY))
+            {
+                class.start = smallest.start;
+            }
             let range = match order {
                 OrderTest::Less => Interval {
                     end: Some(point.start),

@@ -8,6 +8,7 @@ use std::cmp::Ordering;
 use bson::spec::ElementType;
 use bson::{RawBson, RawBsonRef, RawDocument};
 
+use super::bits::BitTest;
 use super::pattern::Pattern;
 use super::{GeoTest, Node, all, any};
 use crate::error::Result;
@@ -45,6 +46,8 @@ pub(crate) enum Test {
         /// Compared after truncation of the value to an integer.
         remainder: i64,
     },
+    /// An integer or binary data with some bits set or clear.
+    Bits(BitTest),
     /// Something is there.
     Exists,
     /// Of one of these types.
@@ -138,6 +141,7 @@ impl Test {
                 .and_then(Number::of)
                 .and_then(Number::truncate_i64)
                 .is_some_and(|number| number.wrapping_rem(*divisor) == *remainder),
+            Self::Bits(test) => value.is_some_and(|value| test.matches(value)),
             Self::Exists => value.is_some(),
             Self::Type(types) => value.is_some_and(|value| types.contains(&value.element_type())),
             Self::Size(size) => match value {

@@ -428,9 +428,9 @@ fn what_is_unknown_or_unsupported_is_refused_by_name() {
         refused(&doc! { "f": { name: 1 } }, InvalidOperator, name);
     }
     refused(
-        &doc! { "f": { "$bitsAllSet": 1 } },
+        &doc! { "f": { "$within": 1 } },
         InvalidOperator,
-        "not supported yet",
+        "not supported",
     );
     refused(
         &doc! { "f": { "$gtt": 1 } },

@@ -59,7 +59,7 @@ fn requires(node: &Node, path: &str) -> bool {
             path: at,
             condition,
         } => at.as_str() == path && condition_implies(condition, &Condition::Test(Test::Exists)),
-        Node::Nor(_) | Node::Expression(_) | Node::Schema(_) => false,
+        _ => false,
     }
 }
 
@@ -87,6 +87,7 @@ fn test_implies(from: &Test, to: &Test) -> bool {
         Test::Exists
         | Test::Matches(_)
         | Test::Modulo { .. }
+        | Test::Bits(_)
         | Test::Size(_)
         | Test::AnyElement(_)
         | Test::AnyDocument(_)
@@ -144,6 +145,8 @@ fn check_partial(node: &Node) -> Result<()> {
         Node::Nor(_) => Err(unusable("$nor")),
         Node::Expression(_) => Err(unusable("$expr")),
         Node::Schema(_) => Err(unusable("$jsonSchema")),
+        Node::Text(_) => Err(unusable("$text")),
+        Node::Modifier(_) => Err(unusable("$hint, $let or $collation")),
     }
 }
 

@@ -6,32 +6,24 @@ use bson::spec::ElementType;
 use bson::{RawArray, RawBsonRef, RawDocument};
 
 use super::Node;
+use super::bits::BitTest;
 use super::condition::{Condition, InList, OrderTest, Test};
 use super::geo::GeoTest;
+use super::modifier::{self, Hint, Modifier};
 use super::pattern::Pattern;
 use super::schema::Schema;
 use crate::error::{Error, Result};
 use crate::expr::{Bindings, Expression};
 use crate::limits::{FILTER_NODES_MAX, IN_VALUES_MAX, NESTING_DEPTH_MAX, REGEXES_PER_FILTER_MAX};
+use crate::text::Search;
 use crate::value::compare::Number;
 use crate::value::{Path, malformed, type_name};
 
 /// Operators of MongoDB that this database knows of and does not offer.
-const UNSUPPORTED: [&str; 13] = [
-    "$where",
-    "$text",
-    "$search",
-    "$language",
-    "$geoNear",
-    "$geometry",
-    "$within",
-    "$bitsAllSet",
-    "$bitsAllClear",
-    "$bitsAnySet",
-    "$bitsAnyClear",
-    "$sampleRate",
-    "$rand",
-];
+const UNSUPPORTED: [&str; 5] = ["$where", "$geoNear", "$geometry", "$within", "$sampleRate"];
+
+/// Operators that apply to a whole query.
+const OF_QUERY: [&str; 4] = ["$text", "$hint", "$let", "$collation"];
 
 /// Parses one filter and counts what it holds against the limits.
 pub(crate) struct Parser<'a> {
@@ -41,6 +33,10 @@ pub(crate) struct Parser<'a> {
     depth: usize,
     /// Whether what is parsed decides about the order of a result.
     may_order: bool,
+    /// Whether every match of the query must satisfy what is being parsed.
+    is_conjunct: bool,
+    has_text: bool,
+    has_variables: bool,
 }
 
 impl Parser<'static> {
@@ -52,6 +48,7 @@ impl Parser<'static> {
         };
         Self {
             may_order: false,
+            is_conjunct: false,
             ..Self::with(bindings)
         }
     }
@@ -66,11 +63,36 @@ impl<'a> Parser<'a> {
             patterns: 0,
             depth: 0,
             may_order: true,
+            is_conjunct: true,
+            has_text: false,
+            has_variables: false,
         }
     }
 
     /// A filter document; all its members must hold.
     pub(crate) fn document(&mut self, filter: &RawDocument) -> Result<Node> {
+        let definitions = filter.get("$let").map_err(malformed)?;
+        let Some(definitions) = definitions.filter(|_| self.is_conjunct) else {
+            return self.members(filter);
+        };
+        if std::mem::replace(&mut self.has_variables, true) {
+            return Err(Error::operator(
+                "a query can have only one '$let'; combine them",
+            ));
+        }
+        let variables = modifier::variables(definitions, filter, &self.bindings)?;
+        let bindings = Bindings {
+            variables: &variables,
+            ..self.bindings
+        };
+        let mut inner = Parser { bindings, ..*self };
+        let node = inner.members(filter)?;
+        (self.nodes, self.patterns, self.has_text) = (inner.nodes, inner.patterns, inner.has_text);
+        let variables = Node::Modifier(Modifier::Let(variables));
+        Ok(Node::All(vec![variables, node]))
+    }
+
+    fn members(&mut self, filter: &RawDocument) -> Result<Node> {
         self.depth += 1;
         if self.depth > NESTING_DEPTH_MAX {
             return Err(Error::invalid(format!(
@@ -90,8 +112,26 @@ impl<'a> Parser<'a> {
     }
 
     fn member(&mut self, key: &str, value: RawBsonRef<'_>, nodes: &mut Vec<Node>) -> Result<()> {
+        let was_conjunct = self.is_conjunct;
+        self.is_conjunct &= key == "$and" || OF_QUERY.contains(&key);
         self.count_node()?;
         match key {
+            "$text" if self.has_text => {
+                return Err(Error::operator(
+                    "a query can have only one '$text'; combine them",
+                ));
+            }
+            "$text" if self.is_conjunct => {
+                self.has_text = true;
+                nodes.push(Node::Text(Box::new(Search::parse(value)?)));
+            }
+            "$hint" if self.is_conjunct => {
+                nodes.push(Node::Modifier(Modifier::Hint(Hint::parse(value)?)));
+            }
+            "$collation" if self.is_conjunct => {
+                nodes.extend(modifier::collation(value)?.map(Node::Modifier));
+            }
+            "$let" if self.is_conjunct => {}
             "$and" => nodes.push(Node::All(self.branches(key, value)?)),
             "$or" => nodes.push(Node::Any(self.branches(key, value)?)),
             "$nor" => nodes.push(Node::Nor(self.branches(key, value)?)),
@@ -111,6 +151,7 @@ impl<'a> Parser<'a> {
             _ if key.starts_with('$') => return Err(unknown(key, None)),
             _ => self.field(key, value, nodes)?,
         }
+        self.is_conjunct = was_conjunct;
         Ok(())
     }
 
@@ -136,10 +177,10 @@ impl<'a> Parser<'a> {
     }
 
     fn expression(&mut self, value: RawBsonRef<'_>) -> Result<Node> {
-        Ok(Node::Expression(Box::new(Expression::parse_with(
-            value,
-            &self.bindings,
-        )?)))
+        let expression = Expression::parse_with(value, &self.bindings)?;
+        Ok(Node::Expression(Box::new(
+            expression.with_ordinal(self.nodes as u64),
+        )))
     }
 
     fn field(&mut self, field: &str, value: RawBsonRef<'_>, nodes: &mut Vec<Node>) -> Result<()> {
@@ -229,6 +270,9 @@ impl<'a> Parser<'a> {
             }
             "$size" => Test::Size(size_operand(field, value)?),
             "$mod" => modulo(field, value)?,
+            "$bitsAllSet" | "$bitsAllClear" | "$bitsAnySet" | "$bitsAnyClear" => {
+                Test::Bits(BitTest::parse(field, operator, value)?)
+            }
             "$type" => Test::Type(types(field, value)?),
             "$near" | "$nearSphere" if !self.may_order => {
                 return Err(Error::operator(format!(
@@ -427,9 +471,17 @@ fn unknown(operator: &str, field: Option<&str>) -> Error {
         || "at the top level".to_owned(),
         |field| format!("in field '{field}'"),
     );
-    if UNSUPPORTED.contains(&operator) {
+    if OF_QUERY.contains(&operator) {
         Error::operator(format!(
-            "query operator '{operator}' {place} is not supported yet; remove it"
+            "'{operator}' applies to the whole query; put it at the top level of the filter, outside '$or' and '$nor'"
+        ))
+    } else if operator == "$search" {
+        Error::operator(format!(
+            "'$search' {place} belongs inside '$text'; write {{$text: {{$search: \"words\"}}}}"
+        ))
+    } else if UNSUPPORTED.contains(&operator) {
+        Error::operator(format!(
+            "query operator '{operator}' {place} is not supported; remove it"
         ))
     } else {
         Error::operator(format!(

@@ -257,6 +257,10 @@ fn a_definition_gives_back_the_operations_that_made_it() {
     assert_eq!(logged.len(), defining("a").len());
     let sources: [&RawDocument; 2] = [logged.last().unwrap(), &group.described(ENV)[0]];
     for definition in sources {
-        assert_eq!(operations("b", definition).unwrap(), defining("b"));
+        let mut ops = operations("b", definition).unwrap();
+        ops.retain(
+            |op| !matches!(op, Op::CreateIndexWith { index, .. } if index.name == "_openid_1"),
+        );
+        assert_eq!(ops, defining("b"));
     }
 }

@@ -15,6 +15,7 @@ use crate::value::{Path, check_document, malformed};
 #[derive(Default)]
 struct Seen<'a> {
     bindings: Bindings<'a>,
+    expressions: u64,
     /// The path before `.$`.
     positional: Option<Path>,
     /// A field that makes the projection one that includes.
@@ -39,6 +40,7 @@ impl Projection {
     /// defines the variables.
     pub fn for_query(projection: &RawDocument, filter: &Filter, now_ms: i64) -> Result<Self> {
         check_document(projection)?;
+        crate::filter::check_references(filter.variables(), [projection])?;
         let mut root = Branch::default();
         let mut seen = Seen {
             bindings: Bindings {
@@ -162,7 +164,10 @@ fn computed(path: &str, value: RawBsonRef<'_>, seen: &mut Seen<'_>) -> Result<Ac
         )
     })?;
     seen.included.get_or_insert_with(|| path.to_owned());
-    Ok(Action::Computed(Box::new(expression)))
+    seen.expressions += 1;
+    Ok(Action::Computed(Box::new(
+        expression.with_ordinal(seen.expressions),
+    )))
 }
 
 /// Whether the operand is that of the expression `$slice`, which begins with the array instead of a number.

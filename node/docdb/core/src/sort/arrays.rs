@@ -158,7 +158,7 @@ impl Sort {
 
     fn encoded(&self, at: usize, value: RawBsonRef<'_>) -> Result<(usize, Vec<u8>)> {
         let mut bytes = Vec::with_capacity(16);
-        self.fields[at].encode(value, &mut bytes)?;
+        self.encode(&self.fields[at], value, &mut bytes)?;
         Ok((at, bytes))
     }
 

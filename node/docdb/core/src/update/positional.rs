@@ -259,7 +259,7 @@ fn check_same_kind(a: &Path, b: &Path) -> Result<()> {
 }
 
 /// A total order: names that sort before the digits, then indexes by value, then all other names.
-fn compare_paths(a: &Path, b: &Path) -> Ordering {
+pub(super) fn compare_paths(a: &Path, b: &Path) -> Ordering {
     fn key(part: &Part) -> (bool, usize, &str) {
         match part.index {
             Some(index) => (true, index, ""),

@@ -1,0 +1,162 @@
+//! What the planner needs to know about the structure of a filter, beyond key ranges.
+
+use bson::RawBsonRef;
+
+use super::condition::{Condition, Test};
+use super::{Filter, Node};
+use crate::catalog::Collection;
+use crate::error::Result;
+use crate::text::Search;
+
+/// The number of `$or` conditions of a filter that are considered for a union of indexes.
+const DISJUNCTIONS_MAX: usize = 4;
+/// The number of other conditions that narrow each branch.
+const SHARED_CONDITIONS_MAX: usize = 8;
+
+impl Filter {
+    /// Whether a document without arrays on the paths that `is_bounded` accepts matches exactly if its values there
+    /// lie within [`Filter::constraints`].
+    pub(crate) fn is_exact_on(&self, is_bounded: &dyn Fn(&str) -> bool) -> bool {
+        let inexact = self.root.find_conjunct(&|node| {
+            let mut path = None;
+            let is_exact = matches!(node, Node::Modifier(_))
+                || (is_exact_on_one_path(node, &mut path) && path.is_some_and(is_bounded));
+            (!is_exact).then_some(())
+        });
+        inexact.is_none()
+    }
+
+    /// For each `$or` that must hold, one filter per branch. Every match satisfies one of them.
+    pub(crate) fn alternatives(&self, branches_max: usize) -> impl Iterator<Item = Vec<Self>> {
+        let mut conjuncts = Vec::new();
+        collect_conjuncts(&self.root, &mut conjuncts);
+        let disjunctions = (0..conjuncts.len()).filter_map(move |at| {
+            let Node::Any(branches) = conjuncts[at] else {
+                return None;
+            };
+            if branches.len() > branches_max {
+                return None;
+            }
+            // The other conditions are copied into every branch, so only a few small ones are used.
+            let small = conjuncts.iter().copied().filter(|node| is_small(node));
+            let mut shared: Vec<Node> = small.take(SHARED_CONDITIONS_MAX).cloned().collect();
+            if shared.len() + 1 < conjuncts.len() {
+                // Always true, and never exact.
+                shared.push(Node::Nor(Vec::new()));
+            }
+            let with_branch = |branch: &Node| Self {
+                root: Node::All(shared.iter().chain([branch]).cloned().collect()),
+            };
+            Some(branches.iter().map(with_branch).collect())
+        });
+        disjunctions.take(DISJUNCTIONS_MAX)
+    }
+
+    /// The text search of the filter.
+    pub(crate) fn text(&self) -> Option<&Search> {
+        self.root.find_conjunct(&|node| match node {
+            Node::Text(search) => Some(&**search),
+            _ => None,
+        })
+    }
+
+    /// Whether the filter contains `$text`, which can be matched only by a query or a write on a collection.
+    pub fn has_text_search(&self) -> bool {
+        self.text().is_some()
+    }
+
+    /// Prepares the filter for the documents of a collection. The planner does this for a query.
+    pub(crate) fn bind(&self, collection: &Collection) -> Result<()> {
+        self.text()
+            .map_or(Ok(()), |search| search.bind(collection).map(drop))
+    }
+}
+
+impl Node {
+    /// The first result of `select` for the conditions that must all hold.
+    pub(super) fn find_conjunct<'n, T>(
+        &'n self,
+        select: &dyn Fn(&'n Self) -> Option<T>,
+    ) -> Option<T> {
+        match self {
+            Self::All(nodes) => nodes.iter().find_map(|node| node.find_conjunct(select)),
+            node => select(node),
+        }
+    }
+}
+
+fn collect_conjuncts<'n>(node: &'n Node, conjuncts: &mut Vec<&'n Node>) {
+    match node {
+        Node::All(nodes) => nodes
+            .iter()
+            .for_each(|node| collect_conjuncts(node, conjuncts)),
+        node => conjuncts.push(node),
+    }
+}
+
+/// Whether a condition compares a field with a few short values.
+fn is_small(node: &Node) -> bool {
+    let is_short = |value: RawBsonRef<'_>| {
+        is_scalar(value) && value.as_str().is_none_or(|text| text.len() <= 256)
+    };
+    let is_small_test = |condition: &Condition| match condition {
+        Condition::Test(Test::Equal(value) | Test::Order(_, value)) => {
+            is_short(value.as_raw_bson_ref())
+        }
+        Condition::Test(Test::In(list)) => {
+            list.patterns().is_empty()
+                && list.values().nth(16).is_none()
+                && list.values().all(is_short)
+        }
+        _ => false,
+    };
+    match node {
+        Node::Field { path, .. } if path.as_str().len() > 256 => false,
+        Node::Field {
+            condition: Condition::All(parts),
+            ..
+        } => parts.len() <= 2 && parts.iter().all(is_small_test),
+        Node::Field { condition, .. } => is_small_test(condition),
+        _ => false,
+    }
+}
+
+/// Ranges cannot express alternatives across paths, so all conditions must concern the same one.
+fn is_exact_on_one_path<'n>(node: &'n Node, common: &mut Option<&'n str>) -> bool {
+    match node {
+        Node::All(nodes) | Node::Any(nodes) => {
+            !nodes.is_empty() && nodes.iter().all(|node| is_exact_on_one_path(node, common))
+        }
+        Node::Field { path, condition } => {
+            *common.get_or_insert(path.as_str()) == path.as_str() && is_exact(condition)
+        }
+        _ => false,
+    }
+}
+
+fn is_exact(condition: &Condition) -> bool {
+    match condition {
+        Condition::All(conditions) => !conditions.is_empty() && conditions.iter().all(is_exact),
+        Condition::Test(Test::Equal(operand) | Test::Order(_, operand)) => {
+            is_scalar(operand.as_raw_bson_ref())
+        }
+        Condition::Test(Test::In(list)) => {
+            list.patterns().is_empty() && list.values().all(is_scalar)
+        }
+        _ => false,
+    }
+}
+
+fn is_scalar(value: RawBsonRef<'_>) -> bool {
+    use RawBsonRef as V;
+    matches!(
+        value,
+        V::Int32(_)
+            | V::Int64(_)
+            | V::Double(_)
+            | V::String(_)
+            | V::Boolean(_)
+            | V::DateTime(_)
+            | V::ObjectId(_)
+    )
+}

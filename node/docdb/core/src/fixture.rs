@@ -1,0 +1,166 @@
+//! A database in memory at the current feature level, for tests.
+
+use std::cell::Cell;
+
+use bson::{Document, RawDocumentBuf};
+
+use crate::manage::{LEVEL, Management};
+use crate::memory::MemoryStore;
+use crate::op::{FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply};
+use crate::{Budget, Database, Entry, Options, Result, Step, WritePlan};
+
+pub(crate) const ENV: &str = "app";
+/// The collection that the methods of [`Fixture`] use.
+pub(crate) const COLLECTION: &str = "c";
+
+pub(crate) struct Fixture {
+    pub(crate) database: Database,
+    log_index: Cell<u64>,
+}
+
+pub(crate) fn raw(document: &Document) -> RawDocumentBuf {
+    RawDocumentBuf::try_from(document).unwrap()
+}
+
+pub(crate) fn find(filter: &Document, sort: &Document, skip: u64, limit: Option<u64>) -> FindOp {
+    FindOp {
+        filter: raw(filter),
+        sort: raw(sort),
+        skip,
+        limit,
+        ..FindOp::default()
+    }
+}
+
+pub(crate) fn find_op(find: FindOp) -> Op {
+    let collection = COLLECTION.into();
+    Op::Find { collection, find }
+}
+
+pub(crate) fn count_op(filter: &Document) -> Op {
+    let (collection, filter) = (COLLECTION.into(), raw(filter));
+    Op::Count { collection, filter }
+}
+
+pub(crate) fn aggregate_op(pipeline: &[Document]) -> Op {
+    Op::Aggregate {
+        collection: COLLECTION.into(),
+        pipeline: pipeline.iter().map(raw).collect(),
+        seed: 7,
+    }
+}
+
+impl Fixture {
+    pub(crate) fn at_level_zero() -> Self {
+        Self {
+            database: Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap(),
+            log_index: Cell::new(0),
+        }
+    }
+
+    pub(crate) fn with(documents: &[Document]) -> Self {
+        let fixture = Self::at_level_zero();
+        fixture.raise_level();
+        fixture.create(COLLECTION);
+        fixture.insert(documents);
+        fixture
+    }
+
+    pub(crate) fn raise_level(&self) {
+        self.apply(&Management::RaiseLevel(LEVEL).encode("", 0).unwrap());
+    }
+
+    fn apply(&self, payload: &[u8]) -> Vec<u8> {
+        let log_index = self.log_index.get() + 1;
+        self.log_index.set(log_index);
+        let entry = Entry {
+            log_index,
+            position: 0,
+            payload,
+        };
+        let replies = self.database.apply(&[entry], &log_index.to_le_bytes());
+        replies.unwrap().remove(0)
+    }
+
+    pub(crate) fn write(&self, op: Op) -> Result<OpReply> {
+        let mut plan = WritePlan::new(ENV, op, None)?.with_documents_examined_max(u64::MAX);
+        loop {
+            match plan.next(&self.database, 0, &|| false)? {
+                Step::Done(reply) => return Ok(reply),
+                Step::Propose(command) => plan.feed(&self.apply(&command))?,
+            }
+        }
+    }
+
+    pub(crate) fn create(&self, collection: &str) {
+        let collection = collection.into();
+        self.write(Op::CreateCollection { collection }).unwrap();
+    }
+
+    pub(crate) fn insert(&self, documents: &[Document]) {
+        for documents in documents.chunks(500) {
+            let (collection, documents) = (COLLECTION.into(), documents.iter().map(raw).collect());
+            self.write(Op::Insert {
+                collection,
+                documents,
+            })
+            .unwrap();
+        }
+    }
+
+    /// Creates and builds an index. `keys` maps paths to 1 or -1.
+    pub(crate) fn index(
+        &self,
+        name: &str,
+        keys: &Document,
+        unique: bool,
+        options: IndexOptions,
+    ) -> Result<()> {
+        let fields = keys.iter().map(|(path, direction)| IndexField {
+            path: path.clone(),
+            descending: direction.as_i32() == Some(-1),
+        });
+        let index = IndexSpec {
+            name: name.into(),
+            fields: fields.collect(),
+            unique,
+        };
+        let collection = COLLECTION.into();
+        self.write(Op::CreateIndexWith {
+            collection,
+            index,
+            options,
+        })?;
+        self.finish_builds();
+        Ok(())
+    }
+
+    pub(crate) fn finish_builds(&self) {
+        while let [commands @ .., last] = &self.database.pending_builds(0).unwrap()[..] {
+            for command in commands.iter().chain([last]) {
+                self.apply(command);
+            }
+        }
+    }
+
+    pub(crate) fn read(&self, op: &Op) -> Result<OpReply> {
+        self.database.read(ENV, op, &Budget::new(&|| false), 0)
+    }
+
+    /// The documents of a find, an aggregation or a description.
+    pub(crate) fn documents(&self, op: &Op) -> Result<Vec<Document>> {
+        let (OpReply::Found { documents, .. } | OpReply::Described { documents }) =
+            self.read(op)?
+        else {
+            panic!("{op:?} returns no documents");
+        };
+        Ok(documents
+            .iter()
+            .map(|raw| raw.as_ref().try_into().unwrap())
+            .collect())
+    }
+
+    pub(crate) fn explain(&self, op: Op) -> Document {
+        self.documents(&Op::Explain(op.into())).unwrap().remove(0)
+    }
+}

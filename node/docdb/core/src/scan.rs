@@ -1,0 +1,301 @@
+//! Executes a plan over one consistent view and yields its matches. A scan can pause and continue, which lets the
+//! planner try several and keep the work of the best.
+
+pub(crate) mod cursor;
+mod source;
+
+use std::borrow::Cow;
+use std::collections::{HashSet, VecDeque};
+use std::sync::atomic::Ordering;
+
+use bson::RawDocument;
+
+use crate::catalog::Collection;
+use crate::error::{Error, Result};
+use crate::filter::Filter;
+use crate::keys;
+use crate::kv::{Family, View};
+use crate::planner::{Access, Plan};
+use crate::query::{Budget, Examined, Query, exceeded};
+use crate::read::Snapshot;
+use crate::text;
+use crate::value::malformed;
+use source::Source;
+
+/// The memory that holding an `_id` takes beyond its bytes.
+pub(crate) const GATHERED_ID_OVERHEAD_BYTES: usize = 32;
+
+/// The work that a scan has done.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Effort {
+    pub(crate) keys_examined: u64,
+    pub(crate) documents_examined: u64,
+    pub(crate) documents_matched: u64,
+}
+
+/// Why a scan has returned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Progress {
+    /// It has read the allowed number of entries.
+    Paused,
+    /// The visitor wants no more matches.
+    Stopped,
+    /// There are no more matches.
+    Exhausted,
+}
+
+/// Takes a match with its encoded `_id`, and returns whether to continue.
+pub(crate) type Visit<'v> = dyn FnMut(&[u8], &RawDocument) -> Result<bool> + 'v;
+
+/// An encoded `_id` and its document.
+type Match = (Vec<u8>, Vec<u8>);
+
+/// A plan and the state of its execution. Every method takes the query that it was planned for.
+pub(crate) struct Scan<'a> {
+    pub(crate) view: &'a dyn View,
+    pub(crate) collection: &'a Collection,
+    pub(crate) budget: &'a Budget<'a>,
+    pub(crate) plan: Plan,
+    pub(crate) effort: Effort,
+    /// Documents that earlier scans have taken from the same budget.
+    pub(crate) examined_before: u64,
+    /// The plans that lost against this one, and the work of comparing them.
+    pub(crate) rejected: Vec<Plan>,
+    pub(crate) planning: Effort,
+    /// Opened on first use.
+    source: Option<Source<'a>>,
+    /// Matches that are still to be skipped. Only an ordered scan applies the query's `skip`.
+    to_skip: u64,
+    /// The `_id`s that a multikey index has yielded, and their memory.
+    seen: (HashSet<Vec<u8>>, usize),
+    /// Matches that were read ahead, and their memory.
+    ahead: (VecDeque<Match>, usize),
+}
+
+impl<'a> Scan<'a> {
+    pub(crate) fn new(
+        snapshot: &Snapshot<'a>,
+        collection: &'a Collection,
+        plan: Plan,
+        query: &Query,
+    ) -> Self {
+        Self {
+            view: snapshot.view,
+            collection,
+            budget: snapshot.budget,
+            to_skip: if plan.ordered { query.skip } else { 0 },
+            plan,
+            effort: Effort::default(),
+            examined_before: 0,
+            rejected: Vec::new(),
+            planning: Effort::default(),
+            source: None,
+            seen: Default::default(),
+            ahead: Default::default(),
+        }
+    }
+
+    /// Calls `visit` for each match, in the plan's order, until it returns false. Call this or `count` once.
+    pub(crate) fn run(&mut self, query: &Query, visit: &mut Visit<'_>) -> Result<()> {
+        let outcome = match query.filter.text().filter(|_| query.needs_score) {
+            None => self.drain(query, visit),
+            Some(search) => self.drain(query, &mut |id, document| {
+                visit(id, &text::with_score(search, document)?)
+            }),
+        };
+        self.report();
+        outcome
+    }
+
+    /// Like `run`, but reads at most `entries` entries. Returns the `_id` of the last one if that ended the scan.
+    pub(crate) fn run_part(
+        &mut self,
+        query: &Query,
+        entries: u64,
+        visit: &mut Visit<'_>,
+    ) -> Result<Option<Vec<u8>>> {
+        let progress = self.pull(query, entries, visit);
+        self.report();
+        match (progress?, &self.source) {
+            (Progress::Paused, Some(source)) => Ok(Some(source.id()?.to_vec())),
+            _ => Ok(None),
+        }
+    }
+
+    /// Counts the matches.
+    pub(crate) fn count(&mut self, query: &Query) -> Result<u64> {
+        if self.plan.exact {
+            self.to_skip = u64::MAX;
+        }
+        self.run(query, &mut |_, _| Ok(true))?;
+        Ok(self.effort.documents_matched)
+    }
+
+    /// Reads at most `entries` entries and keeps their matches for `run`, while `wants_more` accepts the number of
+    /// matches so far and the memory of those that are kept.
+    pub(crate) fn read_ahead(
+        &mut self,
+        query: &Query,
+        entries: u64,
+        wants_more: &dyn Fn(u64, usize) -> bool,
+    ) -> Result<Progress> {
+        let (mut kept, mut bytes) = std::mem::take(&mut self.ahead);
+        let progress = self.pull(query, entries, &mut |id, document| {
+            bytes += document.as_bytes().len();
+            kept.push_back((id.to_vec(), document.as_bytes().to_vec()));
+            Ok(wants_more(query.skip + kept.len() as u64, bytes))
+        });
+        self.ahead = (kept, bytes);
+        progress
+    }
+
+    fn drain(&mut self, query: &Query, visit: &mut Visit<'_>) -> Result<()> {
+        if let Access::Near { at, prefixes } = self.plan.access.clone() {
+            let (index, mut to_skip) = (&self.collection.indexes[at], self.to_skip);
+            return self.near(&query.filter, index, &prefixes, &mut |id, document| {
+                let is_skipped = to_skip > 0;
+                to_skip -= u64::from(is_skipped);
+                Ok(is_skipped || visit(id, document)?)
+            });
+        }
+        while let Some((id, document)) = self.ahead.0.pop_front() {
+            if !visit(&id, RawDocument::from_bytes(&document).map_err(malformed)?)? {
+                return Ok(());
+            }
+        }
+        self.pull(query, u64::MAX, visit).map(drop)
+    }
+
+    /// Adds the effort to the budget and to the statistics of the indexes.
+    fn report(&self) {
+        let indexes = &self.collection.indexes;
+        for at in self.plan.access.branches().iter().filter_map(Access::index) {
+            indexes[at].noted.uses.fetch_add(1, Ordering::Relaxed);
+        }
+        self.budget.note(Examined {
+            keys: self.effort.keys_examined,
+            documents: self.effort.documents_examined,
+            index: self.plan.access.index().map(|at| indexes[at].id),
+        });
+    }
+
+    fn pull(&mut self, query: &Query, entries: u64, visit: &mut Visit<'_>) -> Result<Progress> {
+        let mut source = match self.source.take() {
+            Some(source) => source,
+            None => self.open(query)?,
+        };
+        let mut progress = Progress::Paused;
+        for _ in 0..entries {
+            if !source.advance()? {
+                progress = Progress::Exhausted;
+                break;
+            }
+            if !self.take(&source, query, visit)? {
+                progress = Progress::Stopped;
+                break;
+            }
+        }
+        self.source = Some(source);
+        Ok(progress)
+    }
+
+    /// Processes the current entry of `source`, and returns whether to continue.
+    fn take(&mut self, source: &Source<'_>, query: &Query, visit: &mut Visit<'_>) -> Result<bool> {
+        match source {
+            Source::Entries(index, _) => {
+                self.count_key()?;
+                if index.is_multikey() && !self.is_new(source.id()?)? {
+                    return Ok(true);
+                }
+            }
+            Source::Ids(remaining, _) => self.budget.check_time(remaining.len() as u64)?,
+            Source::Documents(_) => {}
+        }
+        if !query.after.is_empty() && source.id()? <= query.after.as_slice() {
+            return Ok(true);
+        }
+        if self.plan.exact && self.to_skip > 0 {
+            self.to_skip -= 1;
+            self.effort.documents_matched += 1;
+            return Ok(true);
+        }
+        let id = source.id()?;
+        if self.plan.covered
+            && let Some(document) = source.covered(query.reads.as_deref().unwrap_or_default())?
+        {
+            self.effort.documents_matched += 1;
+            return visit(id, &document);
+        }
+        let document = match source {
+            Source::Documents(cursor) => Cow::Borrowed(cursor.value()),
+            Source::Entries(..) => Cow::Owned(self.fetch(id)?),
+            Source::Ids(..) => {
+                let key = keys::document(self.collection.id, id);
+                match self.view.get(Family::Docs, &key)? {
+                    Some(document) => Cow::Owned(document),
+                    None => return Ok(true),
+                }
+            }
+        };
+        let Some(document) = self.examine(&query.filter, &document)? else {
+            return Ok(true);
+        };
+        if self.to_skip > 0 {
+            self.to_skip -= 1;
+            return Ok(true);
+        }
+        visit(id, document)
+    }
+
+    /// A document with several entries is examined at the first of them.
+    fn is_new(&mut self, id: &[u8]) -> Result<bool> {
+        let (seen, bytes) = &mut self.seen;
+        if seen.contains(id) {
+            return Ok(false);
+        }
+        *bytes += id.len() + GATHERED_ID_OVERHEAD_BYTES;
+        if *bytes > self.budget.memory_bytes_max {
+            let limit = format!(
+                "the limit of {} bytes of memory for reading an index on an array",
+                self.budget.memory_bytes_max
+            );
+            return Err(exceeded(&limit, "narrow the filter or set a limit"));
+        }
+        Ok(seen.insert(id.to_vec()))
+    }
+
+    pub(crate) fn count_key(&mut self) -> Result<()> {
+        self.effort.keys_examined += 1;
+        self.budget.check_time(self.effort.keys_examined)
+    }
+
+    /// The document that an index entry names.
+    pub(crate) fn fetch(&self, id: &[u8]) -> Result<Vec<u8>> {
+        let key = keys::document(self.collection.id, id);
+        self.view.get(Family::Docs, &key)?.ok_or_else(|| {
+            Error::internal(format!(
+                "an index of collection '{}' names a document that does not exist",
+                self.collection.name
+            ))
+        })
+    }
+
+    /// Charges a document to the budget, and returns it if it matches.
+    pub(crate) fn examine<'d>(
+        &mut self,
+        filter: &Filter,
+        document: &'d [u8],
+    ) -> Result<Option<&'d RawDocument>> {
+        self.effort.documents_examined += 1;
+        let examined_max = self.budget.documents_examined_max;
+        if self.examined_before + self.effort.documents_examined > examined_max {
+            let limit = format!("the limit of {examined_max} documents examined");
+            return Err(exceeded(&limit, "add an index or narrow the filter"));
+        }
+        self.budget.check_time(self.effort.documents_examined)?;
+        let document = RawDocument::from_bytes(document).map_err(malformed)?;
+        let matches = self.plan.exact || filter.matches(document)?;
+        self.effort.documents_matched += u64::from(matches);
+        Ok(matches.then_some(document))
+    }
+}
