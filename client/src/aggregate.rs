@@ -1,5 +1,6 @@
 //! Aggregations: a pipeline of stages, and its result.
 
+use crate::cursor::{Cursor, Snapshot};
 use std::marker::PhantomData;
 
 use bson::Document;
@@ -72,6 +73,20 @@ impl<T> Aggregate<T> {
                 .map(|stage| wire::from_document(stage, "stage"))
                 .collect::<Result<_>>()?,
         })
+    }
+
+    /// A cursor over a result of any size. For administrators.
+    pub fn cursor(&self) -> Result<Cursor<T>> {
+        self.cursor_in(Snapshot::new().last())
+    }
+
+    /// A cursor over the result, as of a snapshot that other cursors share.
+    pub fn cursor_in(&self, snapshot: &mut Snapshot) -> Result<Cursor<T>> {
+        let mut request = self.request()?;
+        let stage = bson::doc! { "$cursor": snapshot.next_options() };
+        request.pipeline.push(wire::from_document(&stage, "stage")?);
+        let (client, collection) = (self.client.clone(), self.collection.clone());
+        Ok(Cursor::new(client, collection, Op::Aggregate(request)))
     }
 
     /// How the pipeline was carried out: the plan, and the documents that each stage took.

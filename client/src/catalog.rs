@@ -12,6 +12,9 @@ use crate::proto::request::Op;
 use crate::proto::{self, response};
 use crate::wire::from_document;
 
+/// Marks a field of an index as text.
+const TEXT_PREFIX: &str = "$text.";
+
 /// An index to create.
 ///
 /// ```
@@ -80,6 +83,14 @@ impl Index {
         self
     }
 
+    /// A text index on some string fields, for `$text` searches.
+    pub fn text<P: AsRef<str>>(paths: impl IntoIterator<Item = P>) -> Self {
+        let paths = paths
+            .into_iter()
+            .map(|path| format!("{TEXT_PREFIX}{}", path.as_ref()));
+        paths.fold(Self::new(), Self::then_ascending)
+    }
+
     fn then(mut self, path: String, descending: bool) -> Self {
         self.fields.push(proto::IndexField {
             path,
@@ -128,6 +139,9 @@ impl Index {
     pub fn name(&self) -> String {
         self.name.clone().unwrap_or_else(|| {
             let parts = self.fields.iter().map(|f| match (f.geo, f.descending) {
+                _ if f.path.starts_with(TEXT_PREFIX) => {
+                    format!("{}_text", &f.path[TEXT_PREFIX.len()..])
+                }
                 (true, _) => format!("{}_2dsphere", f.path),
                 (false, true) => format!("{}_-1", f.path),
                 (false, false) => format!("{}_1", f.path),

@@ -1,5 +1,6 @@
 //! Reading documents: the query, its pages, and a stream over them.
 
+use crate::cursor::{Cursor, Snapshot};
 use std::collections::VecDeque;
 use std::marker::PhantomData;
 
@@ -185,6 +186,24 @@ impl<T> Find<T> {
             .into_iter()
             .next()
             .ok_or_else(|| Error::malformed("the node returned no query plan"))
+    }
+
+    /// A cursor over the whole result, as of one moment. For administrators.
+    pub fn cursor(&self) -> Result<Cursor<T>> {
+        self.cursor_in(Snapshot::new().last())
+    }
+
+    /// A cursor over the whole result, as of a snapshot that other cursors share.
+    pub fn cursor_in(&self, snapshot: &mut Snapshot) -> Result<Cursor<T>> {
+        let mut filter = self.filter.0.clone();
+        filter.insert("$cursor", snapshot.next_options());
+        let find = proto::Find {
+            filter: wire::from_document(&filter, "filter")?,
+            limit: self.limit,
+            ..self.request(u64::MAX)?
+        };
+        let (client, collection) = (self.client.clone(), self.collection.clone());
+        Ok(Cursor::new(client, collection, Op::Find(find)))
     }
 
     async fn raw_page(&self, page: u64) -> Result<proto::Found> {

@@ -387,6 +387,8 @@ pub struct Config {
     pub cors_origins: Vec<String>,
     /// Longest a request waits for a leader, a quorum or a slot.
     pub request_timeout: Duration,
+    /// Documents that one query of an end user may examine.
+    pub user_documents_examined_max: u64,
     /// Time to hand over leadership and finish requests at a stop.
     pub drain_timeout: Duration,
     /// Raft heartbeat.
@@ -466,6 +468,7 @@ impl Config {
             body_bytes_max: mebibytes("body_mib_max")?,
             cors_origins: layers.list("cors_origins"),
             request_timeout: millis("request_timeout_ms")?,
+            user_documents_examined_max: layers.parse("user_documents_examined_max")?,
             drain_timeout: millis("drain_timeout_ms")?,
             raft_heartbeat: millis("raft_heartbeat_ms")?,
             raft_election_min: millis("raft_election_min_ms")?,

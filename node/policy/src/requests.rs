@@ -99,6 +99,13 @@ impl Growth {
                     ..sum(&mut filter.into_iter().chain([&update.update]))
                 };
             }
+            // The size of the result is unknown, so only a quota that is already used up refuses it.
+            op if op.has_output() => {
+                return Self {
+                    documents: 1,
+                    bytes: 1,
+                };
+            }
             Op::Guarded { op, .. } | Op::Positioned(op) => return Self::of(op),
             Op::Commit(transaction) => &transaction.writes,
             Op::CommitChecked(checked) => &checked.transaction.writes,

@@ -4,6 +4,7 @@
 //! one or more commands. The state machine detects duplicate commands.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bson::{RawBsonRef, RawDocument};
@@ -24,6 +25,8 @@ use yunbase_docdb_core::command::{
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::{Budget, Database, Step, WritePlan, limits};
 use yunbase_insight::{Ran, Recorder};
+
+use crate::cursors::{self, Cursors};
 
 /// Queries that scan run beside each other at most this many a group.
 const SCANS_MAX: usize = 4;
@@ -65,6 +68,8 @@ pub struct GroupRuntime {
     pattern_writes: Arc<Semaphore>,
     scan_threads: ScanThreads,
     spill: SpillFolder,
+    cursors: Cursors,
+    user_documents_examined_max: AtomicU64,
     recorder: Arc<Recorder>,
     now_ms: fn() -> i64,
 }
@@ -83,6 +88,8 @@ impl GroupRuntime {
     ) -> Arc<Self> {
         let leadership = group.watch_leader();
         Arc::new(Self {
+            cursors: Cursors::new(database.clone(), scan_threads.clone(), spill.clone()),
+            user_documents_examined_max: AtomicU64::new(limits::READ_DOCUMENTS_EXAMINED_MAX),
             group,
             database,
             leadership,
@@ -94,6 +101,21 @@ impl GroupRuntime {
             recorder,
             now_ms,
         })
+    }
+
+    /// Sets how many documents one operation of an end user may examine. Others are limited only by their deadline.
+    pub fn set_user_documents_examined_max(&self, documents: u64) {
+        (self.user_documents_examined_max).store(documents, Ordering::Relaxed);
+    }
+
+    fn documents_examined_max(&self, op: &Op) -> u64 {
+        match op {
+            Op::Guarded { .. } | Op::GuardedJoin { .. } => {
+                self.user_documents_examined_max.load(Ordering::Relaxed)
+            }
+            Op::Positioned(op) => self.documents_examined_max(op),
+            _ => u64::MAX,
+        }
     }
 
     /// The group's id.
@@ -204,7 +226,18 @@ impl GroupRuntime {
         request_id: &str,
     ) -> Attempt<OpReply> {
         let late = tokio::time::Instant::from_std(deadline);
+        let cursor = match cursors::Request::of(&op) {
+            Ok(Some(_)) if !self.is_leader() => return Attempt::NotLeader(self.leader()),
+            Ok(cursor) => cursor,
+            Err(failure) => return Attempt::Done(Err(failure)),
+        };
         let barrier = match level {
+            _ if cursor
+                .as_ref()
+                .is_some_and(|cursor| !cursor.takes_snapshot()) =>
+            {
+                None
+            }
             ReadLevel::Stale => None,
             ReadLevel::Lease => Some(Barrier::Lease),
             ReadLevel::Linearizable => Some(Barrier::Quorum),
@@ -215,6 +248,9 @@ impl GroupRuntime {
             return self.no_barrier(error);
         }
         let now_ms = (self.now_ms)();
+        if let Some(request) = cursor {
+            return Attempt::Done(self.cursors.page(env, request, now_ms, deadline).await);
+        }
         if is_cheap(&op) {
             let outcome = self
                 .database
@@ -228,10 +264,14 @@ impl GroupRuntime {
         let (database, env) = (self.database.clone(), env.to_owned());
         let (spill, threads) = (self.spill.clone(), self.scan_threads.clone());
         let (recorder, request_id) = (self.recorder.clone(), request_id.to_owned());
+        let documents_examined_max = self.documents_examined_max(&op);
         let scan = self.scan_threads.run(move || {
             let _permit = permit;
             let expired = || threads.is_stopping() || Instant::now() >= deadline;
-            let budget = Budget::new(&expired).with_spill(&spill);
+            let budget = Budget {
+                documents_examined_max,
+                ..Budget::new(&expired).with_spill(&spill)
+            };
             let began = Instant::now();
             let outcome = database.read(&env, &op, &budget, now_ms);
             let ran = Ran {
@@ -272,8 +312,9 @@ impl GroupRuntime {
             session: request.session.session,
             sequence: request.session.sequence,
         };
+        let documents_examined_max = self.documents_examined_max(&request.op);
         let plan = match WritePlan::new(&request.env, request.op, Some(session)) {
-            Ok(plan) => plan,
+            Ok(plan) => plan.with_documents_examined_max(documents_examined_max),
             Err(error) => return Attempt::Done(Err(error.into())),
         };
         let (cheap, has_patterns) = (!plan.looks_up(), plan.has_patterns());
@@ -501,21 +542,23 @@ fn fixes_id(filter: &RawDocument) -> bool {
 /// Whether it has neither a regular expression nor an expression, each of which may be tried on many elements.
 fn is_quick(filter: &RawDocument, depth: usize) -> bool {
     filter.into_iter().flatten().all(|(name, value)| {
-        !matches!(name.as_str(), "$regex" | "$expr")
-            && match value {
-                RawBsonRef::RegularExpression(_) => false,
-                RawBsonRef::Document(inner) => depth > 0 && is_quick(inner, depth - 1),
-                RawBsonRef::Array(inner) => {
-                    depth > 0
-                        && inner.into_iter().flatten().all(|element| match element {
-                            RawBsonRef::RegularExpression(_) => false,
-                            RawBsonRef::Document(inner) => is_quick(inner, depth - 1),
-                            // An array in an array is a value and no condition.
-                            _ => true,
-                        })
-                }
-                _ => true,
+        !matches!(
+            name.as_str(),
+            "$regex" | "$expr" | "$text" | "$hint" | "$let"
+        ) && match value {
+            RawBsonRef::RegularExpression(_) => false,
+            RawBsonRef::Document(inner) => depth > 0 && is_quick(inner, depth - 1),
+            RawBsonRef::Array(inner) => {
+                depth > 0
+                    && inner.into_iter().flatten().all(|element| match element {
+                        RawBsonRef::RegularExpression(_) => false,
+                        RawBsonRef::Document(inner) => is_quick(inner, depth - 1),
+                        // An array in an array is a value and no condition.
+                        _ => true,
+                    })
             }
+            _ => true,
+        }
     })
 }
 

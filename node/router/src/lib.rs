@@ -8,6 +8,7 @@
 //! a client protocol: it receives an authenticated [`Call`].
 
 mod contact;
+mod cursors;
 pub mod disk_space;
 pub mod forward;
 pub mod group_runtime;
@@ -15,6 +16,7 @@ pub mod leader_hints;
 mod leadership;
 pub mod maintenance;
 mod outcome;
+mod output;
 pub mod sessions;
 pub mod state_bridge;
 mod transaction;
@@ -159,6 +161,9 @@ impl Router {
                 self.group_of(&call.env)?
             }
         };
+        if let Some(output) = call.op.split_output()? {
+            return Box::pin(self.write_output(group, &call, output)).await;
+        }
         if let Caller::User(user) = &call.caller {
             let user = user.clone();
             return self.run_for_user(group, call, &user).await;
@@ -270,14 +275,19 @@ impl Router {
         })
     }
 
-    async fn read(&self, group: GroupId, call: Call) -> Result<OpReply, Failure> {
+    async fn read(&self, group: GroupId, mut call: Call) -> Result<OpReply, Failure> {
         let local = self.local(group)?;
+        let is_cursor = cursors::named(&mut call.op)?;
         let op = Arc::new(call.op);
         let mut pause = Pause::new(call.deadline);
         loop {
             // A replica that only starts to follow, or has no room to, cannot answer; the leader can.
             let may_lag = call.read_level == ReadLevel::Stale && !local.group().is_quarantined();
-            let attempt = if self.keeps_up(&local) || may_lag {
+            let is_local = match is_cursor {
+                true => local.is_leader(),
+                false => self.keeps_up(&local) || may_lag,
+            };
+            let attempt = if is_local {
                 let (env, request_id) = (&call.env, &call.request_id);
                 local
                     .read(env, op.clone(), call.read_level, call.deadline, request_id)

@@ -315,6 +315,11 @@ pub const KEYS: &[Key] = &[
         "maximum time a request waits for a leader or a quorum",
     ),
     key(
+        "user_documents_examined_max",
+        "1000000",
+        "documents that one query of an end user may examine",
+    ),
+    key(
         "drain_timeout_ms",
         "5000",
         "time allowed at shutdown to finish requests and transfer leadership",

@@ -125,7 +125,7 @@ pub(super) async fn open_groups(node: &Replication, opened: &mut Opened) -> anyh
             .open_group(GroupId(id), state)
             .await
             .with_context(|| format!("failed to open group {id}"))?;
-        router.add_group(GroupRuntime::new(
+        let runtime = GroupRuntime::new(
             group,
             database.clone(),
             applied.clone(),
@@ -133,7 +133,9 @@ pub(super) async fn open_groups(node: &Replication, opened: &mut Opened) -> anyh
             spill.clone(),
             router.recorder().clone(),
             now_ms,
-        ));
+        );
+        runtime.set_user_documents_examined_max(node.config.user_documents_examined_max);
+        router.add_group(runtime);
         if id == 0 {
             tasks.push(tokio::spawn(refresh::run(
                 database,

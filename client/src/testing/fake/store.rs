@@ -264,6 +264,9 @@ impl Store {
 
     fn find(&mut self, op: &proto::Find) -> Answer {
         let (filter, sort) = (decode(&op.filter)?, decode(&op.sort)?);
+        if filter.contains_key("$cursor") {
+            return Err(failure("DATABASE_INVALID_OPERRATOR", "unknown operator"));
+        }
         let documents = self.documents_mut(&op.collection)?;
         let after = String::from_utf8_lossy(&op.after).into_owned();
         let mut found: Vec<(&String, &Document)> = documents

@@ -204,6 +204,10 @@ fn act_of(op: &Op, by_operator: bool) -> Option<Act> {
         Op::Update { collection, update } if by_operator && update.multi => {
             Act::new("data.update_many", collection)
         }
+        op if op.has_output() => {
+            let (_, output) = op.split_output().ok()??;
+            Act::new("data.write_result", output.collection)
+        }
         _ => return None,
     })
 }

@@ -201,6 +201,12 @@ impl WorkingSet {
         now_ms: i64,
     ) -> Result<Vec<RawDocumentBuf>, Failure> {
         let filter = Filter::parse(filter, &FilterContext { now_ms })?;
+        if filter.has_text_search() {
+            return Err(Error::operator(
+                "a transaction cannot use '$text'; search outside the transaction and read the documents by _id",
+            )
+            .into());
+        }
         if filter.orders_by_distance() && self.has_written_to(collection) {
             return Err(Error::operator(format!(
                 "a transaction that has written to collection '{collection}' cannot query it by distance; query before the first write, or use '$geoWithin'"
