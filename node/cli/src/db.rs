@@ -224,6 +224,9 @@ struct IndexArgs {
     /// Create a geospatial index; the first path holds GeoJSON
     #[arg(long)]
     geo: bool,
+    /// Create a text index on the paths, for `$text` searches
+    #[arg(long, conflicts_with_all = ["geo", "unique", "partial", "ttl"])]
+    text: bool,
     /// Index name [default: derived from the paths]
     #[arg(long)]
     name: Option<String>,
@@ -383,7 +386,21 @@ impl Session {
             let plan = aggregate.explain().await?;
             return self.shared.output.value(&ejson::to_json(plan));
         }
-        self.shared.output.documents(aggregate.all().await?)
+        let documents = match aggregate.all().await {
+            // The result is too large for one reply.
+            Err(error)
+                if error.code() == "EXCEED_REQUEST_LIMIT"
+                    && error.message().contains("in a result") =>
+            {
+                let (mut cursor, mut documents) = (aggregate.cursor()?, Vec::new());
+                while let Some(page) = cursor.page().await? {
+                    documents.extend(page);
+                }
+                documents
+            }
+            outcome => outcome?,
+        };
+        self.shared.output.documents(documents)
     }
 
     async fn insert(&self, args: &InsertArgs) -> Result<(), CliError> {
@@ -652,8 +669,8 @@ impl InsertArgs {
 
 /// `path:-1` means largest first, `path` and `path:1` smallest first.
 fn parse_index(fields: &[String], options: IndexArgs) -> Result<Index, CliError> {
-    let mut index: Option<Index> = None;
-    for field in fields {
+    let mut index = options.text.then(|| Index::text(fields));
+    for field in fields.iter().filter(|_| !options.text) {
         let (path, descending) = match field.rsplit_once(':') {
             Some((path, "-1")) => (path, true),
             Some((path, "1")) => (path, false),

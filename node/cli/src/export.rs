@@ -1,22 +1,20 @@
 //! `yunbase db export`: writes the documents of a collection to a file, or all collections in mongodump format.
 //!
-//! Documents are read in pages in `_id` order, one page ahead of the writer. Each page is a separate query, so a document
-//! that changes during the export appears in either its old or its new state.
+//! Documents are read in `_id` order from one snapshot, so the export shows one moment.
 
 mod checkpoint;
 mod dump;
 mod output;
+mod pages;
 mod writer;
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use bson::Document;
-use bytes::Bytes;
 use clap::Args;
 use serde_json::{Value, json};
-use tokio::task::JoinHandle;
-use yunbase_client::{Client, Find, Page};
+use yunbase_client::{Client, Find, Snapshot};
 
 use crate::ejson::parse_document;
 use crate::failure::CliError;
@@ -24,6 +22,7 @@ use crate::import::{Format, is_gzip_name, moved, plain_name};
 use crate::progress::{Progress, Unit};
 use checkpoint::{Checkpoint, Current};
 use output::Output;
+use pages::Pages;
 use writer::{DocumentWriter, Precision};
 
 /// A checkpoint is written when this much has been exported since the last one.
@@ -76,6 +75,8 @@ struct Export<'a> {
     args: &'a ExportArgs,
     checkpoint: Checkpoint,
     progress: Progress,
+    /// `None` once it has been lost.
+    snapshot: Option<Snapshot>,
     /// Documents of the collections before, and of this one.
     documents: u64,
 }
@@ -124,10 +125,19 @@ impl ExportArgs {
             args: &self,
             checkpoint,
             progress: Progress::new(Unit::Documents, total, first, first),
+            snapshot: Some(Snapshot::new()),
             documents: before,
         };
+        if first > 0 {
+            (export.progress).say("the export was resumed, so it does not show one moment");
+        }
         let mut outcome = Ok(());
         for collection in &collections {
+            if let Some(snapshot) = &mut export.snapshot
+                && Some(collection) == collections.last()
+            {
+                snapshot.last();
+            }
             outcome = export.collection(collection).await;
             if outcome.is_err() {
                 break;
@@ -294,9 +304,16 @@ impl Export<'_> {
         let left = args
             .limit
             .map(|limit| limit.saturating_sub(current.documents));
-        let mut pages = Pages::new(args.query(self.client, collection)?, after.into(), left);
+        let find = args.query(self.client, collection)?;
+        let mut pages = Pages::new(find, (after.into(), left), self.snapshot.as_mut())?;
         let mut since_checkpoint = 0;
         while let Some(documents) = pages.next().await? {
+            if let Some(reason) = pages.snapshot_failure.take() {
+                self.snapshot = None;
+                self.progress.say(&format!(
+                    "the export continues without its snapshot, so it may not show one moment: {reason}"
+                ));
+            }
             for document in &documents {
                 writer.write(&mut out, document).map_err(failed)?;
                 since_checkpoint += document.len() as u64;
@@ -355,58 +372,6 @@ impl Export<'_> {
 fn find<'a>(known: &'a [Document], name: &str) -> Option<&'a Document> {
     let is_it = |one: &&Document| one.get_str("name").is_ok_and(|known| known == name);
     known.iter().find(is_it)
-}
-
-/// The pages of a query. While one is written, the next is on its way.
-struct Pages {
-    find: Find<Document>,
-    /// Where the page behind the last one given begins.
-    after: Bytes,
-    left: Option<u64>,
-    under_way: Option<JoinHandle<yunbase_client::Result<Page<Bytes>>>>,
-}
-
-impl Pages {
-    fn new(find: Find<Document>, after: Bytes, left: Option<u64>) -> Self {
-        let mut pages = Self {
-            find,
-            after,
-            left,
-            under_way: None,
-        };
-        pages.ask();
-        pages
-    }
-
-    fn ask(&mut self) {
-        if self.left == Some(0) {
-            return;
-        }
-        let find = self.find.clone().after(self.after.clone());
-        let find = match self.left {
-            Some(left) => find.limit(left),
-            None => find,
-        };
-        self.under_way = Some(tokio::spawn(async move { find.page_raw().await }));
-    }
-
-    async fn next(&mut self) -> Result<Option<Vec<Bytes>>, CliError> {
-        let Some(under_way) = self.under_way.take() else {
-            return Ok(None);
-        };
-        let page = under_way
-            .await
-            .map_err(|error| CliError::failed(format!("page task failed: {error}")))??;
-        let count = page.documents.len() as u64;
-        self.left = self.left.map(|left| left.saturating_sub(count));
-        // A place without progress would be asked for again for ever.
-        let ended = page.next.is_empty() || (count == 0 && page.next == self.after);
-        self.after = page.next;
-        if !ended {
-            self.ask();
-        }
-        Ok(Some(page.documents))
-    }
 }
 
 #[cfg(test)]

@@ -212,7 +212,7 @@ fn index_fields_in_every_spelling() {
 #[test]
 fn pipelines_and_array_filters_go_into_the_update_document() {
     let document = |update: &str, array_filters: Option<&str>| {
-        let args = super::UpdateArgs {
+        let args = UpdateArgs {
             collection: "c".into(),
             filter: "{}".into(),
             update: update.into(),

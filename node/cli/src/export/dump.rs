@@ -73,7 +73,12 @@ fn metadata(collection: &str, indexes: &[Document]) -> Bson {
     let mut described = vec![Bson::Document(
         doc! {"v": 2, "key": {"_id": 1}, "name": "_id_"},
     )];
-    described.extend(indexes.iter().map(|index| Bson::Document(of_index(index))));
+    // The collection that the dump is imported into has its own automatic index.
+    let is_automatic = |index: &Document| {
+        index.get_str("name").is_ok_and(|name| name == "_openid_1") && index.contains_key("sparse")
+    };
+    let created = indexes.iter().filter(|index| !is_automatic(index));
+    described.extend(created.map(|index| Bson::Document(of_index(index))));
     Bson::Document(doc! {
         "indexes": described,
         "collectionName": collection,

@@ -105,10 +105,18 @@ impl DeclaredIndex {
     /// The index to create; the error says what is wrong with the declaration.
     pub(super) fn index(&self) -> Result<Index, String> {
         let (mut index, mut has_geo) = (None::<Index>, false);
+        let is_text = self.keys.0.iter().any(|(_, direction)| direction == "text");
         for (path, direction) in &self.keys.0 {
             let is_invalid = |part: &str| part.is_empty() || part.starts_with('$');
             if path.split('.').any(is_invalid) || path.len() > INDEX_PATH_BYTES_MAX {
                 return Err(format!("`keys` has the invalid field path {path:?}"));
+            }
+            if is_text {
+                if direction != "text" || self.unique {
+                    return Err("a text index has only \"text\" keys, and cannot be unique".into());
+                }
+                index.get_or_insert_with(|| Index::text(self.keys.0.iter().map(|(path, _)| path)));
+                continue;
             }
             let is_geo = direction == "2dsphere";
             if is_geo && (has_geo || self.unique || path == "_id") {
@@ -127,7 +135,7 @@ impl DeclaredIndex {
                 (Some(index), _) if is_geo => index.then_geo(path),
                 _ => {
                     return Err(format!(
-                        "`keys.{path}` is {direction}; use 1, -1 or \"2dsphere\""
+                        "`keys.{path}` is {direction}; use 1, -1, \"2dsphere\" or \"text\""
                     ));
                 }
             });
@@ -145,7 +153,10 @@ impl DeclaredIndex {
     /// Whether an index, as the cluster describes it, has exactly this definition.
     pub(super) fn matches(&self, live: &Value) -> bool {
         let fields = self.keys.0.iter();
-        let fields = fields.map(|(path, direction)| json!({"path": path, "direction": direction}));
+        let fields = fields.map(|(path, direction)| match direction == "text" {
+            true => json!({"path": format!("{}{path}", yunbase_docdb_core::text::PATH_PREFIX), "direction": 1}),
+            false => json!({"path": path, "direction": direction}),
+        });
         let options = ["sparse", "partialFilterExpression", "expireAfterSeconds"];
         live["fields"] == fields.collect::<Value>()
             && live["unique"] == self.unique

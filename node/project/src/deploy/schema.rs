@@ -145,6 +145,8 @@ impl Schema {
     ) -> Result<(), CliError> {
         let indexes = live.and_then(|live| live["indexes"].as_array());
         let mut indexes = by_name(indexes.into_iter().flatten().cloned());
+        // The automatic index does not count, and a declared index of its name replaces it.
+        indexes.retain(|name, index| name != "_openid_1" || index["sparse"] != true);
         for (at, declared) in declared.indexes.iter().enumerate() {
             let member = format!("collections.{collection}.indexes[{at}]");
             let conflict =
