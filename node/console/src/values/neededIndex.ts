@@ -75,8 +75,15 @@ export function neededIndexOfForm({ form, sort }: { form: string; sort: string }
 
 /** The name of an index of these fields, as the command line and the SDKs give it. */
 export function indexName(fields: readonly NeededField[]): string {
-  return fields.map(({ path, descending, geo }) => `${path}_${geo ? '2dsphere' : descending ? -1 : 1}`).join('_');
+  const nameOf = ({ path, descending, geo }: NeededField) =>
+    isTextPath(path) ? `${withoutText(path)}_text` : `${path}_${geo ? '2dsphere' : descending ? -1 : 1}`;
+  return fields.map(nameOf).join('_');
 }
+
+/** Marks a field of an index as text. */
+export const TEXT_PREFIX = '$text.';
+export const isTextPath = (path: string): boolean => path.startsWith(TEXT_PREFIX);
+export const withoutText = (path: string): string => (isTextPath(path) ? path.slice(TEXT_PREFIX.length) : path);
 
 /** The fields as a text for the address of a page: `{"done":1,"at":-1}`. */
 export function writeFields(fields: readonly NeededField[]): string {

@@ -82,7 +82,22 @@ test('indexes are built, found superfluous, and dropped by name', async ({ page 
   await expectAccessible(page);
   await question.getByRole('button', { name: 'Drop' }).click();
   await expect(odd).toHaveCount(0);
-  expect((await indexesOf(call, collection)).map(({ name }) => name)).toEqual(['city_1_age_-1', 'city_1']);
+  expect((await indexesOf(call, collection)).map(({ name }) => name)).toEqual(['city_1_age_-1', 'city_1', '_openid_1']);
+});
+
+test('a text index is created in the form and serves a search', async ({ page }) => {
+  const call = await apiOf();
+  const collection = await newCollection(call, [{ title: '北京烤鸭' }, { title: '上海生煎' }]);
+  await signIn(page);
+  await open(page, collection, 'indexes');
+  await page.getByRole('button', { name: 'New index' }).click();
+  const form = page.getByRole('dialog', { name: 'New index' });
+  await fill(form.getByRole('combobox', { name: 'Field 1', exact: true }), 'title');
+  await form.getByRole('combobox', { name: 'Order of field 1' }).selectOption('text');
+  await form.getByRole('button', { name: 'Create', exact: true }).click();
+  await expect(page.getByRole('row', { name: /title_text/ })).toContainText('Ready');
+  const found = await database(call, { find: { collection, filter: { $text: { $search: '烤鸭' } } } });
+  expect(found.found?.documents.map(({ title }) => title)).toEqual(['北京烤鸭']);
 });
 
 test('documents go when their time is over', async ({ page }) => {

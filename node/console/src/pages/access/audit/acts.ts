@@ -20,7 +20,7 @@ export const ENVIRONMENT_ACTS = {
   index: ['create', 'drop'],
   rules: ['set'],
   policy: ['update'],
-  data: ['import', 'export', 'update_many', 'remove_many', 'delete'],
+  data: ['import', 'export', 'update_many', 'write_result', 'remove_many', 'delete'],
   function: ['deploy', 'configure', 'rollback', 'delete'],
   site: ['deploy', 'rollback', 'delete'],
   wechat: ['set_merchant', 'remove_merchant', 'set_method', 'remove_method', 'retry_notice', 'discard_notice'],

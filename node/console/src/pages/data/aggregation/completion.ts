@@ -5,9 +5,11 @@ import type { Suggestion } from '@/ui/ComboBox';
 const OPERATORS =
   // Of filters.
   '$and $or $nor $not $eq $ne $gt $gte $lt $lte $in $nin $exists $type $all $elemMatch $size $mod $regex $expr ' +
-  '$geoWithin $geoIntersects $near $nearSphere ' +
+  '$geoWithin $geoIntersects $near $nearSphere $text $search $bitsAllSet $bitsAnySet ' +
   // Of expressions.
   '$sum $avg $min $max $first $last $push $addToSet $stdDevPop $stdDevSamp $mergeObjects ' +
+  '$firstN $lastN $minN $maxN $top $bottom $topN $bottomN $median $percentile $rank $denseRank $shift ' +
+  '$convert $getField $sortArray $regexFind $regexFindAll $rand $meta ' +
   '$add $subtract $multiply $divide $abs $ceil $floor $round $trunc $pow $sqrt $concat $substrCP $toLower $toUpper $trim $split ' +
   '$indexOfCP $strLenCP $regexMatch $arrayElemAt $concatArrays $filter $map $reduce $slice $reverseArray $isArray $range $zip ' +
   '$cond $ifNull $switch $let $literal $cmp $year $month $dayOfMonth $hour $minute $dayOfWeek $dateToString $dateFromString ' +

@@ -31,6 +31,7 @@ export const TEMPLATES: Readonly<Record<string, string>> = {
   $sortByCount: '"$status"',
   $bucket: '{\n  "groupBy": "$price",\n  "boundaries": [0, 10, 100],\n  "default": "more"\n}',
   $bucketAuto: '{ "groupBy": "$price", "buckets": 5 }',
+  $setWindowFields: '{\n  "partitionBy": "$status",\n  "sortBy": { "price": -1 },\n  "output": { "rank": { "$rank": {} } }\n}',
   $facet: '{\n  "count": [{ "$count": "n" }],\n  "first": [{ "$limit": 5 }]\n}',
   $sample: '{ "size": 10 }',
   $replaceRoot: '{ "newRoot": "$address" }',

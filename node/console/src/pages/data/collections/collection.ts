@@ -1,6 +1,10 @@
 // Collections as `listCollections` describes them.
 import type { BsonDocument } from '@/api/types';
-import { at, dateMs, decode } from '@/values/value';
+import { at, dateMs, decode, type Value } from '@/values/value';
+import { textAt } from '../indexes/answers';
+
+/** The automatic index on `_openid` is not counted, like the one on `_id`. */
+const isCreated = (index: Value) => textAt(index, 'name') !== '_openid_1' || textAt(index, 'sparse') !== 'true';
 
 /** What end users may do with a collection, by the names of the CloudBase clients. */
 export const ACCESS_MODES = ['READONLY', 'PRIVATE', 'ADMINWRITE', 'ADMINONLY', 'CUSTOM'] as const;
@@ -34,7 +38,7 @@ export function collectionOf(described: BsonDocument): Collection {
     name: text('name'),
     documents: Number(text('count')),
     bytes: Number(text('size')),
-    indexes: indexes?.type === 'array' ? indexes.items.length : 0,
+    indexes: indexes?.type === 'array' ? indexes.items.filter(isCreated).length : 0,
     indexBytes: Number(text('indexSizeEstimate')),
     createdAtMs: dateMs(text('createdAt')) || 0,
     // Nobody but its creator may see a document as long as nobody has said anything else.

@@ -5,7 +5,8 @@ import { decode, type Value } from '@/values/value';
 import { itemsAt, numberAt, textAt } from '../indexes/answers';
 
 /** Where documents come from. */
-export type AccessKind = 'nothing' | 'ids' | 'collection' | 'idRange' | 'index' | 'near';
+export type AccessKind = 'nothing' | 'ids' | 'collection' | 'idRange' | 'count' | 'sample' | (typeof BY_INDEX)[number];
+const BY_INDEX = ['index', 'near', 'merge', 'union', 'distinct', 'text'] as const;
 
 export interface Access {
   kind: AccessKind;
@@ -15,7 +16,7 @@ export interface Access {
   bounds: readonly string[];
   /** How many stretches of the index or the collection are read. */
   ranges: number;
-  /** How many documents the planner expects to be looked at. */
+  /** How many entries the planner had counted or tried when it decided. */
   expected: number;
 }
 
@@ -49,12 +50,18 @@ const KINDS: ReadonlyMap<string, AccessKind> = new Map([
   ['id range scan', 'idRange'],
   ['index scan', 'index'],
   ['near', 'near'],
+  ['index merge', 'merge'],
+  ['index union', 'union'],
+  ['distinct scan', 'distinct'],
+  ['text search', 'text'],
+  ['stored count', 'count'],
+  ['random cursor', 'sample'],
 ]);
 
 function accessOf(value: Value): Access {
   return {
     kind: KINDS.get(textAt(value, 'stage')) ?? 'collection',
-    index: textAt(value, 'index'),
+    index: [value, ...itemsAt(value, 'branches')].flatMap((part) => textAt(part, 'index') || []).join(', '),
     bounds: itemsAt(value, 'bounds').flatMap((bound) => ('text' in bound ? [bound.text] : [])),
     ranges: numberAt(value, 'ranges') ?? numberAt(value, 'count') ?? 0,
     expected: numberAt(value, 'expectedExamined') ?? 0,
@@ -82,7 +89,7 @@ export function readPlan(document: BsonDocument, isCounted = false): Plan {
   const stages = links.map(
     ({ name, taken }, at): Step => ({ kind: 'stage', name, examined: taken, returned: links[at + 1]?.taken ?? returned }),
   );
-  const hasIndex = access.kind === 'index' || access.kind === 'near';
+  const hasIndex = BY_INDEX.some((kind) => kind === access.kind);
   const steps: Step[] = [
     { kind: 'result', name: '', examined: undefined, returned },
     ...stages.reverse(),

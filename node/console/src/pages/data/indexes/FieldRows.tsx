@@ -3,14 +3,19 @@ import { useTranslation } from 'react-i18next';
 import { Button, IconButton } from '@/ui/Button';
 import { ComboBox, type Suggestion } from '@/ui/ComboBox';
 import { Select } from '@/ui/fields';
-import type { NeededField } from '@/values/neededIndex';
+import { isTextPath, type NeededField, TEXT_PREFIX, withoutText } from '@/values/neededIndex';
 import styles from './indexes.module.css';
 
-const ORDERS = ['ascending', 'descending', 'geo'] as const;
+const ORDERS = ['ascending', 'descending', 'geo', 'text'] as const;
 type Order = (typeof ORDERS)[number];
 
-const orderOf = ({ descending, geo }: NeededField): Order => (geo ? 'geo' : descending ? 'descending' : 'ascending');
-const fieldOf = (path: string, order: Order): NeededField => (order === 'ascending' ? { path } : { path, [order]: true });
+const orderOf = ({ path, descending, geo }: NeededField): Order =>
+  isTextPath(path) ? 'text' : geo ? 'geo' : descending ? 'descending' : 'ascending';
+
+function fieldOf(path: string, order: Order): NeededField {
+  if (order === 'text') return { path: TEXT_PREFIX + path };
+  return order === 'ascending' ? { path } : { path, [order]: true };
+}
 
 export interface FieldRowsProps {
   fields: readonly NeededField[];
@@ -38,7 +43,7 @@ export function FieldRows({ fields, onChange, suggestions }: FieldRowsProps) {
               hideLabel
               code
               placeholder={t('indexes.path')}
-              value={field.path}
+              value={withoutText(field.path)}
               suggestions={suggestions}
               onChange={(path) => replace(at, fieldOf(path, orderOf(field)))}
             />
@@ -48,7 +53,7 @@ export function FieldRows({ fields, onChange, suggestions }: FieldRowsProps) {
             hideLabel
             value={orderOf(field)}
             options={orders}
-            onChange={(order) => replace(at, fieldOf(field.path, order))}
+            onChange={(order) => replace(at, fieldOf(withoutText(field.path), order))}
           />
           <IconButton
             icon={ArrowUp}

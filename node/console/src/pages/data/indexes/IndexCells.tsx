@@ -1,12 +1,12 @@
 // What stands in the table of indexes.
-import { ArrowDown, ArrowUp, MapPin } from 'lucide-react';
+import { ArrowDown, ArrowUp, MapPin, Search } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import { Badge } from '@/ui/Badge';
 import { classes } from '@/ui/classes';
 import { useFormat } from '@/ui/format';
 import { Progress } from '@/ui/Progress';
 import { Text } from '@/ui/Text';
-import type { NeededField } from '@/values/neededIndex';
+import { isTextPath, type NeededField, withoutText } from '@/values/neededIndex';
 import { summary } from '@/values/text';
 import { coveredBy, type IndexInfo, isUnused } from './describe';
 import { inUnits } from './draft';
@@ -20,12 +20,14 @@ export function FieldList({ fields }: { fields: readonly NeededField[] }) {
       {fields.map(({ path, descending, geo }) => {
         const [Icon, order] = geo
           ? ([MapPin, 'geo'] as const)
-          : descending
-            ? ([ArrowDown, 'descending'] as const)
-            : ([ArrowUp, 'ascending'] as const);
+          : isTextPath(path)
+            ? ([Search, 'text'] as const)
+            : descending
+              ? ([ArrowDown, 'descending'] as const)
+              : ([ArrowUp, 'ascending'] as const);
         return (
           <span key={path} className={styles.field}>
-            <Text code>{path}</Text>
+            <Text code>{withoutText(path)}</Text>
             <Icon role="img" aria-label={t(`indexes.orders.${order}`)} />
           </span>
         );

@@ -80,3 +80,7 @@ export function coveredBy(index: IndexInfo, all: readonly IndexInfo[]): IndexInf
 
 /** Whether no query has been served by it, and it does nothing else. */
 export const isUnused = (index: IndexInfo): boolean => index.state === 'ready' && !index.uses && !hasDuty(index);
+
+/** Whether it is the index on `_openid` that every collection has, in working order. */
+export const isAutomatic = ({ name, isSparse, isUnique, state }: IndexInfo): boolean =>
+  name === '_openid_1' && isSparse && !isUnique && state === 'ready';

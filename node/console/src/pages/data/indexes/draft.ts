@@ -1,6 +1,6 @@
 // An index while somebody puts it together.
 import type { CreateIndex } from '@/api/types';
-import { indexName, type NeededField } from '@/values/neededIndex';
+import { indexName, isTextPath, type NeededField, withoutText } from '@/values/neededIndex';
 import { fromText } from '@/values/text';
 import { encodeDocument, type Value } from '@/values/value';
 
@@ -36,6 +36,7 @@ export const emptyDraft = (fields: readonly NeededField[] = [{ path: '' }]): Ind
 export type DraftProblem =
   | 'noField'
   | 'twice'
+  | 'text'
   | 'twoPlaces'
   | 'placeUnique'
   | 'placeSparse'
@@ -46,10 +47,12 @@ export type DraftProblem =
 
 export function problemOf(draft: IndexDraft): DraftProblem | undefined {
   const { fields, isUnique, isSparse, partial, expiry } = draft;
-  const paths = fields.map(({ path }) => path.trim());
+  const paths = fields.map(({ path }) => withoutText(path).trim());
+  const texts = fields.filter(({ path }) => isTextPath(path)).length;
   const places = fields.filter(({ geo }) => geo).length;
   if (!paths.length || paths.includes('')) return 'noField';
   if (new Set(paths).size < paths.length) return 'twice';
+  if (texts && (texts < fields.length || isUnique || partial !== undefined || expiry)) return 'text';
   if (places > 1) return 'twoPlaces';
   if (places && isUnique) return 'placeUnique';
   if (places && isSparse) return 'placeSparse';

@@ -20,7 +20,7 @@ import { Table, type TableColumn } from '@/ui/Table';
 import { readFields } from '@/values/neededIndex';
 import tab from '../tools.module.css';
 import { CreateIndex } from './CreateIndex';
-import { describeIndex, type IndexInfo } from './describe';
+import { describeIndex, type IndexInfo, isAutomatic } from './describe';
 import { NameCell, OptionBadges, StateCell } from './IndexCells';
 
 /** A build is followed closely, the rest may be a little old. */
@@ -42,7 +42,7 @@ export default function IndexesTab({ collection }: { collection: string }) {
   const [everyMs, setEveryMs] = useState(READY_MS);
   const request = { collection };
   const { data, error, refetch } = useDatabase(env, 'listIndexes', request, { everyMs });
-  const indexes = useMemo(() => data?.documents.map(describeIndex), [data]);
+  const indexes = useMemo(() => data?.documents.map(describeIndex).filter((index) => !isAutomatic(index)), [data]);
   const wantedMs = indexes?.some(({ state }) => state === 'building') ? BUILDING_MS : READY_MS;
   if (wantedMs !== everyMs) setEveryMs(wantedMs);
 

@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-Dq4WD6gt.js";
