@@ -135,7 +135,7 @@ for (const stage of STAGES) {
   });
 
   test(`${stage}: every index keeps its definition and serves its query`, async () => {
-    const described = await describe({ listIndexes: { collection: items } });
+    const described = (await describe({ listIndexes: { collection: items } })).filter(({ name }) => name !== '_openid_1');
     assert.deepEqual(described.map(({ name }) => name), content.INDEXES.map(({ index }) => index.name));
     for (const [at, { index, filter, finds }] of content.INDEXES.entries()) {
       assertFields(described[at], {
@@ -305,6 +305,18 @@ test('refresh tokens continue their sessions', async () => {
 
   const operator = await client.rpc(undefined, 'Operators/Refresh', { refreshToken: expected.operatorRefreshToken });
   assert.equal((await client.rpc(operator.accessToken, 'Operators/WhoAmI')).operator, content.FUTURE_OPERATOR.name);
+});
+
+test('collections gain their _openid index', async () => {
+  for (const stage of STAGES) {
+    const filter = { _openid: expected[stage].uids.user };
+    const collection = `${stage}_custom`;
+    await eventually(async () => {
+      const [plan] = await describe({ explain: { count: { collection, filter } } });
+      assert.equal(plan.index, '_openid_1');
+    });
+    assert.deepEqual(ids(await find(collection, filter)), ['by-user']);
+  }
 });
 
 for (const [ending, description] of [['kill', 'a crash'], ['stop', 'a graceful restart']]) {

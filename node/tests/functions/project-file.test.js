@@ -49,7 +49,7 @@ test('the plan is shown, applied once, and drops nothing', async () => {
     'collection todos: unchanged', 'rules todos: changed', 'index todos.by_date: left alone', 'collection posts: left alone', 'function hello: unchanged',
   ]);
   assert.deepEqual(await rules(yunbase, 'todos'), { mode: 'READONLY' });
-  assert.deepEqual((await collections(yunbase)).map(({ name, indexes }) => [name, indexes.length]), [['posts', 2], ['todos', 1]]);
+  assert.deepEqual((await collections(yunbase)).map(({ name, indexes }) => [name, indexes.length]), [['posts', 3], ['todos', 2]]);
 });
 
 test('the preset and the policy are applied once, and other overrides stay', async () => {
@@ -86,7 +86,7 @@ test('nothing changes when a part of the deploy is known to fail', async () => {
     assert.match(refused.stderr, message);
     assert.equal(refused.status, status);
   }
-  assert.deepEqual((await collections(yunbase)).map(({ name, indexes }) => [name, indexes.length]), [['todos', 1]]);
+  assert.deepEqual((await collections(yunbase)).map(({ name, indexes }) => [name, indexes.length]), [['todos', 2]]);
   assert.deepEqual(await rules(yunbase, 'todos'), { mode: 'PRIVATE' });
   assert.deepEqual((await yunbase.ok('fn', 'list')).value, []);
   assert.deepEqual((await yunbase.ok('storage', 'ls', '-r')).value, [], 'no package stays behind');

@@ -208,7 +208,8 @@ fn create_indexes(cluster: &Cluster) {
             cluster.folder(),
         ]);
         let listed = String::from_utf8(listed.stdout).unwrap();
-        if listed.lines().count() == 3
+        // The fourth is the automatic one.
+        if listed.lines().count() == 4
             && listed
                 .lines()
                 .all(|line| line.contains("\"state\":\"ready\""))

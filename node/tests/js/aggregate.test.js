@@ -28,6 +28,8 @@ test('stages', async (context) => {
     ['ST02 bucket counts by default', () => run().bucket({ groupBy: '$n', boundaries: [0, 100] }), [{ _id: 0, count: 4 }]],
     ['ST03 bucketAuto', () => run().bucketAuto({ groupBy: '$n', buckets: 2 }),
       [{ _id: { min: 1, max: 7 }, count: 2 }, { _id: { min: 7, max: 10 }, count: 2 }]],
+    ['ST03 bucketAuto with granularity', () => run().bucketAuto({ groupBy: '$n', buckets: 1, granularity: 'POWERSOF2' }),
+      [{ _id: { min: 0.5, max: 16 }, count: 4 }]],
     ['ST04 count', () => run().match({ n: _.gte(5) }).count('total'), [{ total: 3 }]],
     ['ST06 group', () => run().group({ _id: '$city', n: $.sum('$n') }).sort({ _id: 1 }),
       [{ _id: 'Bern', n: 7 }, { _id: 'Oslo', n: 1 }, { _id: 'Rome', n: 15 }]],
@@ -62,13 +64,13 @@ test('stages', async (context) => {
     const error = await failure(run().geoNear({ near, spherical: true, distanceField: 'd', key: 'at' }).end());
     assert.match(error.message, /2dsphere index on 'at'/);
   });
-  await context.test('CO15 a raw pipeline may have stages that the builder lacks, but none that writes', async () => {
+  await context.test('CO15 a raw pipeline may have stages that the builder lacks, and only the last one may write', async () => {
     const raw = (stages) => list(shop().options({ raw: true }).aggregate(stages));
     assert.deepEqual(await raw([{ $match: { _id: 4 } }, { $unset: ['price', 'n'] }]), [{ _id: 4, city: 'Bern' }]);
     const [facets] = await raw([{ $facet: { n: [{ $count: 'n' }], top: [{ $sort: { n: -1 } }, { $limit: 1 }, { $project: { n: 1 } }] } }]);
     assert.deepEqual(facets, { n: [{ n: 4 }], top: [{ _id: 2, n: 10 }] });
     for (const stage of ['$out', '$merge']) {
-      const error = await failure(raw([{ [stage]: 'elsewhere' }]));
+      const error = await failure(raw([{ [stage]: 'elsewhere' }, { $limit: 1 }]));
       assert.equal(error.code, 'DATABASE_INVALID_OPERRATOR');
       assert.ok(error.message.includes(stage));
     }
@@ -183,10 +185,6 @@ test('operators', async (context) => {
       assert.deepEqual(found, { value: expected });
     });
   }
-  await context.test('OP92 meta says that there is no text query yet', async () => {
-    const error = await failure(one().aggregate().project({ score: $.meta('textScore') }).end());
-    assert.match(error.message, /\$meta/);
-  });
 });
 
 test('OP60 OP81 OP82 OP83 OP84 OP85 OP86 OP87 OP88 OP89 OP90 accumulators', async () => {

@@ -93,7 +93,7 @@ test('after the death of a leader, the second before a mistake is restored exact
   await site.cli('backup', 'restore', ...repo, '--as', 'before', '--at', second.toISOString(), '--yes');
   assert.deepEqual(await site.documents('orders', 'before'), [...model.keys()].sort().map((id) => model.get(id)));
   const { indexes, access } = await site.value('db', 'collection', 'stats', 'orders', '--env', 'before');
-  assert.deepEqual([indexes.map(({ unique }) => unique), access.mode], [[true], 'READONLY']);
+  assert.deepEqual([indexes.map(({ unique }) => unique), access.mode], [[true, false], 'READONLY']);
   assert.ok(picture.equals(await site.download('picture', 'before')));
   assert.equal(await greeting(site, 'before'), 'welcome s3cret');
   assert.equal(await greeting(site, 'prod'), 'broken s3cret');
