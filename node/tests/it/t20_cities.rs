@@ -150,8 +150,9 @@ async fn check_answers(client: &Client, places: &[Place], indexed: bool) {
                 "{filter}: {plan}"
             );
         } else if !index.is_empty() {
-            let chosen = format!("{{ \"stage\": \"index scan\", \"index\": \"{index}\"");
-            assert!(plan.starts_with(&chosen), "{filter}: {plan}");
+            let chosen = |stage| format!("{{ \"stage\": \"index {stage}\", \"index\": \"{index}\"");
+            let is_chosen = ["scan", "merge"].map(|stage| plan.starts_with(&chosen(stage)));
+            assert!(is_chosen.contains(&true), "{filter}: {plan}");
         }
     }
 }
