@@ -10,7 +10,7 @@ pub(super) const OPTIMIZER: &str =
 
 type Predicate = fn(&Difference) -> bool;
 
-const EXPLAINED: [(&str, Predicate); 13] = [
+const EXPLAINED: [(&str, Predicate); 14] = [
     (
         "MongoDB reports an error in a constant expression even if no document reaches it",
         unreached_constant_error,
@@ -62,6 +62,10 @@ const EXPLAINED: [(&str, Predicate); 13] = [
     (
         "an upsert adds the fields of a nested $and in the order of the filter",
         order_of_upserted_fields,
+    ),
+    (
+        "MongoDB's largest percentile of numbers that are not positive is 2.2e-308, which is not among them",
+        percentile_of_no_positive_number,
     ),
 ];
 
@@ -234,6 +238,11 @@ fn order_of_upserted_fields(difference: &Difference) -> bool {
     difference.aspect == Aspect::FieldOrder
         && difference.case.flag("upsert")
         && difference.case.uses(&["$and"])
+}
+
+fn percentile_of_no_positive_number(difference: &Difference) -> bool {
+    let is_smallest = |value: &Bson| *value == Bson::Double(f64::MIN_POSITIVE);
+    difference.case.uses(&["$percentile"]) && contains(&difference.theirs, &is_smallest)
 }
 
 /// Whether an answer contains a value that satisfies `test`.
