@@ -52,7 +52,8 @@ test.afterEach(async () => {
 });
 
 test('an environment is backed up, and restored as a copy, as one collection and in place', async ({ page }) => {
-  test.skip((await call('Backups/GetBackupSchedule', {})).schedule !== undefined, 'the cluster already has a backup schedule');
+  const { schedule } = await call('Backups/GetBackupSchedule', {});
+  expect(schedule, 'this test needs a cluster without a backup schedule').toBeUndefined();
   test.setTimeout(240_000);
   const copy = `${env}-copy`;
   const untilMs = async () => (await call('Backups/GetBackupSchedule', {})).states[0]?.untilMs ?? 0;

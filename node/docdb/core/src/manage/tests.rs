@@ -1,3 +1,5 @@
+//! Tests of the feature level, dropped collections, restores and definitions.
+
 use bson::RawDocument;
 
 use super::*;

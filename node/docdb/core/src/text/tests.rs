@@ -1,3 +1,5 @@
+//! Tests of the tokenizer, text searches and scores.
+
 use bson::{Document, doc};
 
 use super::tokens::Normalized;
