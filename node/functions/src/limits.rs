@@ -72,6 +72,9 @@ pub(crate) const SHORT_DRAIN: Duration = Duration::from_millis(500);
 /// A worker whose call takes longer than this leaves the processor to others as long as they want it: quick calls stay quick while
 /// another function computes for seconds.
 pub(crate) const LONG_CALL: Duration = Duration::from_millis(200);
+/// The same for a worker's first call. That call loads modules on demand while spare workers start, and at a lower priority
+/// it could exceed its time limit.
+pub(crate) const FIRST_LONG_CALL: Duration = Duration::from_secs(2);
 /// Between two looks at a worker's memory, which cost as much as some quick calls each. A call that takes longer has one of its own.
 pub(crate) const MEMORY_LOOK_EVERY: Duration = Duration::from_secs(1);
 /// A call waits so long for one of its function's busy workers before another is started, which takes longer than this and costs as

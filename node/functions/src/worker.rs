@@ -29,9 +29,7 @@ use self::channel::{Channel, Closed, Message, Request};
 use self::output::{Output, Pipes};
 use crate::call::{CallError, Completion, Ended, Invocation, Reason, Version};
 use crate::egress::Policy;
-use crate::limits::{
-    FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, LONG_CALL, RunnerLimits, SHORT_DRAIN, START_MAX,
-};
+use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, RunnerLimits, SHORT_DRAIN, START_MAX};
 use crate::runner::{Job, Place};
 use crate::sandbox::{Sandbox, SandboxError};
 
@@ -271,11 +269,11 @@ impl Worker {
                 () = self.answered.flush() => None,
                 // Goes off for the first call after a pause, too, and is then set for that one.
                 () = &mut long, if calls.len() > 0 && !stands_back => {
-                    let taken = calls.oldest().unwrap_or_else(Instant::now);
-                    stands_back = taken.elapsed() >= LONG_CALL;
+                    let from = calls.long_from().unwrap_or_else(Instant::now);
+                    stands_back = from <= Instant::now();
                     match stands_back {
                         true => self.sandbox.stand_back(true),
-                        false => long.as_mut().reset((taken + LONG_CALL).into()),
+                        false => long.as_mut().reset(from.into()),
                     }
                     None
                 }
@@ -300,6 +298,12 @@ impl Worker {
             if stands_back && calls.len() == 0 {
                 self.sandbox.stand_back(false);
                 stands_back = false;
+            }
+            // The first call may have set the timer later than a following call needs it.
+            if let Some(from) = calls.long_from()
+                && long.deadline() > from.into()
+            {
+                long.as_mut().reset(from.into());
             }
             // Set anew only for an earlier time: mostly the calls it was set for are over when it goes off.
             if let Some((_, until)) = calls.next_late()

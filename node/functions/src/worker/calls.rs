@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::output::Output;
 use crate::call::{CallError, Completion, Ended, Reason};
-use crate::limits::MEMORY_LOOK_EVERY;
+use crate::limits::{FIRST_LONG_CALL, LONG_CALL, MEMORY_LOOK_EVERY};
 use crate::runner::Job;
 use crate::sandbox::Sandbox;
 
@@ -62,9 +62,10 @@ impl Calls {
         calls.min_by_key(|(_, until)| *until)
     }
 
-    /// When the first of them was taken.
-    pub(super) fn oldest(&self) -> Option<Instant> {
-        self.running.values().map(|call| call.taken).min()
+    /// The earliest time at which a running call counts as long, which lowers the worker's priority.
+    pub(super) fn long_from(&self) -> Option<Instant> {
+        let calls = self.running.iter();
+        calls.map(|(id, call)| call.taken + long_after(*id)).min()
     }
 
     /// The call that was sent last, if nothing has come of it.
@@ -78,6 +79,14 @@ impl Calls {
 
     pub(super) fn take_all(&mut self) -> impl Iterator<Item = Running> + use<> {
         std::mem::take(&mut self.running).into_values()
+    }
+}
+
+/// How long the call with this number runs before it counts as long.
+fn long_after(id: u32) -> Duration {
+    match id {
+        1 => FIRST_LONG_CALL,
+        _ => LONG_CALL,
     }
 }
 
