@@ -290,6 +290,10 @@ fn read_zone(rest: &str) -> Option<Option<Zone>> {
 /// Local time with the zone that the text has, or that the caller gave, but not both.
 fn instant(local: i64, own: Option<Zone>, given: Option<&Zone>) -> Result<i64> {
     match (own, given) {
+        // MongoDB does not distinguish UTC from an absent `timezone`.
+        (Some(zone), Some(Zone::Utc | Zone::Fixed(0))) if !legacy::is_active() => {
+            Ok(zone.instant(local))
+        }
         (Some(_), Some(_)) => Err(refused(
             "'$dateFromString' has a time zone both in the string and in 'timezone'; remove one"
                 .to_owned(),

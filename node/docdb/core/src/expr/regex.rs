@@ -40,7 +40,14 @@ fn pattern_of<'a>(name: &str, operands: &'a [Computed]) -> Result<Option<(&'a st
     if pattern.is_none() {
         optional(&operands[0])?;
     }
-    Ok(pattern.filter(|_| !is_null(&operands[0])))
+    if is_null(&operands[0]) {
+        // An invalid pattern is an error even if there is nothing to match.
+        if let Some((pattern, flags)) = pattern {
+            Pattern::compile(pattern, flags)?;
+        }
+        return Ok(None);
+    }
+    Ok(pattern)
 }
 
 fn is_match(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {

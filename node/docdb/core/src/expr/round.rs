@@ -44,11 +44,15 @@ pub(super) fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -
             let unit = 10_i128.pow(place.unsigned_abs());
             let rounded = divide(v.into(), unit, to_nearest) * unit;
             let narrow = matches!(operands[0], Some(RawBson::Int32(_)));
-            Some(
-                i64::try_from(rounded).map_or(RawBson::Double(rounded as f64), |v| {
-                    integer_result(v, narrow)
-                }),
-            )
+            Some(match i64::try_from(rounded) {
+                Ok(rounded) => integer_result(rounded, narrow),
+                Err(_) if legacy::is_active() => RawBson::Double(rounded as f64),
+                Err(_) => {
+                    return Err(refused(format!(
+                        "'{name}' of {v} is {rounded}, which is not a 64-bit integer; convert it with '$toDouble' first"
+                    )));
+                }
+            })
         }
     })
 }
