@@ -2,6 +2,7 @@
 
 #[cfg(target_os = "linux")]
 pub mod config;
+mod examples;
 #[cfg(target_os = "linux")]
 mod recover;
 #[cfg(target_os = "linux")]
@@ -9,7 +10,8 @@ pub mod serve;
 #[cfg_attr(not(target_os = "linux"), path = "command/no_server.rs")]
 mod server;
 
-use clap::{Args as _, Command};
+use clap::{Arg, ArgMatches, Args as _, Command, value_parser};
+use clap_complete::Shell;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::conclude;
 use yunbase_cli::{
@@ -46,10 +48,28 @@ fn command() -> Command {
         .subcommand(operators::WhoAmICommand::augment_args(Command::new("whoami").about("Show the identity that commands run as")))
         .subcommand(operators::OperatorCommand::augment_args(Command::new("operator").about("Manage operator accounts")))
         .subcommand(operators::AuditCommand::augment_args(Command::new("audit").about("Show the audit log")));
-    server::add(client).mut_subcommands(|command| match command.get_name() {
+    let all = server::add(client).mut_subcommands(|command| match command.get_name() {
         "serve" | "dev-node" | "dev" | "init" | "config" => command,
         _ => command.arg(connect::ca_file_flag()),
-    })
+    });
+    let shell = Arg::new("shell")
+        .value_name("SHELL")
+        .help("Shell to print the script for")
+        .required(true)
+        .value_parser(value_parser!(Shell));
+    let completion = Command::new("completion").about("Print a shell completion script");
+    examples::add(all.subcommand(completion.arg(shell)))
+}
+
+fn print_completion(matches: &ArgMatches) -> Exit {
+    let Some(shell) = matches.get_one::<Shell>("shell") else {
+        return Exit::Usage;
+    };
+    // The generator panics if a write fails, as it does on a closed pipe.
+    let mut script = Vec::new();
+    clap_complete::generate(*shell, &mut command(), "yunbase", &mut script);
+    yunbase_cli::output::line(String::from_utf8_lossy(&script).trim_end());
+    Exit::Ok
 }
 
 /// Runs the command line of this process.
@@ -65,6 +85,9 @@ pub fn run() -> Exit {
             };
         }
     };
+    if let Some(("completion", matches)) = matches.subcommand() {
+        return print_completion(matches);
+    }
     if let Some((_, matches)) = matches.subcommand()
         && let Err(error) = connect::load_ca_file(matches)
     {

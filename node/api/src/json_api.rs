@@ -11,13 +11,14 @@
 //! | `pieces` | incremental parsing of objects and arrays |
 //! | `bytes_form` | which `bytes` fields hold documents and which hold JSON |
 //! | `envelope`, `answer` | the framing of both protocols; the response of a service |
-//! | `error` | errors |
+//! | `error`, `cause` | errors; their kinds and parameters |
 //! | `openapi` | the OpenAPI description |
 
 mod answer;
 mod bytes_form;
+mod cause;
 mod envelope;
-mod error;
+pub(crate) mod error;
 mod from_json;
 pub mod openapi;
 mod pieces;

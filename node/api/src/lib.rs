@@ -18,6 +18,7 @@ pub mod realtime;
 pub mod routes;
 pub mod rules;
 pub mod storage;
+pub mod transfers;
 
 #[cfg(test)]
 mod role_matrix_test;

@@ -1,19 +1,19 @@
 //! `yunbase db`: documents and indexes from the shell.
 
+mod collections;
 mod dropped;
+mod indexes;
 
 use std::io::{IsTerminal, Read};
 use std::path::PathBuf;
-use std::time::Duration;
 
 use bson::{Document, doc};
 use clap::{Args, Subcommand};
 use futures::TryStreamExt;
 use serde_json::json;
 use yunbase_client::filter::Filter;
-use yunbase_client::proto::ValidationLevel;
 use yunbase_client::proto::note_movement_request::Movement;
-use yunbase_client::{Client, Collection, Index, Updated};
+use yunbase_client::{Client, Collection, Updated};
 
 use crate::ejson::{self, parse_document};
 use crate::environment::{Environment, EnvironmentArgs};
@@ -21,9 +21,10 @@ use crate::exit::Exit;
 use crate::export::ExportArgs;
 use crate::failure::{CliError, conclude};
 use crate::import::ImportArgs;
-use crate::index_wait;
 use crate::operators::note;
 use crate::output::{OutputArgs, would};
+use collections::CollectionVerb;
+use indexes::IndexVerb;
 
 /// Largest text that is read as documents of `db insert`; larger ones are imported.
 const INSERT_BYTES_MAX: u64 = 32 << 20;
@@ -74,7 +75,7 @@ enum Verb {
     #[command(subcommand, visible_alias = "collections")]
     Collection(CollectionVerb),
     /// Import documents from a file into a collection
-    Import(ImportArgs),
+    Import(Box<ImportArgs>),
     /// Export the documents of a collection to a file
     Export(ExportArgs),
 }
@@ -164,116 +165,6 @@ struct DeleteArgs {
     /// Confirm deleting every document when the filter is empty
     #[arg(long)]
     yes: bool,
-}
-
-#[derive(Debug, Subcommand)]
-enum IndexVerb {
-    /// Start building an index
-    Create {
-        /// Collection name
-        collection: String,
-        /// Field paths in key order; `path:-1` for descending
-        #[arg(required = true)]
-        fields: Vec<String>,
-        #[command(flatten)]
-        options: IndexArgs,
-        /// Wait until the build completes or fails
-        #[arg(long)]
-        wait: bool,
-    },
-    /// List indexes
-    List {
-        /// Collection name
-        collection: String,
-    },
-    /// Drop an index
-    Drop {
-        /// Collection name
-        collection: String,
-        /// Index name
-        name: String,
-    },
-}
-
-/// How strictly a schema is taken.
-#[derive(Debug, Clone, Copy, clap::ValueEnum)]
-enum LevelArg {
-    /// Reject invalid documents
-    Strict,
-    /// Store invalid documents and count them
-    Warn,
-    /// Disable validation
-    Off,
-}
-
-/// What an index may have beyond its paths.
-#[derive(Debug, Default, Args)]
-struct IndexArgs {
-    /// Reject documents with a duplicate key
-    #[arg(long)]
-    unique: bool,
-    /// Omit documents that have none of the indexed fields
-    #[arg(long)]
-    sparse: bool,
-    /// Index only documents that match this filter, as Extended JSON
-    #[arg(long, value_name = "JSON")]
-    partial: Option<String>,
-    /// Delete documents this long after the date in the indexed field
-    #[arg(long, value_name = "SECONDS")]
-    ttl: Option<u32>,
-    /// Create a geospatial index; the first path holds GeoJSON
-    #[arg(long)]
-    geo: bool,
-    /// Create a text index on the paths, for `$text` searches
-    #[arg(long, conflicts_with_all = ["geo", "unique", "partial", "ttl"])]
-    text: bool,
-    /// Index name [default: derived from the paths]
-    #[arg(long)]
-    name: Option<String>,
-}
-
-#[derive(Debug, Subcommand)]
-enum CollectionVerb {
-    /// List collections
-    List,
-    /// Create an empty collection
-    Create {
-        /// Collection name
-        collection: String,
-    },
-    /// Rename a collection
-    Rename {
-        /// Current name
-        collection: String,
-        /// New name
-        to: String,
-    },
-    /// Show the document count, size and indexes of a collection
-    Stats {
-        /// Collection name
-        collection: String,
-    },
-    /// Set the schema that future writes are validated against
-    Validator {
-        /// Collection name
-        collection: String,
-        /// A JSON schema (draft 4 with bsonType)
-        #[arg(default_value = "{}")]
-        schema: String,
-        /// How to handle documents that fail validation
-        #[arg(long, default_value = "strict")]
-        level: LevelArg,
-    },
-    /// Drop a collection and all its documents; it can be restored for a week
-    Drop {
-        /// Collection name
-        collection: String,
-        /// Confirm dropping the collection
-        #[arg(long)]
-        yes: bool,
-    },
-    #[command(flatten)]
-    Dropped(dropped::Verb),
 }
 
 impl DbCommand {
@@ -372,7 +263,7 @@ impl Session {
 
     async fn find(&self, args: &FindArgs) -> Result<(), CliError> {
         let documents: Vec<Document> = self.query(args)?.stream().try_collect().await?;
-        self.shared.output.documents(documents)
+        self.shared.output.data(documents)
     }
 
     async fn aggregate(&self, args: &AggregateArgs) -> Result<(), CliError> {
@@ -400,7 +291,7 @@ impl Session {
             }
             outcome => outcome?,
         };
-        self.shared.output.documents(documents)
+        self.shared.output.data(documents)
     }
 
     async fn insert(&self, args: &InsertArgs) -> Result<(), CliError> {
@@ -418,7 +309,7 @@ impl Session {
             .await?;
         self.shared
             .output
-            .documents(ids.into_iter().map(|id| doc! {"_id": id}).collect())
+            .data(ids.into_iter().map(|id| doc! {"_id": id}).collect())
     }
 
     async fn update(&self, args: &UpdateArgs) -> Result<(), CliError> {
@@ -500,115 +391,6 @@ impl Session {
         };
         self.shared.output.value(&json!({ "removed": removed }))
     }
-
-    async fn index(&self, verb: IndexVerb) -> Result<(), CliError> {
-        match verb {
-            IndexVerb::Create {
-                collection,
-                fields,
-                options,
-                wait,
-            } => {
-                let index = parse_index(&fields, options)?;
-                if self.only_say(&format!("build index {} of {collection}", index.name()))? {
-                    return Ok(());
-                }
-                let (collection, name) = (self.collection(&collection), index.name());
-                collection.create_index(&index).await?;
-                let mut result = json!({ "index": name });
-                if wait {
-                    index_wait::built(&collection, &name).await?;
-                    result["state"] = "ready".into();
-                }
-                self.shared.output.value(&result)
-            }
-            IndexVerb::List { collection } => self
-                .shared
-                .output
-                .documents(self.collection(&collection).list_indexes().await?),
-            IndexVerb::Drop { collection, name } => {
-                if self.only_say(&format!("remove index {name} of {collection}"))? {
-                    return Ok(());
-                }
-                self.collection(&collection).drop_index(&name).await?;
-                self.shared.output.value(&json!({ "dropped": name }))
-            }
-        }
-    }
-
-    async fn collections(&self, verb: CollectionVerb) -> Result<(), CliError> {
-        match verb {
-            CollectionVerb::List => self
-                .shared
-                .output
-                .documents(self.client.list_collections().await?),
-            CollectionVerb::Create { collection } => {
-                if self.only_say(&format!("create collection {collection}"))? {
-                    return Ok(());
-                }
-                self.client.create_collection(&collection).await?;
-                self.shared.output.value(&json!({ "created": collection }))
-            }
-            CollectionVerb::Rename { collection, to } => {
-                if self.only_say(&format!("rename {collection} to {to}"))? {
-                    return Ok(());
-                }
-                self.client.rename_collection(&collection, &to).await?;
-                self.shared
-                    .output
-                    .value(&json!({ "renamed": collection, "to": to }))
-            }
-            CollectionVerb::Stats { collection } => {
-                let mut collections = self.client.list_collections().await?;
-                collections.retain(|one| one.get_str("name").is_ok_and(|name| name == collection));
-                match collections.pop() {
-                    Some(one) => self.shared.output.value(&ejson::to_json(one)),
-                    None => Err(CliError::new(
-                        Exit::NotFound,
-                        format!("collection {collection} does not exist"),
-                    )),
-                }
-            }
-            CollectionVerb::Validator {
-                collection,
-                schema,
-                level,
-            } => {
-                let schema = parse_document("SCHEMA", &schema)?;
-                if self.only_say(&format!("set the schema of {collection}"))? {
-                    return Ok(());
-                }
-                let level = match level {
-                    LevelArg::Strict => ValidationLevel::Strict,
-                    LevelArg::Warn => ValidationLevel::Warn,
-                    LevelArg::Off => ValidationLevel::Off,
-                };
-                self.client
-                    .set_validator(&collection, &schema, level)
-                    .await?;
-                self.shared
-                    .output
-                    .value(&json!({ "collection": collection, "level": level.as_str_name().to_lowercase() }))
-            }
-            CollectionVerb::Dropped(verb) => {
-                let printed = verb.run(&self.target, self.shared.dry_run).await?;
-                self.shared.output.printed(printed)
-            }
-            CollectionVerb::Drop { collection, yes } => {
-                if self.only_say(&format!("remove collection {collection}"))? {
-                    return Ok(());
-                }
-                if !yes {
-                    let message = format!(
-                        "this would remove {collection} and all its documents; add --yes to confirm"
-                    );
-                    return Err(CliError::new(Exit::Unsafe, message));
-                }
-                self.client.drop_collection(&collection).await?;
-                self.shared.output.value(&json!({ "dropped": collection }))
-            }
-        }
-    }
 }
 
 /// Standard input, up to a byte more than what is inserted at once.
@@ -665,47 +447,6 @@ impl InsertArgs {
         }
         Ok(text)
     }
-}
-
-/// `path:-1` means largest first, `path` and `path:1` smallest first.
-fn parse_index(fields: &[String], options: IndexArgs) -> Result<Index, CliError> {
-    let mut index = options.text.then(|| Index::text(fields));
-    for field in fields.iter().filter(|_| !options.text) {
-        let (path, descending) = match field.rsplit_once(':') {
-            Some((path, "-1")) => (path, true),
-            Some((path, "1")) => (path, false),
-            _ => (field.as_str(), false),
-        };
-        if path.is_empty() {
-            return Err(CliError::usage(format!(
-                "{field:?} is not a valid index path"
-            )));
-        }
-        index = Some(match (index, descending) {
-            (None, false) if options.geo => Index::geo(path),
-            (None, false) => Index::ascending(path),
-            (None, true) => Index::descending(path),
-            (Some(index), false) => index.then_ascending(path),
-            (Some(index), true) => index.then_descending(path),
-        });
-    }
-    let mut index = index.ok_or_else(|| CliError::usage("specify at least one path"))?;
-    if options.unique {
-        index = index.unique();
-    }
-    if options.sparse {
-        index = index.sparse();
-    }
-    if let Some(partial) = options.partial {
-        index = index.partial(parse_document("--partial", &partial)?);
-    }
-    if let Some(seconds) = options.ttl {
-        index = index.expire_after(Duration::from_secs(seconds.into()));
-    }
-    if let Some(name) = options.name {
-        index = index.named(name);
-    }
-    Ok(index)
 }
 
 #[cfg(test)]

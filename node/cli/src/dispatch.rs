@@ -4,6 +4,7 @@ use clap::ArgMatches;
 use futures::future::LocalBoxFuture;
 
 use crate::exit::Exit;
+use crate::output::print_error;
 use crate::{
     backup, cluster, db, doctor, env, key, operators, policy, rules, status, storage, users,
 };
@@ -56,7 +57,7 @@ fn in_runtime(command: LocalBoxFuture<'static, Exit>) -> Exit {
     {
         Ok(runtime) => runtime.block_on(command),
         Err(error) => {
-            eprintln!("error: cannot start the runtime: {error}");
+            print_error(format_args!("cannot start the runtime: {error}"));
             Exit::Failed
         }
     }

@@ -6,7 +6,6 @@ mod checkpoint;
 mod dump;
 mod output;
 mod pages;
-mod writer;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,21 +14,22 @@ use bson::Document;
 use clap::Args;
 use serde_json::{Value, json};
 use yunbase_client::{Client, Find, Snapshot};
+use yunbase_transfer::write::{self, Format, Options, Precision, Writer};
 
 use crate::ejson::parse_document;
+use crate::exit::Exit;
 use crate::failure::CliError;
-use crate::import::{Format, is_gzip_name, moved, plain_name};
+use crate::import::{is_gzip_name, moved, plain_name};
 use crate::progress::{Progress, Unit};
 use checkpoint::{Checkpoint, Current};
 use output::Output;
 use pages::Pages;
-use writer::{DocumentWriter, Precision};
 
 /// A checkpoint is written when this much has been exported since the last one.
 const CHECKPOINT_BYTES: u64 = 16 << 20;
 
 /// Collections that belong to the system (users, keys) are listed, but nobody may read them.
-const SYSTEM_PREFIX: &str = "_sys.";
+pub(crate) const SYSTEM_PREFIX: &str = "_sys.";
 
 /// Export the documents of a collection to a file.
 #[derive(Debug, Args)]
@@ -58,12 +58,23 @@ pub struct ExportArgs {
     /// Write at most this many documents per collection
     #[arg(long)]
     limit: Option<u64>,
-    /// CSV columns, or fields to include in JSON and BSON; `a.b` is a nested field [default for CSV: the fields of the first document]
+    /// Fields to export; `a.b` is a nested field [default: the fields of all documents]
     #[arg(long, value_delimiter = ',', conflicts_with = "dump")]
     fields: Vec<String>,
     /// Extended JSON mode
     #[arg(long, value_enum, default_value = "relaxed", conflicts_with = "dump")]
     precision: Precision,
+    /// Write CSV for programs: without the byte order mark, and without an apostrophe before =, +, - and @
+    #[arg(long, conflicts_with = "dump")]
+    unguarded: bool,
+    /// Time zone of the date cells of a workbook, such as Asia/Shanghai or +08:00 [default: this machine's]
+    #[arg(
+        long,
+        value_name = "ZONE",
+        allow_hyphen_values = true,
+        conflicts_with = "dump"
+    )]
+    timezone: Option<String>,
     /// Save progress to this file and resume from it
     #[arg(long, value_name = "CHECKPOINT")]
     resume: Option<PathBuf>,
@@ -103,9 +114,14 @@ impl ExportArgs {
                 "--resume requires an output file; an export to standard output cannot be resumed",
             ));
         }
+        self.check_options()?;
         let known = client.list_collections().await?;
         let collections = self.collections(&known)?;
         let total = self.total(&known, &collections);
+        if self.filter.trim() == "{}" {
+            let fits = self.format().check_count(total.unwrap_or(0));
+            fits.map_err(|error| CliError::new(Exit::Limit, error.to_string()))?;
+        }
         if dry_run {
             let report = self.foresee(client, &collections, total).await?;
             return Ok(Exported {
@@ -172,7 +188,7 @@ impl ExportArgs {
         for name in &wanted {
             if find(known, name).is_none() {
                 let message = format!("collection {name} does not exist");
-                return Err(CliError::new(crate::exit::Exit::NotFound, message));
+                return Err(CliError::new(Exit::NotFound, message));
             }
         }
         Ok(wanted)
@@ -245,27 +261,58 @@ impl ExportArgs {
         if self.dump.is_some() {
             return Format::Bson;
         }
-        let by_name = || {
-            let file = self.file.as_ref()?;
-            Format::of_name(file)
-                .or_else(|| plain_name(file)?.ends_with(".json").then_some(Format::Json))
+        let name = self
+            .file
+            .as_deref()
+            .and_then(plain_name)
+            .unwrap_or_default();
+        let by_name = match name.rsplit_once('.') {
+            Some((_, "json")) => Format::Json,
+            Some((_, "csv")) => Format::Csv,
+            Some((_, "bson")) => Format::Bson,
+            Some((_, "xlsx")) => Format::Xlsx,
+            _ => Format::Jsonl,
         };
-        self.format.or_else(by_name).unwrap_or(Format::Jsonl)
+        self.format.unwrap_or(by_name)
+    }
+
+    /// Refuses options that would have no effect, or that would give a file that nothing reads.
+    fn check_options(&self) -> Result<(), CliError> {
+        let is_workbook = self.format() == Format::Xlsx;
+        let gzip = self.gzip || self.file.as_deref().is_some_and(is_gzip_name);
+        let problem = if is_workbook && gzip {
+            "a workbook is already compressed; omit --gzip and the extension .gz"
+        } else if self.timezone.is_some() && !is_workbook {
+            "--timezone applies only to xlsx; the other formats have dates in UTC"
+        } else if self.unguarded && self.format() != Format::Csv {
+            "--unguarded applies only to CSV"
+        } else {
+            return Ok(());
+        };
+        Err(CliError::usage(problem))
+    }
+
+    fn options(&self) -> Options {
+        // The system's temporary directory may be in memory, and a table needs as much space as its documents.
+        let file = self
+            .file
+            .as_deref()
+            .and_then(|file| std::path::absolute(file).ok());
+        Options {
+            format: self.format(),
+            precision: self.precision,
+            fields: self.fields.clone(),
+            unguarded: self.unguarded,
+            timezone: self.timezone.clone(),
+            temporary_directory: file.and_then(|file| Some(file.parent()?.to_owned())),
+        }
     }
 
     fn query(&self, client: &Client, collection: &str) -> Result<Find<Document>, CliError> {
         let find = client
             .collection::<Document>(collection)
             .find(parse_document("--filter", &self.filter)?);
-        let mut projection: Document = self
-            .fields
-            .iter()
-            .map(|field| (field.clone(), 1.into()))
-            .collect();
-        if !projection.is_empty() && !self.fields.iter().any(|field| field == "_id") {
-            projection.insert("_id", 0);
-        }
-        Ok(find.project(projection))
+        Ok(find.project(self.options().projection()))
     }
 }
 
@@ -291,13 +338,20 @@ impl Export<'_> {
             Some(path) => Output::file(path, gzip, current.bytes).map_err(failed)?,
             None => Output::stdout(gzip),
         };
-        let columns = if current.columns.is_empty() {
-            args.fields.clone()
-        } else {
-            current.columns.clone()
+        let refused = |error: write::Error| match error {
+            write::Error::Io(error) => failed(error),
+            write::Error::Limit(refusal) => CliError::new(Exit::Limit, refusal.message),
+            write::Error::Invalid(refusal) => CliError::usage(refusal.message),
         };
-        let mut writer =
-            DocumentWriter::new(args.format(), args.precision, columns, current.documents);
+        let spool = args
+            .resume
+            .as_ref()
+            .map(|path| path.with_added_extension("spool"));
+        let writer = match &spool {
+            Some(spool) => Writer::resume(&args.options(), current.documents, spool),
+            None => Writer::new(&args.options()),
+        };
+        let mut writer = writer.map_err(refused)?;
         let after = hex::decode(&current.after).map_err(|_| {
             CliError::failed("the checkpoint contains an invalid collection position")
         })?;
@@ -315,7 +369,7 @@ impl Export<'_> {
                 ));
             }
             for document in &documents {
-                writer.write(&mut out, document).map_err(failed)?;
+                writer.write(&mut out, document).map_err(refused)?;
                 since_checkpoint += document.len() as u64;
             }
             let documents = self.documents + writer.count();
@@ -324,33 +378,44 @@ impl Export<'_> {
                 && since_checkpoint >= CHECKPOINT_BYTES
             {
                 since_checkpoint = 0;
+                writer.sync().map_err(failed)?;
                 self.checkpoint.current = Some(Current {
                     collection: collection.to_owned(),
                     after: hex::encode(&pages.after),
                     bytes: out.cut().map_err(failed)?,
                     documents: writer.count(),
-                    columns: writer.columns().to_vec(),
                 });
                 self.checkpoint.save(checkpoint)?;
             }
         }
-        writer.finish(&mut out).map_err(failed)?;
+        let summary = writer.finish(&mut out).map_err(refused)?;
         out.finish().map_err(failed)?;
-        let missed: Vec<&str> = writer.missed().collect();
-        if !missed.is_empty() {
+        for note in &summary.notes {
+            self.progress.say(&format!("note: {note}"));
+        }
+        if !summary.import_arguments.is_empty() {
+            let words: Vec<String> = summary
+                .import_arguments
+                .iter()
+                .map(|word| shell_word(word))
+                .collect();
+            let words = words.join(" ");
             self.progress.say(&format!(
-                "fields omitted because the first document does not have them: {}; choose columns with --fields",
-                missed.join(", ")
+                "note: to keep the types, import this file with {words}"
             ));
         }
-        self.documents += writer.count();
+        self.documents += summary.documents;
         self.checkpoint
             .finished
-            .insert(collection.to_owned(), writer.count());
+            .insert(collection.to_owned(), summary.documents);
         self.checkpoint.current = None;
-        args.resume
-            .as_deref()
-            .map_or(Ok(()), |path| self.checkpoint.save(path))
+        if let Some(path) = &args.resume {
+            self.checkpoint.save(path)?;
+        }
+        match spool.filter(|_| args.format().is_table()) {
+            Some(spool) => std::fs::remove_file(spool).map_err(failed),
+            None => Ok(()),
+        }
     }
 
     /// Where the documents of a collection go, with its metadata written beside.
@@ -366,6 +431,18 @@ impl Export<'_> {
         dump::write_metadata(&path, collection, &indexes)?;
         Ok(path)
     }
+}
+
+/// `word` as one argument of a POSIX shell, without control characters.
+fn shell_word(word: &str) -> String {
+    let is_plain = |next: char| next.is_alphanumeric() || "_-+:,./=".contains(next);
+    if word.chars().all(is_plain) {
+        return word.to_owned();
+    }
+    format!(
+        "'{}'",
+        word.replace('\'', "'\\''").replace(char::is_control, "?")
+    )
 }
 
 /// The description of a collection.

@@ -4,6 +4,7 @@ use yunbase_base::call::{REASON, REASON_UNSAFE};
 use yunbase_client::ErrorKind;
 
 use crate::exit::Exit;
+use crate::output::print_error;
 
 /// A failed command: what to print on standard error and how to end.
 #[derive(Debug, thiserror::Error)]
@@ -76,7 +77,7 @@ pub fn conclude(result: Result<(), CliError>) -> Exit {
     match result {
         Ok(()) => Exit::Ok,
         Err(error) => {
-            eprintln!("error: {error}");
+            print_error(&error);
             if error.message.contains("UnknownIssuer") {
                 eprintln!("to trust the authority of this certificate, name it with --ca-file");
             }

@@ -5,21 +5,14 @@
 
 mod archive;
 mod batch;
-mod bson_rows;
 mod checkpoint;
-mod convert;
-mod csv_rows;
 mod dump;
 mod exported;
 mod format;
-mod json_rows;
-mod json_sequence;
 mod metadata;
 mod pipeline;
+mod preview;
 mod rows;
-mod source;
-mod transcode;
-mod types;
 
 use std::fs::File;
 use std::io::BufWriter;
@@ -29,6 +22,7 @@ use bson::Document;
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use yunbase_client::{Client, Index};
+use yunbase_transfer::read::{FileFormat, Options, Place};
 
 use crate::environment::Environment;
 use crate::exit::Exit;
@@ -36,20 +30,18 @@ use crate::failure::CliError;
 use crate::index_wait;
 use crate::progress::{Progress, Unit};
 
-pub use convert::Conversion;
 pub use exported::read_documents;
 pub use format::Format;
 pub(crate) use format::{is_gzip_name, plain_name};
-pub use types::FieldType;
+pub use yunbase_transfer::read::{Conversion, FieldType};
 
 use yunbase_base::error_code::ErrorCode;
 
 use batch::Writer;
 use checkpoint::Checkpoint;
-use dump::{Part, Selection};
+use dump::{OpenPart, Part, Selection};
 use metadata::Wanted;
 use pipeline::{Import, read_ahead};
-use rows::RowsOptions;
 
 /// What to do with a row whose `_id` exists already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -86,11 +78,11 @@ pub struct ImportArgs {
     /// Collection name; created if it does not exist
     #[arg(required_unless_present = "dump", conflicts_with = "dump")]
     collection: Option<String>,
-    /// Input file, optionally gzip-compressed; `-` reads standard input
+    /// JSON, CSV, .xlsx or BSON file, optionally gzip-compressed; `-` reads standard input
     #[arg(required_unless_present = "dump")]
     file: Option<PathBuf>,
     /// Instead, read mongodump output: a directory of `.bson` files, or an `--archive` file
-    #[arg(long, value_name = "FOLDER_OR_ARCHIVE")]
+    #[arg(long, value_name = "FOLDER_OR_ARCHIVE", conflicts_with_all = ["format", "fields"])]
     dump: Option<PathBuf>,
     /// Database to import from the dump [default: the only one]
     #[arg(long, requires = "dump")]
@@ -101,15 +93,9 @@ pub struct ImportArgs {
     /// Do not create the indexes listed in metadata files
     #[arg(long)]
     no_indexes: bool,
-    /// Input format [default: inferred from the file name or its first character]
-    #[arg(long, value_enum, conflicts_with = "dump")]
-    format: Option<Format>,
     /// What to do when an `_id` already exists
     #[arg(long, value_enum, default_value_t = Conflict::Fail)]
     conflict: Conflict,
-    /// Use this field as `_id`
-    #[arg(long, value_name = "FIELD")]
-    id_field: Option<String>,
     /// Read at most this many rows per file
     #[arg(long, value_name = "ROWS")]
     limit: Option<u64>,
@@ -122,23 +108,8 @@ pub struct ImportArgs {
     /// Save progress to this file and resume from it
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
-    /// CSV field names, if the file has no header line; `a.b` is a nested field
-    #[arg(
-        long,
-        value_name = "FIELD,...",
-        value_delimiter = ',',
-        conflicts_with = "dump"
-    )]
-    fields: Vec<String>,
-    /// Parse numbers, true and false in CSV cells instead of importing them as strings
-    #[arg(long)]
-    infer_types: bool,
-    /// Parse string fields as int, double, bool, date, objectid or json, for example `lat:double,born:date`
-    #[arg(long, value_name = "FIELD:TYPE,...", value_delimiter = ',')]
-    types: Vec<FieldType>,
-    /// Convert values of these types instead of rejecting their rows or keeping their ObjectIds
-    #[arg(long, value_enum, value_name = "TYPE,...", value_delimiter = ',')]
-    convert: Vec<Conversion>,
+    #[command(flatten)]
+    options: Options,
     /// Derive missing `_id`s from this text and the row number.
     #[arg(skip)]
     id_seed: Option<String>,
@@ -277,8 +248,11 @@ impl ImportArgs {
             return Ok((parts, left_out));
         }
         let collection = self.collection.as_deref().unwrap_or_default();
-        let format = self.format.or_else(|| Format::of_name(source));
-        let part = Part::file(source, collection, format);
+        let is_bson = match self.options.format {
+            Some(format) => format == FileFormat::Bson,
+            None => Format::of_name(source) == Some(Format::Bson),
+        };
+        let part = Part::file(source, collection, is_bson);
         let part = part.map_err(|error| CliError::failed(format!("cannot read {error}")))?;
         Ok((vec![part], Vec::new()))
     }
@@ -308,6 +282,7 @@ impl ImportArgs {
     ) -> Result<(), CliError> {
         let name = part.path.display().to_string();
         let dry_run = import.report.dry_run;
+        let opened = self.open(part, import).await?;
         let wanted = self.wanted(part, &mut import.report);
         if !dry_run {
             for (collection, wanted) in &wanted {
@@ -329,15 +304,13 @@ impl ImportArgs {
                 .clone()
                 .or_else(|| self.resume.is_some().then(|| name.clone())),
         };
-        let opened = part.open(self.options(), &import.checkpoint);
-        let opened =
-            opened.map_err(|error| CliError::failed(format!("cannot read {name}: {error}")))?;
-        let position = opened.position.clone();
         let limit = self
             .limit
             .map_or(u64::MAX, |limit| limit.saturating_sub(settled));
-        let batches = read_ahead(opened, limit, name);
-        import.write(batches, position.as_ref(), writer).await?;
+        let batches = read_ahead(opened.rows, limit, name);
+        import
+            .write(batches, opened.position.as_ref(), writer)
+            .await?;
         if !dry_run {
             for (collection, wanted) in &wanted {
                 // Behind the documents: building at once is cheaper than entering one by one.
@@ -365,15 +338,39 @@ impl ImportArgs {
         wanted.collect()
     }
 
-    fn options(&self) -> RowsOptions {
-        RowsOptions {
-            format: self.format,
-            fields: self.fields.clone(),
-            id_field: self.id_field.clone(),
-            infer_types: self.infer_types,
-            types: self.types.clone(),
-            convert: self.convert.clone(),
-        }
+    /// Checks a part before anything of it is stored, and says how it is read.
+    async fn open(&self, part: &Part, import: &mut Import) -> Result<OpenPart, CliError> {
+        let name = part.path.display().to_string();
+        let place = Place {
+            offset: import.checkpoint.offset,
+            rows: import.checkpoint.rows,
+        };
+        let (part, options) = (part.clone(), self.options.clone());
+        let previews = import.report.dry_run && self.dump.is_none();
+        let opening = tokio::task::spawn_blocking(move || {
+            part.open(options, place).map(|mut opened| {
+                let mut lines = Vec::new();
+                if let Some(findings) = opened.findings.as_ref().filter(|_| previews) {
+                    (lines, opened.rows) = preview::first_documents(findings, opened.rows);
+                }
+                (opened, lines)
+            })
+        });
+        let opened = opening.await;
+        let opened =
+            opened.map_err(|error| CliError::failed(format!("reading failed: {error}")))?;
+        let (opened, first_documents) = opened.map_err(|refusal| {
+            let is_limit = refusal.parameters.contains_key("limit_mib");
+            let exit = if is_limit { Exit::Limit } else { Exit::Failed };
+            CliError::new(exit, format!("cannot read {name}: {refusal}"))
+        })?;
+        import.checkpoint.set_reading(opened.resume_key.clone())?;
+        let findings = opened.findings.iter();
+        let detected = findings.flat_map(|findings| preview::detected(&name, findings));
+        detected
+            .chain(first_documents)
+            .for_each(|line| import.say(&line));
+        Ok(opened)
     }
 }
 

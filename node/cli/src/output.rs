@@ -1,18 +1,18 @@
 //! Results on standard output: a table for people, JSON for programs.
 
+mod table;
+
+use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 
 use bson::Document;
 use clap::{Args, ValueEnum};
+use console::style;
 use serde_json::{Value, json};
 
 use crate::ejson;
 use crate::failure::CliError;
-
-/// Widest cell of a table of several rows, in characters; longer values are cut. JSON shows them whole.
-const CELL_CHARACTERS_MAX: usize = 48;
-/// Most columns of a table.
-const COLUMNS_MAX: usize = 12;
+use table::Content;
 
 /// The flag that every command with a result takes.
 #[derive(Debug, Clone, Copy, Args)]
@@ -68,8 +68,15 @@ impl OutputArgs {
         self.output.unwrap_or(default)
     }
 
-    /// Prints documents.
+    /// Prints descriptions, such as those of indexes or users.
     pub fn documents(self, documents: Vec<Document>) -> Result<(), CliError> {
+        self.printed(Printed::Rows(
+            documents.into_iter().map(ejson::to_json).collect(),
+        ))
+    }
+
+    /// Prints the documents of a collection.
+    pub(crate) fn data(self, documents: Vec<Document>) -> Result<(), CliError> {
         print(self.format(), documents, &mut io::stdout().lock())
     }
 
@@ -83,7 +90,9 @@ impl OutputArgs {
         let mut out = io::stdout().lock();
         match (printed, self.output) {
             (Printed::Value(value), _) => print_value(self.format(), &value, &mut out),
-            (Printed::Rows(rows), _) => print_rows(self.format(), &rows, &mut out),
+            (Printed::Rows(rows), _) => {
+                print_rows(self.format(), &rows, Content::Descriptions, &mut out)
+            }
             (Printed::Text(_, text), None | Some(Format::Table)) => settle(writeln!(out, "{text}")),
             (Printed::Text(name, text), Some(format)) => {
                 print_value(format, &json!({ name: text }), &mut out)
@@ -93,7 +102,7 @@ impl OutputArgs {
 }
 
 #[cfg(test)]
-impl std::fmt::Display for Printed {
+impl Display for Printed {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Value(value) => write!(f, "{value}"),
@@ -106,13 +115,28 @@ impl std::fmt::Display for Printed {
 /// Prints one line of a result.
 ///
 /// A reader that has seen enough (`| head -1`) is no failure, so unlike `println!` this does not panic then.
-pub fn line(text: impl std::fmt::Display) {
+pub fn line(text: impl Display) {
     let mut out = io::stdout().lock();
     if let Err(error) = writeln!(out, "{text}")
         && error.kind() != io::ErrorKind::BrokenPipe
     {
-        eprintln!("error: cannot write to standard output: {error}");
+        print_error(format_args!("cannot write to standard output: {error}"));
     }
+}
+
+/// Prints an error on standard error. Labels have a colour on a terminal, unless `NO_COLOR` is set.
+pub fn print_error(text: impl Display) {
+    eprintln!("{} {text}", style("error:").for_stderr().red().bold());
+}
+
+/// Prints a warning on standard error.
+pub fn print_warning(text: impl Display) {
+    eprintln!("{} {text}", style("warning:").for_stderr().yellow().bold());
+}
+
+/// Prints a note on standard error.
+pub fn print_note(text: impl Display) {
+    eprintln!("{} {text}", style("note:").for_stderr().cyan());
 }
 
 /// Writes documents to `out`.
@@ -122,26 +146,28 @@ pub fn print(
     out: &mut impl Write,
 ) -> Result<(), CliError> {
     let values: Vec<Value> = documents.into_iter().map(ejson::to_json).collect();
-    print_rows(format, &values, out)
+    print_rows(format, &values, Content::Data, out)
 }
 
-fn print_rows(format: Format, values: &[Value], out: &mut impl Write) -> Result<(), CliError> {
+fn print_rows(
+    format: Format,
+    values: &[Value],
+    content: Content,
+    out: &mut impl Write,
+) -> Result<(), CliError> {
     let written = match format {
         Format::Jsonl => values.iter().try_for_each(|value| writeln!(out, "{value}")),
         Format::Json => serde_json::to_string_pretty(values)
             .map_err(io::Error::other)
             .and_then(|text| writeln!(out, "{text}")),
-        Format::Table => table(values, out),
+        Format::Table => writeln!(out, "{}", table::rows(values, content)),
     };
     settle(written)
 }
 
 fn print_value(format: Format, value: &Value, out: &mut impl Write) -> Result<(), CliError> {
     let written = match (format, value) {
-        (Format::Table, Value::Object(members)) => members.iter().try_for_each(|(name, value)| {
-            let name = name.replace('_', " ");
-            writeln!(out, "{name:<16} {}", plain(value))
-        }),
+        (Format::Table, Value::Object(members)) => writeln!(out, "{}", table::members(members)),
         (Format::Json, value) => serde_json::to_string_pretty(value)
             .map_err(io::Error::other)
             .and_then(|text| writeln!(out, "{text}")),
@@ -160,68 +186,6 @@ fn settle(written: io::Result<()>) -> Result<(), CliError> {
     }
 }
 
-fn table(values: &[Value], out: &mut impl Write) -> io::Result<()> {
-    let mut columns: Vec<&str> = Vec::new();
-    for name in values
-        .iter()
-        .filter_map(Value::as_object)
-        .flat_map(serde_json::Map::keys)
-    {
-        if columns.len() < COLUMNS_MAX && !columns.contains(&name.as_str()) {
-            columns.push(name);
-        }
-    }
-    if columns.is_empty() {
-        return writeln!(out, "(nothing)");
-    }
-    let rows: Vec<Vec<String>> = values
-        .iter()
-        .map(|value| {
-            columns
-                .iter()
-                .map(|name| value.get(name).map_or_else(String::new, cell))
-                .collect()
-        })
-        .collect();
-    let width = |column: usize| {
-        let cells = rows.iter().map(|row| row[column].chars().count());
-        cells
-            .chain([columns[column].chars().count()])
-            .max()
-            .unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..columns.len()).map(width).collect();
-    let mut line = |cells: &mut dyn Iterator<Item = &str>| {
-        let padded: Vec<String> = cells
-            .zip(&widths)
-            .map(|(cell, width)| format!("{cell:<width$}"))
-            .collect();
-        writeln!(out, "{}", padded.join("  ").trim_end())
-    };
-    line(&mut columns.iter().copied())?;
-    rows.iter()
-        .try_for_each(|row| line(&mut row.iter().map(String::as_str)))
-}
-
-/// A value on one line, whole.
-fn plain(value: &Value) -> String {
-    match value {
-        Value::String(text) => text.replace(char::is_control, " "),
-        other => other.to_string(),
-    }
-}
-
-fn cell(value: &Value) -> String {
-    let text = plain(value);
-    if text.chars().count() <= CELL_CHARACTERS_MAX {
-        return text;
-    }
-    text.chars()
-        .take(CELL_CHARACTERS_MAX - 1)
-        .chain(['…'])
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use bson::doc;
@@ -235,7 +199,7 @@ mod tests {
             doc! {"_id": "bb", "s": "x".repeat(100)},
         ];
         print(format, documents, &mut out).unwrap();
-        String::from_utf8(out).unwrap()
+        console::strip_ansi_codes(&String::from_utf8(out).unwrap()).into_owned()
     }
 
     #[test]
@@ -256,7 +220,7 @@ mod tests {
 
     #[test]
     fn a_single_value_is_shown_whole_in_every_form() {
-        let long = "x".repeat(CELL_CHARACTERS_MAX * 2);
+        let long = "x".repeat(200);
         for format in [Format::Table, Format::Json, Format::Jsonl] {
             let mut out = Vec::new();
             print_value(format, &json!({ "a_b": long }), &mut out).unwrap();

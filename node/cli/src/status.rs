@@ -1,6 +1,11 @@
 //! `yunbase status`: nodes, groups, leaders, lag, and a one-sentence health summary.
 
+use std::io::{self, IsTerminal};
+use std::time::Duration;
+
 use clap::Args;
+use console::style;
+use indicatif::HumanDuration;
 use yunbase_client::proto::{
     AttacksStatus, ChunksStatus, FunctionsStatus, StatusRequest, StatusResponse,
 };
@@ -226,7 +231,14 @@ fn print_chunks(status: &StatusResponse) {
 }
 
 fn print_table(status: &StatusResponse) {
-    line(format_args!("{}\n", status.sentence));
+    // Scripts read this table from a pipe, so only a terminal gets the shorter forms.
+    let is_terminal = io::stdout().is_terminal();
+    let sentence = match (status.healthy, is_degraded(status)) {
+        (true, false) => style(&status.sentence).green(),
+        (true, true) => style(&status.sentence).yellow(),
+        (false, _) => style(&status.sentence).red(),
+    };
+    line(format_args!("{sentence}\n"));
     line(format_args!(
         "{:<5} {:<22} {:<13} {:>10} {:>10} {:>7}",
         "NODE", "HTTP", "STATE", "UPTIME", "MEMORY", "LEADS"
@@ -238,16 +250,29 @@ fn print_table(status: &StatusResponse) {
             (true, true) => "leaving",
             (false, true) => "leaving, down",
         };
+        let uptime = match is_terminal {
+            true => HumanDuration(Duration::from_secs(node.uptime_s)).to_string(),
+            false => format!("{}s", node.uptime_s),
+        };
         line(format_args!(
-            "{:<5} {:<22} {:<13} {:>9}s {:>6} MiB {:>7}",
+            "{:<5} {:<22} {:<13} {:>10} {:>6} MiB {:>7}",
             node.id,
             node.http_address,
             state,
-            node.uptime_s,
+            uptime,
             node.resident_bytes >> 20,
             node.groups_led
         ));
     }
+    // A single healthy node leads every group and has no lag.
+    if !(is_terminal && status.healthy && status.nodes.len() == 1) {
+        print_groups(status);
+    }
+    print_chunks(status);
+    print_functions(status);
+}
+
+fn print_groups(status: &StatusResponse) {
     line(format_args!(
         "\n{:<6} {:<7} {:<6} {:>12}  {:<40} ENVIRONMENTS",
         "GROUP", "LEADER", "TERM", "COMMITTED", "REPLICAS (lag)"
@@ -280,8 +305,6 @@ fn print_table(status: &StatusResponse) {
             group.environments.join(", ")
         ));
     }
-    print_chunks(status);
-    print_functions(status);
 }
 
 #[cfg(test)]

@@ -96,6 +96,15 @@ impl TargetArgs {
             });
         }
         let folder = PathBuf::from(named);
+        let has_port = named
+            .rsplit_once(':')
+            .is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+        if has_port && !holds_dev_json(&folder) {
+            let message = format!(
+                "--target {named} is neither a directory nor a URL; use --target http://{named}"
+            );
+            return Err(CliError::new(Exit::NotFound, message));
+        }
         if !holds_dev_json(&folder) {
             let message = format!(
                 "dev.json not found in {}; run `yunbase dev --dir {0}`, or specify a node with --target http://...",
@@ -181,6 +190,8 @@ mod tests {
         let path = folder.path().to_str().unwrap();
         let missing = args(path).resolve_with(None).unwrap_err();
         assert_eq!(missing.exit, Exit::NotFound);
+        let address = args("127.0.0.1:7600").resolve_with(None).unwrap_err();
+        assert!(address.message.ends_with("http://127.0.0.1:7600"));
         let text = r#"{"env":"demo","http":["http://127.0.0.1:7600"],"secretId":"i","secretKey":"k",
             "nodes":[{"id":1,"pid":42,"http":"127.0.0.1:7600"}]}"#;
         std::fs::write(folder.path().join("dev.json"), text).unwrap();

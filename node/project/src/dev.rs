@@ -14,6 +14,7 @@ pub use yunbase_cli::dev_layout::{Addresses, DevJson, Layout, Settings};
 use process::Lifetime;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::output::print_error;
 
 /// Run a local development cluster of 1, 3 or 5 nodes on loopback and create an environment.
 #[derive(Debug, Args)]
@@ -87,7 +88,7 @@ impl DevCommand {
             Some(Action::RestartNode { node, dir }) => restart_node(&dir, node).await,
         };
         outcome.unwrap_or_else(|problem| {
-            eprintln!("error: {}", problem.message);
+            print_error(format_args!("{}", problem.message));
             problem.exit
         })
     }

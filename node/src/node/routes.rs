@@ -16,6 +16,7 @@ use yunbase_api::insight::service::InsightService;
 use yunbase_api::routes::GrpcServices;
 use yunbase_api::rules::RulesService;
 use yunbase_api::storage::StorageService;
+use yunbase_api::transfers::Transfers;
 use yunbase_auth::audit::service::AuditService;
 use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::operators::service::OperatorsService;
@@ -137,6 +138,12 @@ fn routes(
         .merge(crate::sdk::router())
         .layer(cors::for_apps(&node.config.cors_origins, members.clone()));
     let sites = sites::mount(node, services, authenticator.clone(), for_apps)?;
+    let transfers = Transfers::new(
+        authenticator.clone(),
+        node.data.spill(),
+        node.router.recorder().clone(),
+        node.config.disk_reserve_bytes,
+    );
     let policies = PolicyService::new(services.store.clone(), authenticator);
     let policies = Routes::new(policies.into_server()).into_axum_router();
     let for_operators = grpc_services(node, services, links)
@@ -146,6 +153,7 @@ fn routes(
                 .merge(sites.grpc)
                 .merge(policies.reset_fallback()),
         )?
+        .merge(transfers.into_routes())
         .merge(operators::http::router(services.operators.clone()))
         .merge(monitoring)
         .layer(cors::for_operators(members.clone()));

@@ -257,8 +257,9 @@ fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
         sentence
     } else {
         format!(
-            "healthy: {} nodes, {} groups, all with a leader",
+            "healthy: {} node{}, {} groups, all with a leader",
             nodes.len(),
+            if nodes.len() == 1 { "" } else { "s" },
             groups.len()
         )
     };

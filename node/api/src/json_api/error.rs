@@ -8,6 +8,8 @@ use serde::Serialize;
 use tonic::{Code, Status};
 use yunbase_client::status::{CODE, REQUEST_ID, RETRY};
 
+use super::cause::Cause;
+
 /// A failure in JSON; `Error` in the OpenAPI document.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -20,6 +22,8 @@ pub(super) struct Problem<'a> {
     reason: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     retry: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cause: Option<Cause<'a>>,
 }
 
 impl<'a> Problem<'a> {
@@ -34,12 +38,13 @@ impl<'a> Problem<'a> {
             request_id: told(REQUEST_ID),
             reason: told(CODE),
             retry: told(RETRY),
+            cause: Cause::of(told(CODE).unwrap_or_default(), status.message()),
         }
     }
 }
 
 /// The answer to a call that failed.
-pub(super) fn response(status: &Status) -> Response {
+pub(crate) fn response(status: &Status) -> Response {
     let http = StatusCode::from_u16(connect(status.code()).1);
     (
         http.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),

@@ -13,6 +13,7 @@ use prost_reflect::{
 use serde_json::{Map, Value, json};
 
 use super::bytes_form::{BytesForm, BytesForms};
+use super::cause::FAILURE;
 
 /// The protobuf package that is described.
 const PACKAGE: &str = "yunbase.v1";
@@ -177,6 +178,7 @@ impl Schemas {
             }),
         );
         schemas.insert("Error".into(), error());
+        schemas.insert("ErrorCause".into(), cause());
         schemas.sort_keys();
         schemas.into()
     }
@@ -199,6 +201,9 @@ impl Schemas {
                 required.push(name.clone());
             }
             properties.insert(name, self.field(&field, direction));
+        }
+        if message.full_name() == FAILURE {
+            properties.insert("cause".into(), reference("ErrorCause"));
         }
         let mut about: Vec<String> = comment(&message.parent_file(), message.path())
             .into_iter()
@@ -306,8 +311,22 @@ fn error() -> Value {
                 "enum": ["never", "safe", "same-sequence"],
                 "description": "`never`: the same request will fail again. `safe`: the request had no effect and can be retried after a delay. `same-sequence`: the request may have been applied.",
             },
+            "cause": reference("ErrorCause"),
         },
         "required": ["code", "message"],
+    })
+}
+
+fn cause() -> Value {
+    json!({
+        "type": "object",
+        "description": "The kind and parameters of a common error, for showing it in another language. The member `cause` describes the parameter `cause`, which is another error message.",
+        "properties": {
+            "kind": { "type": "string", "description": "A stable name, such as `duplicate_key`." },
+            "parameters": { "type": "object", "additionalProperties": { "type": "string" } },
+            "cause": reference("ErrorCause"),
+        },
+        "required": ["kind", "parameters"],
     })
 }
 

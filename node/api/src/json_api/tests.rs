@@ -43,6 +43,10 @@ impl Data for Mirror {
             Some(request::Op::Insert(insert)) => response::Result::Inserted(proto::Inserted {
                 ids: insert.documents,
             }),
+            Some(request::Op::ListCollections(_)) => response::Result::Failure(proto::Failure {
+                message: request.env,
+                ..proto::Failure::default()
+            }),
             _ => {
                 let code = Code::NotFound;
                 return Err(failed(code, &request.env, "no", proto::Retry::Safe, "r1"));
@@ -128,6 +132,17 @@ async fn failures_keep_what_the_service_said() {
     });
     let answer = call("Execute", r#"{"env": "INVALID_ENV"}"#).await;
     assert_eq!(answer, (404, expected));
+}
+
+#[tokio::test]
+async fn common_errors_have_a_cause_in_responses_and_in_statuses() {
+    let env = "environment `shop` does not exist";
+    let expected = json!({ "kind": "environment_missing", "parameters": { "env": "shop" } });
+    let request = json!({ "env": env, "listCollections": {} });
+    let (_, answer) = call("Execute", &request.to_string()).await;
+    assert_eq!(answer["failure"]["cause"], expected);
+    let events = events(&json!({ "env": env, "limit": 1 }).to_string()).await;
+    assert_eq!(events[1].1["error"]["cause"], expected);
 }
 
 #[tokio::test]

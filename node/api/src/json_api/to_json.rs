@@ -8,6 +8,7 @@ use serde_json::value::RawValue;
 use yunbase_base::ejson::{Dialect, write_document, write_json_string};
 
 use super::bytes_form::{BytesForm, BytesForms};
+use super::cause::{Cause, FAILURE};
 
 /// Why a message cannot be converted to JSON.
 #[derive(Debug, thiserror::Error)]
@@ -58,8 +59,23 @@ impl<'a> Writer<'a> {
             self.out.push(':');
             self.value(&field, &value)?;
         }
+        if descriptor.full_name() == FAILURE {
+            self.cause(message);
+        }
         self.out.push('}');
         Ok(())
+    }
+
+    /// Appends the member `cause` to the fields of a `Failure`.
+    fn cause(&mut self, failure: &DynamicMessage) {
+        let [code, message] = ["code", "message"].map(|name| failure.get_field_by_name(name));
+        let [code, message] =
+            [&code, &message].map(|field| field.as_deref().and_then(Value::as_str));
+        let cause = Cause::of(code.unwrap_or_default(), message.unwrap_or_default());
+        if let Some(json) = cause.and_then(|cause| serde_json::to_string(&cause).ok()) {
+            self.out.push_str(",\"cause\":");
+            self.out.push_str(&json);
+        }
     }
 
     /// Whether a value is no document and no JSON at all: that has no other form in JSON than its absence.

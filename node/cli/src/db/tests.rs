@@ -186,30 +186,6 @@ async fn an_export_can_be_imported_again() {
 }
 
 #[test]
-fn index_fields_in_every_spelling() {
-    let parse = |fields: &[&str]| {
-        parse_index(
-            &fields.iter().map(ToString::to_string).collect::<Vec<_>>(),
-            IndexArgs::default(),
-        )
-    };
-    assert_eq!(
-        parse(&["a", "b:-1", "c.d:1"]).unwrap().name(),
-        "a_1_b_-1_c.d_1"
-    );
-    let geo = IndexArgs {
-        geo: true,
-        ..IndexArgs::default()
-    };
-    let fields = ["loc".to_owned(), "k".to_owned()];
-    assert_eq!(
-        parse_index(&fields, geo).unwrap().name(),
-        "loc_2dsphere_k_1"
-    );
-    assert!(parse(&[":-1"]).is_err() && parse(&[]).is_err());
-}
-
-#[test]
 fn pipelines_and_array_filters_go_into_the_update_document() {
     let document = |update: &str, array_filters: Option<&str>| {
         let args = UpdateArgs {

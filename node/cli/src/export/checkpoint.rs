@@ -29,8 +29,6 @@ pub(super) struct Current {
     pub(super) bytes: u64,
     /// Documents in it.
     pub(super) documents: u64,
-    /// Columns of CSV.
-    pub(super) columns: Vec<String>,
 }
 
 impl Checkpoint {

@@ -27,7 +27,7 @@ type Inner = BufWriter<Box<dyn Write + Send>>;
 
 enum Sink {
     Plain(Inner),
-    Gzip(GzEncoder<Inner>),
+    Gzip(Box<GzEncoder<Inner>>),
     /// Between two members of gzip; seen from outside only after a failure.
     Closed,
 }
@@ -115,7 +115,7 @@ fn closed() -> io::Error {
 impl Sink {
     fn new(out: Inner, gzip: bool) -> Self {
         if gzip {
-            Self::Gzip(GzEncoder::new(out, Compression::fast()))
+            Self::Gzip(Box::new(GzEncoder::new(out, Compression::fast())))
         } else {
             Self::Plain(out)
         }

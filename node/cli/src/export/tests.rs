@@ -54,6 +54,7 @@ async fn the_name_of_the_file_tells_the_form() {
         ("a.json.gz", 100),
         ("a.csv", 2100),
         ("a.bson", 2100),
+        ("a.xlsx", 2100),
     ] {
         let file = folder.path().join(name);
         let words = ["c", "-f", file.to_str().unwrap()];
@@ -79,7 +80,7 @@ async fn the_name_of_the_file_tells_the_form() {
     export(&client, &words).await.unwrap();
     assert_eq!(
         std::fs::read_to_string(&limited).unwrap(),
-        "d.e,_id\nx,00000\n"
+        "\u{feff}d.e,_id\nx,00000\n"
     );
 }
 
@@ -98,7 +99,14 @@ async fn an_interrupted_export_goes_on_and_is_the_same() {
         collection.insert_many(&documents).await.unwrap();
     }
     let folder = tempfile::tempdir().unwrap();
-    for name in ["whole.json", "part.json", "whole.bson.gz", "part.bson.gz"] {
+    for name in [
+        "whole.json",
+        "part.json",
+        "whole.bson.gz",
+        "part.bson.gz",
+        "whole.csv",
+        "part.csv",
+    ] {
         let file = folder.path().join(name);
         let checkpoint = folder.path().join(format!("{name}.progress"));
         let resume = ["--resume", checkpoint.to_str().unwrap()];
@@ -130,6 +138,8 @@ async fn an_interrupted_export_goes_on_and_is_the_same() {
         bytes
     };
     assert!(read("whole.json") == read("part.json"));
+    assert!(read("whole.csv") == read("part.csv"));
+    assert!(!folder.path().join("part.csv.progress.spool").exists());
     assert!(read("whole.bson.gz") == read("part.bson.gz"));
 }
 
@@ -176,8 +186,14 @@ async fn a_dry_run_and_what_is_missing_write_nothing() {
     let would = args.run(&client, true).await.unwrap().report.unwrap();
     assert!(would["would"].as_str().unwrap().contains("3 documents"));
     let missing = export(&client, &["no", "-f", file.to_str().unwrap()]).await;
-    assert_eq!(missing.unwrap_err().exit, crate::exit::Exit::NotFound);
+    assert_eq!(missing.unwrap_err().exit, Exit::NotFound);
     let nowhere = export(&client, &["c", "--resume", file.to_str().unwrap()]).await;
-    assert_eq!(nowhere.unwrap_err().exit, crate::exit::Exit::Usage);
+    assert_eq!(nowhere.unwrap_err().exit, Exit::Usage);
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
+}
+
+#[test]
+fn suggested_arguments_are_safe_in_a_shell() {
+    assert_eq!(shell_word("年龄:int,a.b:date"), "年龄:int,a.b:date");
+    assert_eq!(shell_word("$(x) it's\n"), r"'$(x) it'\''s?'");
 }

@@ -10,9 +10,7 @@ use std::sync::Arc;
 
 use bson::Document;
 use crc::{CRC_64_XZ, Crc, Digest, Table};
-
-use super::bson_rows::{malformed, read_length, read_rest};
-use super::json_rows::Next;
+use yunbase_transfer::read::bson_rows::{Next, malformed, read_length, read_rest};
 
 /// How an archive begins.
 const MAGIC: [u8; 4] = 0x8199_e26d_u32.to_le_bytes();

@@ -13,6 +13,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::with_id_first;
 use yunbase_client::{Client, Collection, Error, ErrorKind};
 use yunbase_docdb_core::value::key::encoded;
+use yunbase_transfer::read::bson_rows;
 
 use super::Conflict;
 use super::rows::Row;
@@ -32,6 +33,7 @@ pub(super) struct Batch {
 #[derive(Debug)]
 pub(super) struct Rejection {
     pub(super) row: u64,
+    pub(super) line: Option<u64>,
     pub(super) collection: Arc<str>,
     pub(super) reason: String,
     pub(super) text: String,
@@ -69,6 +71,7 @@ enum Settled {
 /// A row whose document the database may take.
 struct Good {
     number: u64,
+    line: Option<u64>,
     collection: Arc<str>,
     bytes: Bytes,
     /// The `_id` in the encoding in which equal ones are equal, if there is one.
@@ -111,12 +114,14 @@ impl Writer {
             match row.document {
                 Ok(bytes) => good.push(Good {
                     number: row.number,
+                    line: row.line,
                     collection: row.collection,
                     bytes: self.with_id(bytes, row.number),
                     key: None,
                 }),
                 Err(reason) => done.rejections.push(Rejection {
                     row: row.number,
+                    line: row.line,
                     collection: row.collection,
                     reason,
                     text: row.text,
@@ -357,9 +362,10 @@ impl Writer {
     fn rejection(&self, row: &Good, reason: String, conflict: bool) -> Rejection {
         Rejection {
             row: row.number,
+            line: row.line,
             collection: row.collection.clone(),
             reason,
-            text: super::rows::shown_document(&row.bytes),
+            text: bson_rows::shown(&row.bytes),
             conflict,
         }
     }

@@ -23,6 +23,9 @@ pub(super) struct Checkpoint {
     current: String,
     /// Where the first unsettled row of the file begins.
     pub(super) offset: u64,
+    /// The reading options on which `offset` depends; see `Plan::resume_key`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    reading: String,
     /// Settled rows of the file.
     pub(super) rows: u64,
     /// Rows of the files that are done.
@@ -114,6 +117,20 @@ impl Checkpoint {
         let has_begun = self.current == part || self.offset > 0;
         self.current = part;
         has_begun
+    }
+
+    /// Records how the file is read. Fails if an earlier run has read it differently, because rows would be lost or repeated.
+    pub(super) fn set_reading(&mut self, reading: String) -> Result<(), CliError> {
+        if self.offset > 0 && self.reading != reading {
+            let shown = |key: &str| if key.is_empty() { "the defaults" } else { key }.to_owned();
+            return Err(CliError::usage(format!(
+                "the interrupted import read the file with {}, but this one would use {}; use the same options, or delete the checkpoint and the imported documents",
+                shown(&self.reading),
+                shown(&reading)
+            )));
+        }
+        self.reading = reading;
+        Ok(())
     }
 
     /// All rows of this file are settled; the next one begins at its beginning.

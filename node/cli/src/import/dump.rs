@@ -5,13 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use percent_encoding::percent_decode_str;
+use yunbase_transfer::read::{self, Findings, Finisher, Input, Options, Place, Position, Refusal};
 
 use super::archive::{Blocks, Described, read_prelude};
-use super::checkpoint::Checkpoint;
-use super::format::Format;
 use super::metadata::{Metadata, stem};
-use super::rows::{self, Place, Rows, RowsOptions};
-use super::source::{self, Position};
+use super::rows::{self, Row, Rows};
 use crate::exit::Exit;
 use crate::failure::CliError;
 
@@ -26,7 +24,7 @@ pub(super) struct Target {
 }
 
 /// A file to import.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Part {
     pub(super) path: PathBuf,
     /// One, but for an archive.
@@ -43,18 +41,23 @@ pub(super) struct Selection<'a> {
     pub(super) collections: &'a [String],
 }
 
-/// The rows of a part, and how far its file has been read if that is another matter than where rows end.
+/// A part that has been checked and can be read.
 pub(super) struct OpenPart {
-    pub(super) rows: Rows<Box<dyn io::BufRead + Send>>,
+    pub(super) rows: Rows,
+    /// How far the file has been read, if the offsets of the rows do not say so.
     pub(super) position: Option<Position>,
+    /// What was detected; `None` for an archive.
+    pub(super) findings: Option<Findings>,
+    pub(super) resume_key: String,
 }
 
 impl Part {
     /// One file for one collection.
-    pub(super) fn file(path: &Path, collection: &str, format: Option<Format>) -> io::Result<Self> {
-        let metadata = match format {
-            Some(Format::Bson) => Metadata::beside(path)?,
-            _ => Metadata::default(),
+    pub(super) fn file(path: &Path, collection: &str, is_bson: bool) -> io::Result<Self> {
+        let metadata = if is_bson {
+            Metadata::beside(path)?
+        } else {
+            Metadata::default()
         };
         Ok(Self {
             path: path.to_owned(),
@@ -75,39 +78,36 @@ impl Part {
         Some(meta?.ok()?.len())
     }
 
-    /// Opens it behind the rows that are settled.
-    pub(super) fn open(
-        &self,
-        mut options: RowsOptions,
-        checkpoint: &Checkpoint,
-    ) -> io::Result<OpenPart> {
+    /// Checks the part and opens it after `place`. This may read the whole file.
+    pub(super) fn open(&self, mut options: Options, place: Place) -> Result<OpenPart, Refusal> {
+        let input = if self.is_stdin() {
+            Input::stream(io::stdin())
+        } else if self.path.is_file() {
+            Input::file(&self.path)
+        } else {
+            Input::stream(std::fs::File::open(&self.path)?).named(&self.path.to_string_lossy())
+        };
         if let Some(db) = &self.archive_of {
-            let mut source = source::open(&self.path, None, 0)?;
-            read_prelude(&mut source.reader)?;
+            let (mut reader, position) = input.into_reader()?;
+            read_prelude(&mut reader)?;
             let names = self.targets.iter().map(|target| target.name.clone());
             let blocks = Blocks::new(db, names);
             return Ok(OpenPart {
-                rows: Rows::of_archive(source.reader, options, blocks, checkpoint.rows)?,
-                position: source.position,
+                rows: rows::of_archive(reader, blocks, Finisher::new(&options), place.rows),
+                position,
+                findings: None,
+                resume_key: String::new(),
             });
         }
-        options.format = options.format.or_else(|| Format::of_name(&self.path));
-        let format = options.format;
-        let mut place = Place::default();
-        if checkpoint.offset > 0 {
-            // The beginning of the file says what the rest is.
-            let beginning = source::open(&self.path, format, 0)?;
-            place = Place {
-                offset: checkpoint.offset,
-                rows: checkpoint.rows,
-                head: Some(rows::head(beginning.reader, &options)?),
-            };
-        }
-        let source = source::open(&self.path, format, checkpoint.offset)?;
         let collection = self.targets[0].name.clone();
+        options.collection = Some(collection.to_string());
+        let plan = read::inspect(input, &options)?;
+        let rows = plan.rows(place)?;
         Ok(OpenPart {
-            rows: Rows::new(source.reader, options, collection, place)?,
-            position: source.position,
+            position: rows.position(),
+            rows: Box::new(rows.map(move |row| Ok(Row::new(row?, collection.clone())))),
+            findings: Some(plan.findings().clone()),
+            resume_key: plan.resume_key(),
         })
     }
 }
@@ -124,8 +124,8 @@ pub(super) fn parts(
         let folder = database_folder(path, selection.db)?;
         files(&folder, selection, &mut left_out).map_err(failed)?
     } else {
-        let mut source = source::open(path, None, 0).map_err(failed)?;
-        let described = read_prelude(&mut source.reader).map_err(failed)?;
+        let (mut reader, _) = Input::file(path).into_reader().map_err(failed)?;
+        let described = read_prelude(&mut reader).map_err(failed)?;
         vec![archive(path, described, selection, &mut left_out)?]
     };
     for wanted in selection.collections {

@@ -1,13 +1,11 @@
 //! Entry points for commands that import exported collections as one of their steps.
 
-use std::io;
 use std::path::Path;
 
 use bson::Document;
+use yunbase_transfer::read::{Options, Place, Refusal};
 
-use super::checkpoint::Checkpoint;
 use super::dump::Part;
-use super::rows::RowsOptions;
 use super::{Conflict, ImportArgs, REJECTED_ROWS_MAX};
 use crate::failure::CliError;
 
@@ -21,17 +19,12 @@ impl ImportArgs {
             db: None,
             collections: Vec::new(),
             no_indexes: false,
-            format: None,
             conflict,
-            id_field: None,
             limit: None,
             rejects: None,
             max_rejected: REJECTED_ROWS_MAX,
             resume: None,
-            fields: Vec::new(),
-            infer_types: false,
-            types: Vec::new(),
-            convert: Vec::new(),
+            options: Options::default(),
             id_seed: file
                 .file_name()
                 .map(|name| name.to_string_lossy().into_owned()),
@@ -41,12 +34,9 @@ impl ImportArgs {
 
 /// Calls `visit` with each document that an import of `file` would store. Invalid rows are skipped.
 pub fn read_documents(file: &Path, visit: &mut dyn FnMut(&Document)) -> Result<(), CliError> {
-    let mut read = || -> io::Result<()> {
-        let part = Part::file(file, "", None)?;
-        for row in part
-            .open(RowsOptions::default(), &Checkpoint::default())?
-            .rows
-        {
+    let mut read = || -> Result<(), Refusal> {
+        let part = Part::file(file, "", false)?;
+        for row in part.open(Options::default(), Place::default())?.rows {
             if let Ok(bytes) = row?.document
                 && let Ok(document) = Document::from_reader(&*bytes)
             {

@@ -1,14 +1,8 @@
-//! Detects the format of a file from its name or its first bytes.
+//! The formats that a file name can stand for.
 
-use std::io::{self, BufRead};
 use std::path::Path;
 
 use clap::ValueEnum;
-
-/// Some programs begin a file with this.
-pub(super) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
-/// How gzip begins: its two bytes and the only method there is.
-const GZIP_MAGIC: &[u8] = b"\x1f\x8b\x08";
 
 /// How a file is written; each may be compressed by gzip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -33,20 +27,6 @@ impl Format {
             _ => None,
         }
     }
-
-    /// Detects the format from the first non-whitespace character, without consuming input. BSON is detected only by file
-    /// name.
-    pub(super) fn of_beginning(reader: &mut impl BufRead) -> io::Result<Self> {
-        let buffer = reader.fill_buf()?;
-        let first = buffer
-            .iter()
-            .find(|byte| !byte.is_ascii_whitespace() && !BYTE_ORDER_MARK.contains(byte));
-        Ok(match first {
-            Some(b'[') => Self::Json,
-            Some(b'{') | None => Self::Jsonl,
-            Some(_) => Self::Csv,
-        })
-    }
 }
 
 /// The name of a file in lower case, without `.gz`.
@@ -59,11 +39,6 @@ pub(crate) fn plain_name(path: &Path) -> Option<String> {
 pub(crate) fn is_gzip_name(path: &Path) -> bool {
     path.extension()
         .is_some_and(|extension| extension.eq_ignore_ascii_case("gz"))
-}
-
-/// Whether the beginning of a file says that it is compressed. The length of a BSON document may look the same.
-pub(super) fn is_gzip(beginning: &[u8]) -> bool {
-    beginning.starts_with(GZIP_MAGIC)
 }
 
 #[cfg(test)]

@@ -8,13 +8,12 @@ use std::sync::Arc;
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+use yunbase_transfer::read::Position;
 
 use super::Report;
 use super::batch::{Batch, Done, Rejection, Writer};
 use super::checkpoint::Checkpoint;
-use super::dump::OpenPart;
-use super::rows::Row;
-use super::source::Position;
+use super::rows::{Row, Rows};
 use crate::failure::CliError;
 use crate::progress::Progress;
 
@@ -46,11 +45,11 @@ pub(super) struct Import {
 pub(super) type Batches = mpsc::Receiver<Result<Batch, CliError>>;
 
 /// Reads on a thread of its own: parsing blocks, and is as much work as sending. At most `limit` rows.
-pub(super) fn read_ahead(part: OpenPart, limit: u64, name: String) -> Batches {
+pub(super) fn read_ahead(rows: Rows, limit: u64, name: String) -> Batches {
     let (sender, receiver) = mpsc::channel(BATCHES_AHEAD);
     std::thread::spawn(move || {
         let mut gathered = Gathered::default();
-        for row in part.rows.take(usize::try_from(limit).unwrap_or(usize::MAX)) {
+        for row in rows.take(usize::try_from(limit).unwrap_or(usize::MAX)) {
             let full = match row {
                 Ok(row) => gathered.push(row),
                 Err(error) => {
@@ -177,6 +176,11 @@ impl Import {
         Ok(())
     }
 
+    /// Prints a line that may contain text of the file on standard error.
+    pub(super) fn say(&self, line: &str) {
+        self.progress.say(&line.replace(char::is_control, " "));
+    }
+
     /// Writes the checkpoint, if one is kept.
     pub(super) fn save(&mut self) -> Result<(), CliError> {
         if self.resume.is_some() {
@@ -192,8 +196,9 @@ impl Import {
         self.report.rejected += 1;
         self.report.conflicts += u64::from(rejection.conflict);
         if self.report.rejected <= REJECTIONS_PRINTED {
-            self.progress
-                .say(&format!("row {}: {}", rejection.row, rejection.reason));
+            let line = rejection.line.map(|line| format!(" (line {line})"));
+            let (row, line) = (rejection.row, line.unwrap_or_default());
+            self.say(&format!("row {row}{line}: {}", rejection.reason));
         }
         if let Some(out) = &mut self.rejects {
             let line = json!({"row": rejection.row, "collection": &*rejection.collection,

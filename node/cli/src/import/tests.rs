@@ -287,6 +287,37 @@ async fn an_interrupted_import_goes_on() {
     assert_eq!(numbers, (0..6000).collect::<Vec<_>>());
 }
 
+#[tokio::test]
+async fn a_refused_file_creates_no_collection() {
+    let fake = Fake::start(1).await;
+    let text = format!("a,b\n{}3,\"open\n", "1,2\n".repeat(3000));
+    let error = import(&fake, &text, &[]).await.unwrap_err();
+    assert_eq!(error.exit, Exit::Failed);
+    assert!(error.message.contains("line 3002"), "{error}");
+    assert!(fake.store().collections().is_empty());
+}
+
+/// The released version counts the byte order mark, and ends a row between CR and LF.
+#[tokio::test]
+async fn a_checkpoint_of_the_released_version_resumes_unless_the_reading_differs() {
+    let fake = Fake::start(1).await;
+    let folder = tempfile::tempdir().unwrap();
+    let (file, checkpoint) = (folder.path().join("a.csv"), folder.path().join("progress"));
+    let done = "\u{feff}_id,n\r\na,1\r";
+    std::fs::write(&file, format!("{done}\nb,2\r\nc,3\r\n")).unwrap();
+    let saved = json!({"source": file, "finished": [], "current": file, "offset": done.len(), "rows": 1,
+        "rows_before": 0, "written": 1, "skipped": 0, "rejected": 0, "conflicts": 0});
+    std::fs::write(&checkpoint, saved.to_string()).unwrap();
+    let target = Environment::of_fake(&fake);
+    let flags = ["--resume", checkpoint.to_str().unwrap(), "--separator", ";"];
+    let error = args(&file, &flags).run(&target, false).await.unwrap_err();
+    assert_eq!(error.exit, Exit::Usage);
+    let report = args(&file, &flags[..2]).run(&target, false).await.unwrap();
+    assert_eq!((report.rows, report.written), (3, 3));
+    let rest = [doc! {"_id": "b", "n": "2"}, doc! {"_id": "c", "n": "3"}];
+    assert_eq!(fake.store().documents("c"), rest);
+}
+
 /// An archive whose blocks of two collections alternate, as mongodump writes it.
 fn archive() -> Vec<u8> {
     let terminator = (-1_i32).to_le_bytes();

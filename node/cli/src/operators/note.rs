@@ -7,6 +7,7 @@ use yunbase_client::proto::NoteMovementRequest;
 
 use super::connection::Connection;
 use crate::environment::Environment;
+use crate::output::print_warning;
 
 /// Records in the cluster that a transfer of documents of `collection` starts (`None`), or how many were transferred. A
 /// failure is only printed to standard error, because the transfer itself is what the user requested.
@@ -37,6 +38,6 @@ pub(crate) async fn note(
         connection.note_movement(request).await
     };
     if let Err(error) = noted.await {
-        eprintln!("warning: cannot write to the audit log: {error}");
+        print_warning(format_args!("cannot write to the audit log: {error}"));
     }
 }

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use crate::functions::printable;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::output::print_warning;
 
 /// Parts of load errors, and remedies that a node cannot know because they concern the project.
 const REMEDIES: [(&str, &str); 2] = [
@@ -63,11 +64,13 @@ pub(super) fn refuse(broken: &[Broken], can_skip: bool) -> Result<(), CliError> 
 /// Says which functions `--skip-broken` has left out, and why.
 pub(super) fn warn(broken: &[Broken]) {
     for function in broken {
-        eprintln!("warning: {}", function.describe());
+        print_warning(format_args!("{}", function.describe()));
     }
     if !broken.is_empty() {
         let names = names(broken);
-        eprintln!("warning: skipped {names}; versions that were live stay live");
+        print_warning(format_args!(
+            "skipped {names}; versions that were live stay live"
+        ));
     }
 }
 

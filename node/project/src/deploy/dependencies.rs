@@ -13,6 +13,7 @@ use super::lenient_json;
 use super::package_cache::{MODULES, provide};
 use super::project::LocalFunction;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::output::{print_note, print_warning};
 
 /// Where installed packages go inside a function's own `node_modules`. They find their dependencies there first, so
 /// neither set gets the other's versions.
@@ -78,7 +79,9 @@ pub(super) async fn complete(
             let Some(asked) = asked.with_own_registries() else {
                 return Err(error);
             };
-            eprintln!("note: {name}: trying the registries that its lock file names");
+            print_note(format_args!(
+                "{name}: trying the registries that its lock file names"
+            ));
             let provided = provide(name, &asked, &installed, cache, npm).await;
             provided.map_err(|_| error)?;
         }
@@ -91,7 +94,9 @@ pub(super) async fn complete(
         // Bundled code does not need every package that it declares. Loading the function will tell.
         Err(error) if has_modules && !ignored.matches(&manifest_path(&lacking[0]), false) => {
             let lacking = lacking.join(", ");
-            eprintln!("warning: {name}: its node_modules is deployed without {lacking}: {error}");
+            print_warning(format_args!(
+                "{name}: its node_modules is deployed without {lacking}: {error}"
+            ));
             Ok(own())
         }
         completed => completed,

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::asked::Asked;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::output::print_note;
 
 /// Longest that npm may take: a slow line and many packages.
 pub(super) const NPM_TIMEOUT: Duration = Duration::from_secs(600);
@@ -147,7 +148,9 @@ pub(super) async fn install(
             );
             is_exact = false;
         } else if !ignores_peers && said.contains("code ERESOLVE") {
-            eprintln!("note: {function}: ignoring peer dependencies, because they conflict");
+            print_note(format_args!(
+                "{function}: ignoring peer dependencies, because they conflict"
+            ));
             ignores_peers = true;
         } else {
             let remedy = REMEDIES.iter().find(|(code, _)| said.contains(code));

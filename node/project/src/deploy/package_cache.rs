@@ -9,6 +9,7 @@ use super::asked::Asked;
 use super::dependencies::copy_folder;
 use super::npm::{NPM_TIMEOUT, Resolved, install};
 use yunbase_cli::failure::CliError;
+use yunbase_cli::output::print_warning;
 
 pub(super) const MODULES: &str = "node_modules";
 /// How long the versions chosen for ranges are reused: the deploys of a working day get the same ones.
@@ -59,7 +60,9 @@ pub(super) async fn provide(
         Ok(Resolved::ByLockFile) => locked,
         Ok(Resolved::ByRanges) => ranges,
         Err(error) if ranges.is_dir() => {
-            eprintln!("warning: {function}: using the packages of an earlier deploy: {error}");
+            print_warning(format_args!(
+                "{function}: using the packages of an earlier deploy: {error}"
+            ));
             return copy(&ranges);
         }
         Err(error) => return Err(error),
@@ -75,7 +78,9 @@ pub(super) async fn provide(
     fs::create_dir_all(&installed).map_err(failed)?;
     if let Err(error) = keep(&installed, cache, &kept) {
         let kept = kept.display();
-        eprintln!("warning: cannot cache the installed packages in {kept}: {error}");
+        print_warning(format_args!(
+            "cannot cache the installed packages in {kept}: {error}"
+        ));
     }
     copy(&installed)
 }

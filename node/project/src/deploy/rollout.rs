@@ -23,6 +23,7 @@ use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::moment::shown;
+use yunbase_cli::output::{print_note, print_warning};
 
 /// Time that a request gets for each function of a large project: a node unpacks and loads them one after another.
 const TIME_PER_FUNCTION: Duration = Duration::from_secs(15);
@@ -68,7 +69,7 @@ pub(crate) async fn roll_out(
     environment.cluster.require_credentials()?;
     let client = environment.builder().connect_lazily()?;
     for note in &project.notes {
-        eprintln!("note: {}", printable(note));
+        print_note(format_args!("{}", printable(note)));
     }
     let mut deployed = Deployed::load(&project.folder, environment)?;
     let deadline = TIME_PER_FUNCTION * project.functions.len().min(DEPLOYED_MAX) as u32;
@@ -104,7 +105,12 @@ pub(crate) async fn roll_out(
     if !how.dry_run {
         let steps = rollout.steps.iter();
         let current = steps.filter_map(|step| rollout.live.get(&step.name).cloned());
-        deployed.note(&current.collect::<Vec<_>>())?;
+        // The deploy has succeeded, even if the project's folder is read-only.
+        if let Err(error) = deployed.note(&current.collect::<Vec<_>>()) {
+            print_warning(format_args!(
+                "{error}; the next deploy cannot detect changes made by others"
+            ));
+        }
     }
     Ok(rollout.rows())
 }
@@ -142,7 +148,7 @@ impl Rollout<'_> {
         let answer = self.activation.submit(self.how.dry_run).await?;
         self.refuse_broken()?;
         for warning in answer.warnings {
-            eprintln!("warning: {warning}");
+            print_warning(warning);
         }
         for function in answer.functions {
             if !self.how.dry_run {

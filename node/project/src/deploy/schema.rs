@@ -19,6 +19,7 @@ use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::management::Management;
+use yunbase_cli::output::print_note;
 use yunbase_cli::{ejson, index_wait, policy, rules};
 
 const UNCHANGED: &str = "unchanged";
@@ -84,7 +85,9 @@ impl Schema {
 
     fn row(&mut self, kind: &str, name: &str, change: &str) {
         if change == LEFT_ALONE {
-            eprintln!("note: {kind} {name} is not in yunbase.json and is left alone");
+            print_note(format_args!(
+                "{kind} {name} is not in yunbase.json and is left alone"
+            ));
         }
         self.rows
             .push(json!({ "kind": kind, "name": name, "change": change }));

@@ -17,6 +17,7 @@ use crate::deploy::{How, PROJECT_FILE, Project, roll_out};
 use crate::functions::entry_text;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::output::print_error;
 
 /// The quiet period before a deployment: editors write a file in several steps, within a few milliseconds. It delays
 /// every save, so it is short; a later step is deployed separately.
@@ -86,7 +87,7 @@ async fn deploy_changes(folder: &Path, environment: &Environment) {
 
 fn tell(outcome: Result<(), CliError>) {
     if let Err(error) = outcome {
-        eprintln!("error: {error}");
+        print_error(error);
     }
 }
 

@@ -10,7 +10,7 @@ use super::url_of;
 use super::walk::Listing;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
-use yunbase_cli::output::{ChangeArgs, Printed};
+use yunbase_cli::output::{ChangeArgs, Printed, print_warning};
 
 #[derive(Debug, Args)]
 pub(super) struct DeployArgs {
@@ -47,7 +47,7 @@ impl DeployArgs {
             sent_bytes,
         } = sites.deploy(listing.files, settings, dry_run).await?;
         for warning in &response.warnings {
-            eprintln!("warning: {warning}");
+            print_warning(warning);
         }
         let site = response.site.unwrap_or_default();
         let mut result = json!({

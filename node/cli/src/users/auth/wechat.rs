@@ -16,6 +16,7 @@ use yunbase_client::proto::{ListWechatRequest, SetWechatRequest, VerifyAppSecret
 use self::service::Service;
 use crate::environment::Environment;
 use crate::failure::CliError;
+use crate::output::print_warning;
 use crate::users::connection::Connection;
 use crate::users::{Shared, secret, time};
 
@@ -137,8 +138,10 @@ async fn verify(target: &Environment, appid: &str) {
     };
     match &*verdict {
         "valid" => eprintln!("{message}"),
-        "invalid" | "blocked" => eprintln!("warning: the secret is saved, but {message}"),
-        _ => eprintln!("warning: the secret is saved, but could not be verified: {message}"),
+        "invalid" | "blocked" => print_warning(format_args!("the secret is saved, but {message}")),
+        _ => print_warning(format_args!(
+            "the secret is saved, but could not be verified: {message}"
+        )),
     }
 }
 

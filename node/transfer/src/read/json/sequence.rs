@@ -5,8 +5,8 @@
 
 use std::io::{self, BufRead};
 
-use super::format::BYTE_ORDER_MARK;
-use super::rows::{ROW_BYTES_MAX, too_long};
+use super::BYTE_ORDER_MARK;
+use super::messages::{ROW_BYTES_MAX, too_long};
 
 /// Deeper nesting than any document may have. It bounds the look-ahead in a file of many truncated lines.
 const DEPTH_MAX: usize = 256;

@@ -3,12 +3,14 @@
 
 use bson::{Bson, Document};
 use clap::ValueEnum;
+use serde::Deserialize;
 
 /// Decimal digits that every double keeps.
 const DOUBLE_DIGITS: usize = 15;
 
 /// One rule.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Conversion {
     /// Convert decimal128 to a double if it has at most 15 digits, otherwise to a string
     Decimal,

@@ -3,52 +3,97 @@
 //! Embedded Extended JSON values are parsed individually by the `bson` crate. Unusual input (a duplicate name, or `$` in
 //! the middle of an object) and invalid input take the slow path, which also produces the error message.
 
+use std::borrow::Cow;
+use std::cell::Cell;
+
 use bson::spec::ElementType;
-use bson::{Bson, doc};
+use bson::{Bson, Document, doc};
 use serde::de::{DeserializeSeed, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
-use serde_json::Value;
 
-use crate::ejson;
+use super::messages::{self, Message};
+use super::rewrite::{self, Strict};
+use super::{LongNumbers, extended, numbers};
 
-/// Objects with more names go the long way: here each name is compared with all before it.
+/// Objects with more names take the slow path, because the fast path compares each name with all before it.
 const NAMES_MAX: usize = 64;
 
-/// A document made of text.
-#[derive(Debug)]
-pub(super) struct Transcoded {
-    pub(super) bytes: Vec<u8>,
-    /// It holds nothing but values of types that JSON itself has, dates and ids of objects.
-    pub(super) is_plain: bool,
+/// The choices that affect how the text of a row is read.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Dialect {
+    pub(super) long_numbers: LongNumbers,
+    /// `{"$regex": ..., "$options": ...}` is a regular expression.
+    pub(super) legacy_regex: bool,
 }
 
-/// The document that `text` describes in Extended JSON; the error is a reason without a subject.
-pub(super) fn to_bson(text: &[u8]) -> Result<Transcoded, String> {
+/// A row as BSON.
+#[derive(Debug)]
+pub(in crate::read) struct Transcoded {
+    pub(in crate::read) bytes: Vec<u8>,
+    /// It holds only JSON types, dates and ObjectIds, so its types need no further check.
+    pub(in crate::read) is_plain: bool,
+}
+
+impl Transcoded {
+    pub(super) fn of(document: &Document) -> Result<Self, Message> {
+        Ok(Self {
+            bytes: document
+                .to_vec()
+                .map_err(|error| messages::not_storable(&error))?,
+            is_plain: false,
+        })
+    }
+}
+
+/// The document that `text` describes in Extended JSON.
+pub(super) fn to_bson(text: &[u8], dialect: Dialect) -> Result<Transcoded, Message> {
     let mut output = Output {
         bytes: Vec::with_capacity(text.len() + text.len() / 4 + 32),
         names: Vec::new(),
+        dialect,
         is_plain: true,
+        has_double: false,
+        has_suspect_number: false,
     };
     let mut json = serde_json::Deserializer::from_slice(text);
     let element = ValueSeed(&mut output).deserialize(&mut json);
     let element = element.and_then(|element| json.end().map(|()| element));
-    if element.is_ok_and(|element| element == ElementType::EmbeddedDocument as u8) {
-        return Ok(Transcoded {
-            bytes: output.bytes,
-            is_plain: output.is_plain,
-        });
+    let is_document = element.is_ok_and(|element| element == ElementType::EmbeddedDocument as u8);
+    let may_be_rounded =
+        output.has_suspect_number || (output.has_double && numbers::has_long_run(text));
+    if !is_document || (may_be_rounded && !needs_no_rewrite(text, dialect)) {
+        return slow_path(text, dialect);
     }
-    let bytes = ejson::to_document(text)?.to_vec();
     Ok(Transcoded {
-        bytes: bytes.map_err(|error| format!("cannot be stored: {error}"))?,
-        is_plain: false,
+        bytes: output.bytes,
+        is_plain: output.is_plain,
     })
+}
+
+fn needs_no_rewrite(text: &[u8], dialect: Dialect) -> bool {
+    std::str::from_utf8(text).is_ok_and(|text| {
+        matches!(
+            rewrite::rewrite(text, dialect.long_numbers),
+            Ok(Cow::Borrowed(_))
+        )
+    })
+}
+
+fn slow_path(text: &[u8], dialect: Dialect) -> Result<Transcoded, Message> {
+    match extended::to_bson(rewrite::parse(text, dialect)?, dialect) {
+        Ok(Bson::Document(document)) => Transcoded::of(&document),
+        Ok(_) => Err(messages::not_an_object()),
+        Err(error) => Err(messages::not_extended_json(&error)),
+    }
 }
 
 struct Output {
     bytes: Vec<u8>,
     /// Where the names of the open objects stand: start and end.
     names: Vec<(usize, usize)>,
+    dialect: Dialect,
     is_plain: bool,
+    has_double: bool,
+    has_suspect_number: bool,
 }
 
 impl Output {
@@ -80,6 +125,8 @@ impl Output {
             value,
             Bson::DateTime(_) | Bson::ObjectId(_) | Bson::Int32(_) | Bson::Int64(_)
         );
+        // The numbers inside it did not pass through `visit_f64`.
+        self.has_suspect_number |= matches!(value, Bson::Document(_));
         let wrapped = doc! {"": value}.to_vec().map_err(E::custom)?;
         // A length, the type, an empty name, the value, the end.
         let [_, _, _, _, element, 0, value @ .., 0] = wrapped.as_slice() else {
@@ -130,6 +177,8 @@ impl<'de> Visitor<'de> for ValueSeed<'_> {
     }
 
     fn visit_f64<E: serde::de::Error>(self, value: f64) -> Result<u8, E> {
+        self.0.has_double = true;
+        self.0.has_suspect_number |= numbers::is_suspect(value);
         self.0.bytes.extend_from_slice(&value.to_le_bytes());
         Ok(ElementType::Double as u8)
     }
@@ -176,7 +225,7 @@ impl<'de> Visitor<'de> for ValueSeed<'_> {
                 output.names.truncate(first);
                 let name = name_at(&output.bytes, name).to_owned();
                 output.bytes.truncate(start);
-                return extended(output, name, members);
+                return dollar_object(output, name, members);
             }
             let element = members.next_value_seed(ValueSeed(output))?;
             output.bytes[at] = element;
@@ -193,17 +242,17 @@ fn name_at(bytes: &[u8], start: usize) -> &str {
 }
 
 /// An object whose first name begins with `$`.
-fn extended<'de, A: MapAccess<'de>>(
+fn dollar_object<'de, A: MapAccess<'de>>(
     output: &mut Output,
     name: String,
     mut members: A,
 ) -> Result<u8, A::Error> {
+    let duplicate = Cell::new(None);
+    let strict = Strict(&duplicate);
     let mut object = serde_json::Map::new();
-    object.insert(name, members.next_value::<Value>()?);
-    while let Some((name, value)) = members.next_entry::<String, Value>()? {
-        object.insert(name, value);
-    }
-    let value = Bson::try_from(Value::Object(object)).map_err(A::Error::custom)?;
+    object.insert(name, members.next_value_seed(strict)?);
+    let object = strict.members(object, members)?;
+    let value = extended::to_bson(object, output.dialect).map_err(A::Error::custom)?;
     output.value(value)
 }
 
@@ -251,21 +300,29 @@ impl Visitor<'_> for NameSeed<'_> {
 mod tests {
     use super::*;
 
-    /// What the long way makes of it.
-    fn long_way(text: &str) -> Result<Vec<u8>, String> {
-        Ok(ejson::to_document(text.as_bytes())?.to_vec().unwrap())
+    fn fast(text: &str) -> Result<Vec<u8>, String> {
+        bytes(to_bson(text.as_bytes(), Dialect::default()))
+    }
+
+    fn slow(text: &str) -> Result<Vec<u8>, String> {
+        bytes(slow_path(text.as_bytes(), Dialect::default()))
+    }
+
+    fn bytes(outcome: Result<Transcoded, Message>) -> Result<Vec<u8>, String> {
+        outcome
+            .map(|row| row.bytes)
+            .map_err(|error| format!("{error:?}"))
     }
 
     fn same(text: &str) {
-        let short = to_bson(text.as_bytes()).map(|transcoded| transcoded.bytes);
-        assert_eq!(short, long_way(text), "{text}");
+        assert_eq!(fast(text), slow(text), "{text}");
     }
 
     #[test]
-    fn it_is_what_the_long_way_makes() {
+    fn the_fast_path_agrees_with_the_slow_path() {
         for text in [
             "{}",
-            r#"{"a":1,"b":-1,"c":2147483648,"d":-2147483649,"e":18446744073709551615,"f":1.5,"g":1e300,"h":-0.0}"#,
+            r#"{"a":1,"b":-1,"c":2147483648,"d":-2147483649,"e":18446744073709551616,"f":1.5,"g":1e300,"h":-0.0}"#,
             r#"{"s":"é\u0000\"\n","t":true,"f":false,"n":null,"":{"":[]}}"#,
             r#"{"a":[1,[2,{"b":[]}],"x",null,{}],"d":{"e":{"f":{}}}}"#,
             r#" {"at":{"$date":"2020-01-02T03:04:05.678Z"},"id":{"$oid":"507f1f77bcf86cd799439011"},"l":{"$numberLong":"7"}} "#,
@@ -294,22 +351,27 @@ mod tests {
 
     #[test]
     fn it_tells_which_documents_need_no_further_check() {
-        let is_plain = |text: &str| to_bson(text.as_bytes()).unwrap().is_plain;
+        let is_plain = |text: &str| {
+            to_bson(text.as_bytes(), Dialect::default())
+                .unwrap()
+                .is_plain
+        };
         assert!(is_plain(
             r#"{"a":[1,"x",{"b":null}],"at":{"$date":"2020-01-02T03:04:05Z"}}"#
         ));
         assert!(!is_plain(r#"{"a":{"$numberDecimal":"1"}}"#));
         assert!(!is_plain(r#"{"a":{"$symbol":"s"}}"#));
-        assert!(!is_plain(r#"{"a":1,"a":2}"#));
     }
 
-    /// Random JSON, well-formed more often than not: the short way never disagrees with the long one.
+    /// Random JSON, well-formed more often than not: both paths give the same result.
     #[test]
     fn random_objects_are_the_same_either_way() {
         use rand::rngs::StdRng;
         use rand::{Rng, SeedableRng};
         fn value(rng: &mut StdRng, depth: u32) -> String {
-            const LEAVES: [&str; 12] = [
+            const LEAVES: [&str; 14] = [
+                "18446744073709551617",
+                "0.12345678901234567891",
                 "1",
                 "-2.5e3",
                 "\"x\\u00e9\"",
@@ -350,8 +412,7 @@ mod tests {
             if rng.random_bool(0.1) {
                 text.truncate(text.len() / 2);
             }
-            let short = to_bson(text.as_bytes()).map(|transcoded| transcoded.bytes);
-            assert_eq!(short, long_way(&text), "seed {seed}: {text}");
+            assert_eq!(fast(&text), slow(&text), "seed {seed}: {text}");
         }
     }
 }

@@ -1,0 +1,173 @@
+//! `yunbase db collection`.
+
+use bson::Document;
+use clap::Subcommand;
+use serde_json::json;
+use yunbase_client::proto::ValidationLevel;
+
+use super::{Session, dropped};
+use crate::ejson::{self, parse_document};
+use crate::exit::Exit;
+use crate::export::SYSTEM_PREFIX;
+use crate::failure::CliError;
+use crate::output::Format;
+
+/// How strictly a schema is taken.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub(super) enum LevelArg {
+    /// Reject invalid documents
+    Strict,
+    /// Store invalid documents and count them
+    Warn,
+    /// Disable validation
+    Off,
+}
+
+#[derive(Debug, Subcommand)]
+pub(super) enum CollectionVerb {
+    /// List collections
+    List {
+        /// Include the system collections in a table; JSON always includes them
+        #[arg(long)]
+        all: bool,
+    },
+    /// Create an empty collection
+    Create {
+        /// Collection name
+        collection: String,
+    },
+    /// Rename a collection
+    Rename {
+        /// Current name
+        collection: String,
+        /// New name
+        to: String,
+    },
+    /// Show the document count, size and indexes of a collection
+    Stats {
+        /// Collection name
+        collection: String,
+    },
+    /// Set the schema that future writes are validated against
+    Validator {
+        /// Collection name
+        collection: String,
+        /// A JSON schema (draft 4 with bsonType)
+        #[arg(default_value = "{}")]
+        schema: String,
+        /// How to handle documents that fail validation
+        #[arg(long, default_value = "strict")]
+        level: LevelArg,
+    },
+    /// Drop a collection and all its documents; it can be restored for a week
+    Drop {
+        /// Collection name
+        collection: String,
+        /// Confirm dropping the collection
+        #[arg(long)]
+        yes: bool,
+    },
+    #[command(flatten)]
+    Dropped(dropped::Verb),
+}
+
+impl Session {
+    pub(super) async fn collections(&self, verb: CollectionVerb) -> Result<(), CliError> {
+        match verb {
+            CollectionVerb::List { all } => {
+                let mut collections = self.client.list_collections().await?;
+                if self.shared.output.format() == Format::Table {
+                    collections.retain(|one| all || !is_system(one));
+                    collections = collections.iter().map(summary).collect();
+                }
+                self.shared.output.documents(collections)
+            }
+            CollectionVerb::Create { collection } => {
+                if self.only_say(&format!("create collection {collection}"))? {
+                    return Ok(());
+                }
+                self.client.create_collection(&collection).await?;
+                self.shared.output.value(&json!({ "created": collection }))
+            }
+            CollectionVerb::Rename { collection, to } => {
+                if self.only_say(&format!("rename {collection} to {to}"))? {
+                    return Ok(());
+                }
+                self.client.rename_collection(&collection, &to).await?;
+                self.shared
+                    .output
+                    .value(&json!({ "renamed": collection, "to": to }))
+            }
+            CollectionVerb::Stats { collection } => {
+                let mut collections = self.client.list_collections().await?;
+                collections.retain(|one| one.get_str("name").is_ok_and(|name| name == collection));
+                match collections.pop() {
+                    Some(one) => self.shared.output.value(&ejson::to_json(one)),
+                    None => Err(CliError::new(
+                        Exit::NotFound,
+                        format!("collection {collection} does not exist"),
+                    )),
+                }
+            }
+            CollectionVerb::Validator {
+                collection,
+                schema,
+                level,
+            } => {
+                let schema = parse_document("SCHEMA", &schema)?;
+                if self.only_say(&format!("set the schema of {collection}"))? {
+                    return Ok(());
+                }
+                let level = match level {
+                    LevelArg::Strict => ValidationLevel::Strict,
+                    LevelArg::Warn => ValidationLevel::Warn,
+                    LevelArg::Off => ValidationLevel::Off,
+                };
+                self.client
+                    .set_validator(&collection, &schema, level)
+                    .await?;
+                self.shared
+                    .output
+                    .value(&json!({ "collection": collection, "level": level.as_str_name().to_lowercase() }))
+            }
+            CollectionVerb::Dropped(verb) => {
+                let printed = verb.run(&self.target, self.shared.dry_run).await?;
+                self.shared.output.printed(printed)
+            }
+            CollectionVerb::Drop { collection, yes } => {
+                if self.only_say(&format!("remove collection {collection}"))? {
+                    return Ok(());
+                }
+                if !yes {
+                    let message = format!(
+                        "this would remove {collection} and all its documents; add --yes to confirm"
+                    );
+                    return Err(CliError::new(Exit::Unsafe, message));
+                }
+                self.client.drop_collection(&collection).await?;
+                self.shared.output.value(&json!({ "dropped": collection }))
+            }
+        }
+    }
+}
+
+fn is_system(collection: &Document) -> bool {
+    collection
+        .get_str("name")
+        .is_ok_and(|name| name.starts_with(SYSTEM_PREFIX))
+}
+
+/// The columns of `db collection list`. `db collection stats` shows everything.
+fn summary(collection: &Document) -> Document {
+    let columns = ["name", "count", "size", "indexes", "createdAt"].into_iter();
+    let mut row: Document = columns
+        .filter_map(|name| Some((name.to_owned(), collection.get(name)?.clone())))
+        .collect();
+    if let Ok(mode) = collection
+        .get_document("access")
+        .and_then(|access| access.get_str("mode"))
+    {
+        row.insert("access", mode);
+    }
+    row
+}

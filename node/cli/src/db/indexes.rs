@@ -1,0 +1,243 @@
+//! `yunbase db index`.
+
+use std::time::Duration;
+
+use bson::Bson;
+use clap::{Args, Subcommand};
+use serde_json::json;
+use yunbase_client::Index;
+
+use super::Session;
+use crate::ejson::parse_document;
+use crate::failure::CliError;
+use crate::index_wait;
+
+#[derive(Debug, Subcommand)]
+pub(super) enum IndexVerb {
+    /// Start building an index
+    Create {
+        /// Collection name
+        collection: String,
+        /// Field paths in key order, with `path:-1` for descending; or one object such as `{"owner": 1, "at": -1}`
+        #[arg(required = true)]
+        fields: Vec<String>,
+        #[command(flatten)]
+        options: IndexArgs,
+        /// Wait until the build completes or fails
+        #[arg(long)]
+        wait: bool,
+    },
+    /// List indexes
+    List {
+        /// Collection name
+        collection: String,
+    },
+    /// Drop an index
+    Drop {
+        /// Collection name
+        collection: String,
+        /// Index name
+        name: String,
+    },
+}
+
+/// What an index may have beyond its paths.
+#[derive(Debug, Default, Args)]
+pub(super) struct IndexArgs {
+    /// Reject documents with a duplicate key
+    #[arg(long)]
+    unique: bool,
+    /// Omit documents that have none of the indexed fields
+    #[arg(long)]
+    sparse: bool,
+    /// Index only documents that match this filter, as Extended JSON
+    #[arg(long, value_name = "JSON")]
+    partial: Option<String>,
+    /// Delete documents this long after the date in the indexed field
+    #[arg(long, value_name = "SECONDS")]
+    ttl: Option<u32>,
+    /// Create a geospatial index; the first path holds GeoJSON
+    #[arg(long)]
+    geo: bool,
+    /// Create a text index on the paths, for `$text` searches
+    #[arg(long, conflicts_with_all = ["geo", "unique", "partial", "ttl"])]
+    text: bool,
+    /// Index name [default: derived from the paths]
+    #[arg(long)]
+    name: Option<String>,
+}
+
+impl Session {
+    pub(super) async fn index(&self, verb: IndexVerb) -> Result<(), CliError> {
+        match verb {
+            IndexVerb::Create {
+                collection,
+                fields,
+                options,
+                wait,
+            } => {
+                let index = parse_index(&fields, options)?;
+                if self.only_say(&format!("build index {} of {collection}", index.name()))? {
+                    return Ok(());
+                }
+                let (collection, name) = (self.collection(&collection), index.name());
+                collection.create_index(&index).await?;
+                let mut result = json!({ "index": name });
+                if wait {
+                    index_wait::built(&collection, &name).await?;
+                    result["state"] = "ready".into();
+                }
+                self.shared.output.value(&result)
+            }
+            IndexVerb::List { collection } => self
+                .shared
+                .output
+                .documents(self.collection(&collection).list_indexes().await?),
+            IndexVerb::Drop { collection, name } => {
+                if self.only_say(&format!("remove index {name} of {collection}"))? {
+                    return Ok(());
+                }
+                self.collection(&collection).drop_index(&name).await?;
+                self.shared.output.value(&json!({ "dropped": name }))
+            }
+        }
+    }
+}
+
+/// How one path is indexed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Key {
+    Ascending,
+    Descending,
+    Geo,
+    Text,
+}
+
+/// The keys of a JSON specification, or of words such as `path` and `path:-1`.
+fn parse_keys(fields: &[String]) -> Result<Vec<(String, Key)>, CliError> {
+    if !fields
+        .iter()
+        .any(|field| field.trim_start().starts_with(['{', '[']))
+    {
+        let key = |field: &String| match field.rsplit_once(':') {
+            Some((path, "-1")) => (path.to_owned(), Key::Descending),
+            Some((path, "1")) => (path.to_owned(), Key::Ascending),
+            _ => (field.clone(), Key::Ascending),
+        };
+        return Ok(fields.iter().map(key).collect());
+    }
+    let [text] = fields else {
+        return Err(CliError::usage(
+            "a JSON index specification must be the only field argument; put it in quotes",
+        ));
+    };
+    let key = |(path, value): (String, Bson)| match (value.as_i32(), value.as_str()) {
+        (Some(1), _) => Ok((path, Key::Ascending)),
+        (Some(-1), _) => Ok((path, Key::Descending)),
+        (_, Some("2dsphere")) => Ok((path, Key::Geo)),
+        (_, Some("text")) => Ok((path, Key::Text)),
+        _ => Err(CliError::usage(format!(
+            "the index specification has {value} for {path:?}; use 1, -1, \"2dsphere\" or \"text\""
+        ))),
+    };
+    parse_document("the index specification", text)?
+        .into_iter()
+        .map(key)
+        .collect()
+}
+
+fn index_of(keys: &[(String, Key)], options: &IndexArgs) -> Result<Index, CliError> {
+    if keys.is_empty() || keys.iter().any(|(path, _)| path.is_empty()) {
+        return Err(CliError::usage(
+            "an index needs at least one path, and no path may be empty",
+        ));
+    }
+    if options.text || keys.iter().all(|(_, key)| *key == Key::Text) {
+        return Ok(Index::text(keys.iter().map(|(path, _)| path)));
+    }
+    let mixed = || CliError::usage("a text index cannot have other keys; create two indexes");
+    let (path, key) = &keys[0];
+    let first = match key {
+        Key::Ascending if options.geo => Index::geo(path),
+        Key::Ascending => Index::ascending(path),
+        Key::Descending => Index::descending(path),
+        Key::Geo => Index::geo(path),
+        Key::Text => return Err(mixed()),
+    };
+    keys[1..]
+        .iter()
+        .try_fold(first, |index, (path, key)| match key {
+            Key::Ascending => Ok(index.then_ascending(path)),
+            Key::Descending => Ok(index.then_descending(path)),
+            Key::Geo => Ok(index.then_geo(path)),
+            Key::Text => Err(mixed()),
+        })
+}
+
+fn parse_index(fields: &[String], options: IndexArgs) -> Result<Index, CliError> {
+    let mut index = index_of(&parse_keys(fields)?, &options)?;
+    if options.unique {
+        index = index.unique();
+    }
+    if options.sparse {
+        index = index.sparse();
+    }
+    if let Some(partial) = options.partial {
+        index = index.partial(parse_document("--partial", &partial)?);
+    }
+    if let Some(seconds) = options.ttl {
+        index = index.expire_after(Duration::from_secs(seconds.into()));
+    }
+    if let Some(name) = options.name {
+        index = index.named(name);
+    }
+    Ok(index)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn index_fields_in_every_spelling() {
+        let parse = |fields: &[&str]| {
+            parse_index(
+                &fields.iter().map(ToString::to_string).collect::<Vec<_>>(),
+                IndexArgs::default(),
+            )
+        };
+        assert_eq!(
+            parse(&["a", "b:-1", "c.d:1"]).unwrap().name(),
+            "a_1_b_-1_c.d_1"
+        );
+        let geo = IndexArgs {
+            geo: true,
+            ..IndexArgs::default()
+        };
+        let fields = ["loc".to_owned(), "k".to_owned()];
+        assert_eq!(
+            parse_index(&fields, geo).unwrap().name(),
+            "loc_2dsphere_k_1"
+        );
+        assert!(parse(&[":-1"]).is_err() && parse(&[]).is_err());
+    }
+
+    #[test]
+    fn a_json_specification_gives_its_keys_or_is_refused() {
+        let name = |text: &str| {
+            parse_index(&[text.to_owned()], IndexArgs::default()).map(|index| index.name())
+        };
+        assert_eq!(name(r#"{"owner":1,"at":-1}"#).unwrap(), "owner_1_at_-1");
+        assert_eq!(
+            name(r#"{"k":1,"loc":"2dsphere"}"#).unwrap(),
+            "k_1_loc_2dsphere"
+        );
+        assert_eq!(
+            name(r#"{"title":"text"}"#).unwrap(),
+            Index::text(["title"]).name()
+        );
+        for wrong in ["{}", "{a:1}", "[1]", r#"{"a":2}"#, r#"{"a":"text","b":1}"#] {
+            assert!(name(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The examples at the end of `--help`. Each command shows the examples that start with its name.
+
+use clap::Command;
+
+/// The top-level help shows only these.
+const FIRST_STEPS: [&str; 5] = [
+    "dev --detach",
+    "init my-app",
+    "deploy my-app",
+    "db import members members.xlsx",
+    "completion bash",
+];
+
+const EXAMPLES: &[&str] = &[
+    "audit --since 2h",
+    "backup create --repo /var/backups/yunbase",
+    "backup list --repo /var/backups/yunbase",
+    "cluster token --expires 1h",
+    "cluster remove 3",
+    "completion bash > ~/.local/share/bash-completion/completions/yunbase",
+    "completion zsh > ~/.zfunc/_yunbase",
+    "completion fish > ~/.config/fish/completions/yunbase.fish",
+    r#"db find todos '{"done":false}' --sort '{"due":1}'"#,
+    r#"db count todos '{"done":true}'"#,
+    r#"db insert todos '{"title":"Tea","done":false}'"#,
+    r#"db update todos '{"title":"Tea"}' '{"$set":{"done":true}}'"#,
+    r#"db delete todos '{"done":true}' --many --dry-run"#,
+    r#"db aggregate orders '[{"$group":{"_id":"$city","total":{"$sum":"$price"}}}]'"#,
+    r#"db explain orders '{"owner":"ann"}'"#,
+    r#"db index create orders '{"owner":1,"at":-1}' --wait"#,
+    "db index create members email --unique",
+    "db collection list --all",
+    "db import members members.xlsx --dry-run",
+    "db import orders orders.csv --infer-types --types paid_at:date --timezone Asia/Shanghai",
+    "db export orders -f orders.xlsx",
+    "db export --dump dump",
+    "deploy --dry-run",
+    "deploy my-app --only login",
+    "dev --nodes 3 --detach",
+    "dev --functions cloudfunctions",
+    "dev stop",
+    "doctor --target https://api.example.com",
+    "env create staging",
+    "fn new hello",
+    "fn deploy cloudfunctions/hello",
+    r#"fn invoke hello -d '{"name":"Ann"}'"#,
+    "fn logs hello -f",
+    "fn rollback hello",
+    "init my-app",
+    "key list",
+    "migrate my-app --url https://api.example.com",
+    "operator list",
+    "policy preset production",
+    "rules get todos",
+    "serve --config /etc/yunbase/yunbase.toml",
+    "site deploy dist",
+    "status --check",
+    "storage cp -r photos :photos/",
+    "storage ls :photos/",
+    "storage url :photos/tea.jpg --life 1h",
+    "user list",
+];
+
+/// Adds the examples to `program` and to all its subcommands.
+pub(super) fn add(program: Command) -> Command {
+    program
+        .after_help(section("First steps", FIRST_STEPS.iter()))
+        .mut_subcommands(|command| add_to(command, ""))
+}
+
+fn add_to(command: Command, parents: &str) -> Command {
+    let prefix = format!("{parents}{} ", command.get_name());
+    let starts = |example: &&&str| format!("{example} ").starts_with(&prefix);
+    let mut examples = EXAMPLES.iter().filter(starts).peekable();
+    if examples.peek().is_none() || command.get_after_help().is_some() {
+        return command;
+    }
+    command
+        .after_help(section("Examples", examples))
+        .mut_subcommands(|command| add_to(command, &prefix))
+}
+
+fn section<'a>(title: &str, examples: impl Iterator<Item = &'a &'static str>) -> String {
+    examples.fold(format!("{title}:"), |text, example| {
+        format!("{text}\n  yunbase {example}")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_example_is_a_valid_command() {
+        let invalid = EXAMPLES.iter().chain(&FIRST_STEPS).filter_map(|example| {
+            let words = example.split(' ').take_while(|word| *word != ">");
+            let words = words.map(|word| word.trim_matches('\''));
+            let parsed =
+                super::super::command().try_get_matches_from(["yunbase"].into_iter().chain(words));
+            parsed.err().map(|error| format!("{example}: {error}"))
+        });
+        assert_eq!(invalid.collect::<Vec<_>>(), [""; 0]);
+    }
+
+    #[test]
+    fn every_shell_gets_a_completion_script() {
+        use clap::ValueEnum as _;
+        for shell in clap_complete::Shell::value_variants() {
+            let mut script = Vec::new();
+            clap_complete::generate(*shell, &mut super::super::command(), "yunbase", &mut script);
+            assert!(
+                String::from_utf8(script).unwrap().contains("unguarded"),
+                "{shell}"
+            );
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! What the first pass has detected.
+
+use serde::Serialize;
+
+use super::message::message;
+use super::{FileFormat, Layout, Message, Options, Product, Zone};
+
+/// How a file is read. A member that does not apply to the format is `None` or empty.
+#[derive(Debug, Clone, Serialize)]
+pub struct Findings {
+    /// The format.
+    pub format: FileFormat,
+    /// The WHATWG name of the text encoding.
+    pub encoding: Option<&'static str>,
+    /// The CSV separator.
+    pub separator: Option<char>,
+    /// The line or sheet row with the column names, from 1.
+    pub header_row: Option<u64>,
+    /// The sheet that is read.
+    pub sheet: Option<String>,
+    /// The sheets that have data.
+    pub sheets: Vec<String>,
+    /// The arrangement of JSON documents.
+    pub layout: Option<Layout>,
+    /// The product that exported the file.
+    pub product: Option<Product>,
+    /// The collection or member of a JSON file that holds the documents.
+    pub source: Option<String>,
+    /// The time zone, if a date depends on it.
+    pub timezone: Option<String>,
+    /// The columns of a table.
+    pub columns: Vec<Column>,
+    /// The number of rows of a table.
+    pub rows: Option<u64>,
+    /// What the user should know before the import.
+    pub notes: Vec<Message>,
+}
+
+/// A column of a table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Column {
+    /// The name, as `--types` accepts it.
+    pub name: String,
+    /// A type of `--types`, or `number` for integers and doubles, or `mixed` for workbook cells of several types.
+    #[serde(rename = "type")]
+    pub kind: &'static str,
+}
+
+impl Findings {
+    pub(super) fn new(format: FileFormat) -> Self {
+        Self {
+            format,
+            encoding: None,
+            separator: None,
+            header_row: None,
+            sheet: None,
+            sheets: Vec::new(),
+            layout: None,
+            product: None,
+            source: None,
+            timezone: None,
+            columns: Vec::new(),
+            rows: None,
+            notes: Vec::new(),
+        }
+    }
+
+    /// Records that dates depend on the time zone.
+    pub(super) fn use_zone(&mut self, options: &Options) {
+        let zone = Zone::of(options).name();
+        self.timezone = Some(zone.clone());
+        if options.timezone.is_none() {
+            self.notes.push(message!(
+                "timezone_assumed",
+                "dates without an offset are read in this machine's time zone, {zone}; use --timezone to override",
+                zone
+            ));
+        }
+    }
+}

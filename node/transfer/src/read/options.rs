@@ -1,0 +1,138 @@
+//! The options of an import: flags of the CLI, and a JSON object in requests of the console.
+
+use std::str::FromStr;
+
+use clap::{Args, ValueEnum};
+use serde::{Deserialize, Serialize};
+
+use super::{Conversion, DateOrder, Decimal, Encoding, FieldType, JsonOptions, Zone};
+
+/// The formats that can be read. All but `Xlsx` may be compressed with gzip.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FileFormat {
+    /// JSON objects one after another: one per line, or indented
+    Jsonl,
+    /// JSON in any layout, such as one array of objects
+    Json,
+    /// Values separated by commas, semicolons, tabs or another character
+    #[value(alias = "tsv")]
+    Csv,
+    /// Concatenated BSON documents, as written by mongodump
+    Bson,
+    /// An Excel workbook
+    Xlsx,
+}
+
+/// What to do with spaces that follow a separator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Spaces {
+    /// They are part of the cell
+    Keep,
+    /// They are part of the separator
+    Skip,
+}
+
+/// The character between the cells of a CSV row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub struct Separator(pub(super) u8);
+
+impl FromStr for Separator {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text.as_bytes() {
+            b"tab" | b"\\t" => Ok(Self(b'\t')),
+            &[byte] if !b"\"\r\n".contains(&byte) => Ok(Self(byte)),
+            _ => Err(format!(
+                "{text:?} is not a separator; use `tab` or one ASCII character other than a quote"
+            )),
+        }
+    }
+}
+
+/// Lets serde read a type from the same text as its flag.
+macro_rules! from_flag_text {
+    ($($type:ty),*) => {$(
+        impl TryFrom<String> for $type {
+            type Error = String;
+
+            fn try_from(text: String) -> Result<Self, String> {
+                text.parse()
+            }
+        }
+    )*};
+}
+from_flag_text!(Separator, Encoding, Zone, FieldType);
+
+/// How to read a file. Whatever is not set is detected.
+#[derive(Debug, Clone, Default, Args, Deserialize)]
+#[serde(default)]
+pub struct Options {
+    /// Input format [default: detected]
+    #[arg(long, value_enum)]
+    pub format: Option<FileFormat>,
+    /// Text encoding, such as utf-8, utf-16le, gb18030, big5 or windows-1252 [default: detected]
+    #[arg(long, value_name = "NAME")]
+    pub encoding: Option<Encoding>,
+    /// CSV separator: one character, or `tab` [default: detected]
+    #[arg(long, value_name = "CHARACTER")]
+    pub separator: Option<Separator>,
+    /// What to do with spaces after a CSV separator [default: detected]
+    #[arg(long, value_enum)]
+    pub spaces: Option<Spaces>,
+    /// Treat quotes in CSV as ordinary characters
+    #[arg(long)]
+    pub no_quotes: bool,
+    /// Keep the apostrophe that a CSV export puts before =, +, - and @
+    #[arg(long)]
+    pub keep_apostrophes: bool,
+    /// Sheet of a workbook, by name or by number from 1 [default: the only one with data]
+    #[arg(long, value_name = "NAME")]
+    pub sheet: Option<String>,
+    /// Line or sheet row that has the column names; everything above it is skipped [default: detected]
+    #[arg(long, value_name = "LINE")]
+    pub header_row: Option<u64>,
+    /// Number of rows to skip at the end of a table, such as totals [default: 0]
+    #[arg(long, value_name = "ROWS")]
+    pub footer_rows: Option<u8>,
+    /// Column names for a table without a header, or to replace those of --header-row; `a.b` is a nested field
+    #[arg(long, value_name = "FIELD,...", value_delimiter = ',')]
+    pub fields: Vec<String>,
+    /// Treat dots in column names as ordinary characters
+    #[arg(long)]
+    pub flat_names: bool,
+    /// Import columns of numbers and booleans as such instead of as strings
+    #[arg(long)]
+    pub infer_types: bool,
+    /// Import columns of dates as dates instead of as strings
+    #[arg(long)]
+    pub infer_dates: bool,
+    /// Read fields as string, int, double, bool, date, objectid or json, for example `geo.lat:double,born:date`
+    #[arg(long, value_name = "FIELD:TYPE,...", value_delimiter = ',')]
+    pub types: Vec<FieldType>,
+    /// Time zone of dates without an offset, such as Asia/Shanghai or +08:00 [default: this machine's]
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
+    pub timezone: Option<Zone>,
+    /// Order of day and month in dates such as 01/02/2024 [default: detected]
+    #[arg(long, value_enum)]
+    pub date_order: Option<DateOrder>,
+    /// Decimal mark of numbers [default: detected]
+    #[arg(long, value_enum)]
+    pub decimal: Option<Decimal>,
+    /// Use this field as `_id`
+    #[arg(long, value_name = "FIELD")]
+    pub id_field: Option<String>,
+    /// Convert values of these types instead of rejecting their rows or keeping their ObjectIds
+    #[arg(long, value_enum, value_name = "TYPE,...", value_delimiter = ',')]
+    pub convert: Vec<Conversion>,
+    /// The options for JSON.
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub json: JsonOptions,
+    /// The collection being imported into. It selects among the collections of a JSON file.
+    #[arg(skip)]
+    pub collection: Option<String>,
+}

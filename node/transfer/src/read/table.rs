@@ -1,0 +1,351 @@
+//! Reads CSV and workbooks: rows of cells under column names.
+//!
+//! [`inspect`] reads the whole table once to check it and to choose the type of each column. [`TablePlan::rows`] reads it
+//! again to produce the documents.
+
+mod delimited;
+mod dialect;
+mod encode;
+mod header;
+mod messages;
+mod names;
+mod record;
+mod shape;
+mod sheet;
+mod survey;
+#[cfg(test)]
+mod tests;
+mod workbook;
+
+use std::collections::VecDeque;
+
+use super::input::Text;
+use super::rows::TEXT_BYTES_MAX;
+use super::types::{Style, Type};
+use super::{Column, FileFormat, Findings, Finisher, Message, Options, Reader, Refusal, Row};
+use delimited::{Delimited, Dialect};
+use encode::{ELEMENT_BYTES, Encoder};
+use header::{Header, SAMPLE_ROWS};
+use names::Field;
+use record::{Cell, Record};
+use shape::Shape;
+use sheet::Sheet;
+use survey::{Context, Reading, Survey};
+
+/// The header is looked for in at most this much text.
+const SAMPLE_BYTES_MAX: usize = 1 << 20;
+
+/// Where the records come from.
+#[derive(Debug, Clone)]
+enum Origin {
+    Csv(Dialect),
+    Sheet(String),
+}
+
+enum Records {
+    Csv(Box<Delimited<Reader>>),
+    Sheet(Sheet),
+}
+
+impl Origin {
+    fn open(&self, text: &Text) -> Result<Records, Refusal> {
+        Ok(match self {
+            Self::Csv(dialect) => {
+                let source = text.open(dialect.start)?;
+                Records::Csv(Box::new(Delimited::new(source, *dialect)))
+            }
+            Self::Sheet(name) => Records::Sheet(Sheet::open(&text.input, name)?),
+        })
+    }
+
+    fn separator(&self) -> Option<u8> {
+        match self {
+            Self::Csv(dialect) => Some(dialect.separator),
+            Self::Sheet(_) => None,
+        }
+    }
+}
+
+impl Records {
+    fn read(&mut self, record: &mut Record) -> Result<bool, Refusal> {
+        match self {
+            Self::Csv(csv) => csv.read(record),
+            Self::Sheet(sheet) => sheet.read(record),
+        }
+    }
+}
+
+/// How to read a table that has been checked.
+#[derive(Debug, Clone)]
+pub(super) struct TablePlan {
+    origin: Origin,
+    /// The line of the header, or 0, and the line of the last row of data.
+    header_line: u64,
+    last_line: u64,
+    has_title: bool,
+    root: Field,
+    readings: Vec<Reading>,
+    allows_padding: bool,
+}
+
+pub(super) fn inspect(
+    text: &Text,
+    options: &Options,
+    findings: &mut Findings,
+) -> Result<TablePlan, Refusal> {
+    let origin = if findings.format == FileFormat::Xlsx {
+        Origin::Sheet(workbook::choose_sheet(&text.input, options, findings)?)
+    } else {
+        Origin::Csv(dialect::detect(text, options, findings)?)
+    };
+    let (header_line, has_title) = locate_header(origin.open(text)?, &origin, options, findings)?;
+    let mut records = origin.open(text)?;
+    let names = read_names(&mut records, header_line, options)?;
+    let root = names::tree(&names, options.flat_names)?;
+    let dotted = root.children.iter().find(|field| field.name.contains('.'));
+    (findings.notes).extend(dotted.map(|field| messages::name_has_dot(&field.name)));
+
+    let mut context = Context {
+        options,
+        style: Style::of(options),
+        separator: origin.separator(),
+        decimal: None,
+        order: None,
+    };
+    let mut surveys = surveys(&names, options)?;
+    let mut shape = Shape::new(&names, origin.separator().is_none());
+    let last = scan(records, &mut shape, &mut surveys, &context, findings)?;
+    shape.conclude(&last, findings)?;
+    if let Origin::Sheet(name) = &origin
+        && (shape.has_gaps || shape.rows == 0)
+    {
+        workbook::check_gaps(&text.input, name, header_line, findings)?;
+    }
+    context.decimal = unanimous(surveys.iter().filter_map(Survey::decimal));
+    context.order = unanimous(surveys.iter().filter_map(Survey::order));
+    Ok(TablePlan {
+        origin,
+        header_line,
+        last_line: last.line,
+        has_title,
+        root,
+        readings: readings(&surveys, &context, findings)?,
+        allows_padding: shape.allows_padding(),
+    })
+}
+
+/// The line of the header, or 0 if there is none, and whether anything precedes it.
+fn locate_header(
+    mut records: Records,
+    origin: &Origin,
+    options: &Options,
+    findings: &mut Findings,
+) -> Result<(u64, bool), Refusal> {
+    let (mut sample, mut bytes, mut record) = (Vec::new(), 0, Record::default());
+    while sample.len() < SAMPLE_ROWS && bytes < SAMPLE_BYTES_MAX && records.read(&mut record)? {
+        bytes += record.text.len() + record.cells.len();
+        sample.push(record.clone());
+    }
+    let Header::At(index) = header::find(&sample, origin.separator(), options)? else {
+        findings.header_row = options.header_row;
+        return Ok((
+            options.header_row.unwrap_or(0),
+            options.header_row.is_some(),
+        ));
+    };
+    let line = sample[index].line;
+    findings.header_row = Some(line);
+    if options.header_row.is_none() {
+        if sample[..index].iter().any(|row| !row.is_blank) {
+            findings.notes.push(messages::title_skipped(line));
+        } else if !header::is_names(&sample[index]) {
+            findings.notes.push(messages::header_has_values(line));
+        }
+    }
+    Ok((line, index > 0))
+}
+
+/// Reads up to the end of the header.
+fn read_names(records: &mut Records, line: u64, options: &Options) -> Result<Vec<String>, Refusal> {
+    let mut header = Record::default();
+    while header.line < line && records.read(&mut header)? {}
+    if header.line != line || header.is_blank {
+        return Err(messages::header_missing(line));
+    }
+    if !options.fields.is_empty() {
+        return Ok(options.fields.clone());
+    }
+    let name = |cell: Cell<&str>| cell.to_text().trim().to_owned();
+    Ok(header.iter().map(name).collect())
+}
+
+/// A survey for each column, with the type that `--types` gives it.
+fn surveys(names: &[String], options: &Options) -> Result<Vec<Survey>, Refusal> {
+    let mut declared = vec![None; names.len()];
+    for entry in options.types.iter().filter(|_| !names.is_empty()) {
+        let unescaped = |name: &String| name.replace("\\.", ".") == entry.field;
+        let column = (names.iter().position(|name| *name == entry.field))
+            .or_else(|| names.iter().position(unescaped))
+            .ok_or_else(|| entry.unmatched(names))?;
+        declared[column] = Some(entry.wanted);
+    }
+    let pairs = names.iter().cloned().zip(declared);
+    Ok(pairs
+        .map(|(name, wanted)| Survey::new(name, wanted))
+        .collect())
+}
+
+/// Passes each row of data to `shape` and `surveys`, and returns the last one.
+fn scan(
+    mut records: Records,
+    shape: &mut Shape,
+    surveys: &mut [Survey],
+    context: &Context<'_>,
+    findings: &mut Findings,
+) -> Result<Record, Refusal> {
+    let footer_rows = usize::from(context.options.footer_rows.unwrap_or(0));
+    let mut footer = VecDeque::new();
+    let (mut record, mut last) = (Record::default(), Record::default());
+    let mut guarded_line = None;
+    while records.read(&mut record)? {
+        if record.is_blank {
+            shape.blank_rows += 1;
+            continue;
+        }
+        if footer_rows > 0 {
+            footer.push_back(std::mem::take(&mut record));
+            if footer.len() <= footer_rows {
+                continue;
+            }
+            record = footer.pop_front().unwrap_or_default();
+        }
+        shape.add(&record)?;
+        // The cells of a row that will be rejected as too long are in the wrong columns.
+        if shape::fits(&record, surveys.len(), shape.allows_padding()) {
+            for (survey, cell) in surveys.iter_mut().zip(record.iter()) {
+                survey.add(cell, record.line, context);
+                if matches!(cell, Cell::Guarded(_)) && context.separator.is_some() {
+                    guarded_line.get_or_insert(record.line);
+                }
+            }
+        }
+        std::mem::swap(&mut record, &mut last);
+    }
+    (findings.notes).extend(guarded_line.map(messages::apostrophes_removed));
+    Ok(last)
+}
+
+fn unanimous<T: PartialEq>(mut votes: impl Iterator<Item = T>) -> Option<T> {
+    let first = votes.next()?;
+    votes.all(|vote| vote == first).then_some(first)
+}
+
+fn readings(
+    surveys: &[Survey],
+    context: &Context<'_>,
+    findings: &mut Findings,
+) -> Result<Vec<Reading>, Refusal> {
+    let (mut readings, mut needs_zone) = (Vec::new(), false);
+    for survey in surveys {
+        let reading = survey.conclude(context, &mut findings.notes)?;
+        needs_zone |= survey.needs_zone(&reading);
+        if !survey.name.is_empty() {
+            findings.columns.push(Column {
+                name: survey.name.clone(),
+                kind: survey.kind(&reading),
+            });
+        }
+        readings.push(reading);
+    }
+    if needs_zone {
+        findings.use_zone(context.options);
+    }
+    Ok(readings)
+}
+
+impl TablePlan {
+    /// What distinguishes this reading from plain comma-separated values.
+    pub(super) fn resume_key(&self) -> Vec<String> {
+        let mut parts = Vec::new();
+        match &self.origin {
+            Origin::Sheet(name) => parts.push(format!("sheet {name:?}")),
+            Origin::Csv(dialect) => {
+                if dialect.separator != b',' || dialect.first_line > 1 {
+                    parts.push(format!("separator {:?}", char::from(dialect.separator)));
+                }
+                parts.extend(dialect.skips_spaces.then(|| "spaces skipped".to_owned()));
+                parts.extend((!dialect.has_quotes).then(|| "no quotes".to_owned()));
+            }
+        }
+        parts.extend((self.has_title).then(|| format!("header on line {}", self.header_line)));
+        parts
+    }
+
+    /// The rows that start at or after `offset`. Earlier rows are read and skipped, which restores line and row numbers.
+    pub(super) fn rows(&self, text: &Text, offset: u64) -> Result<TableRows, Refusal> {
+        let names = self.readings.iter().map(|reading| reading.name.len());
+        Ok(TableRows {
+            records: self.origin.open(text)?,
+            record: Record::default(),
+            offset,
+            number: 0,
+            overhead_bytes: names.map(|bytes| bytes + ELEMENT_BYTES).sum(),
+            has_json: (self.readings.iter()).any(|reading| reading.wanted == Some(Type::Json)),
+            plan: self.clone(),
+        })
+    }
+}
+
+/// Reads the rows of a table as documents.
+pub(super) struct TableRows {
+    plan: TablePlan,
+    records: Records,
+    record: Record,
+    offset: u64,
+    number: u64,
+    /// What a document takes besides the text of its cells.
+    overhead_bytes: usize,
+    /// A JSON cell can hold a type that the database does not support.
+    has_json: bool,
+}
+
+impl TableRows {
+    pub(super) fn read(&mut self, finisher: &Finisher) -> Result<Option<Row>, Refusal> {
+        loop {
+            if !self.records.read(&mut self.record)? || self.record.line > self.plan.last_line {
+                return Ok(None);
+            }
+            if self.record.line > self.plan.header_line {
+                self.number += 1;
+                if !self.record.is_blank && self.record.start >= self.offset {
+                    break;
+                }
+            }
+        }
+        let finished = (self.encode()).and_then(|bytes| finisher.finish(bytes, !self.has_json));
+        let separator = char::from(self.plan.origin.separator().unwrap_or(b','));
+        let shown = || self.record.shown(separator, TEXT_BYTES_MAX);
+        Ok(Some(Row {
+            line: Some(self.record.line),
+            end_offset: self.record.end,
+            ..Row::new(self.number, finished, shown)
+        }))
+    }
+
+    fn encode(&self) -> Result<Vec<u8>, Message> {
+        let (record, readings) = (&self.record, self.plan.readings.as_slice());
+        let (cells, columns) = (record.cells.len(), readings.len());
+        if !shape::fits(record, columns, self.plan.allows_padding) {
+            return Err(messages::too_many_cells(cells, columns));
+        }
+        // A row of a wide table may fill only a few columns.
+        let overhead_bytes = self.overhead_bytes.min(record.text.len() * 4 + 256);
+        let mut encoder = Encoder {
+            record,
+            readings,
+            bytes: Vec::with_capacity(record.text.len() + overhead_bytes),
+        };
+        encoder.document(&self.plan.root)?;
+        Ok(encoder.bytes)
+    }
+}

@@ -1,0 +1,130 @@
+//! Checks that the rows of a table fit its column names.
+
+use super::messages;
+use super::record::{Cell, Record};
+use crate::read::{Findings, Refusal};
+
+/// What the first cell of a row of totals says, in lower case.
+const TOTALS: [&str; 9] = [
+    "total",
+    "totals",
+    "grand total",
+    "sum",
+    "合计",
+    "总计",
+    "小计",
+    "合計",
+    "總計",
+];
+
+/// What the first pass has seen of the widths of the rows.
+#[derive(Default)]
+pub(super) struct Shape {
+    /// In a sheet, rows have no width of their own.
+    is_sheet: bool,
+    columns: usize,
+    unnamed: Vec<usize>,
+    pub(super) rows: u64,
+    pub(super) blank_rows: u64,
+    /// Rows with fewer cells than columns, and the line of the first.
+    short_rows: u64,
+    first_short_line: u64,
+    /// Rows with more cells than columns, and those among them with a value there.
+    long_rows: u64,
+    overflowing_rows: u64,
+    first_overflow: Option<Refusal>,
+    /// Whether any named cell is empty.
+    pub(super) has_gaps: bool,
+}
+
+impl Shape {
+    pub(super) fn new(names: &[String], is_sheet: bool) -> Self {
+        Self {
+            is_sheet,
+            columns: names.len(),
+            unnamed: (0..names.len())
+                .filter(|column| names[*column].is_empty())
+                .collect(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn add(&mut self, record: &Record) -> Result<(), Refusal> {
+        let missing = |column: usize| {
+            let cell = record.cell(column);
+            (cell.is_filled()).then(|| messages::name_missing(column, record.line, &cell.to_text()))
+        };
+        if let Some(refusal) = self.unnamed.iter().copied().find_map(missing) {
+            return Err(refusal);
+        }
+        self.rows += 1;
+        let cells = record.cells.len();
+        if let Some(refusal) = (self.columns..cells).find_map(missing) {
+            if self.is_sheet {
+                return Err(refusal);
+            }
+            self.overflowing_rows += 1;
+            self.first_overflow.get_or_insert(refusal);
+        }
+        self.long_rows += u64::from(cells > self.columns);
+        if self.is_sheet {
+            let values = record.cells.iter().filter(|cell| **cell != Cell::Empty);
+            self.has_gaps |= values.count() < self.columns - self.unnamed.len();
+        } else if cells < self.columns - self.trailing_unnamed() {
+            if record.is_unterminated && self.short_rows == 0 && self.rows > 1 {
+                return Err(messages::last_row_truncated(
+                    record.line,
+                    cells,
+                    self.columns,
+                ));
+            }
+            if self.short_rows == 0 {
+                self.first_short_line = record.line;
+            }
+            self.short_rows += 1;
+        }
+        Ok(())
+    }
+
+    /// The columns after the last name, which a separator at the end of the header produces.
+    fn trailing_unnamed(&self) -> usize {
+        let pairs = self.unnamed.iter().rev().zip((0..self.columns).rev());
+        pairs
+            .take_while(|(unnamed, last)| **unnamed == *last)
+            .count()
+    }
+
+    /// Whether empty cells after the last column are harmless. If only some rows have them, those rows probably contain an
+    /// unquoted separator.
+    pub(super) fn allows_padding(&self) -> bool {
+        self.is_sheet || self.long_rows == self.rows
+    }
+
+    /// `last` is the last row of data.
+    pub(super) fn conclude(&self, last: &Record, findings: &mut Findings) -> Result<(), Refusal> {
+        // A few long rows are rejected one by one. If most are long, the header is at fault.
+        if let Some(refusal) = &self.first_overflow
+            && self.overflowing_rows * 2 > self.rows
+        {
+            return Err(refusal.clone());
+        }
+        let label = last.iter().find(Cell::is_filled).map(Cell::to_text);
+        let label = label.unwrap_or_default().to_lowercase();
+        let is_totals = TOTALS.contains(&label.trim().trim_end_matches([':', '：']));
+        let notes = [
+            (self.rows == 0).then(messages::no_rows),
+            (self.blank_rows > 0).then(|| messages::rows_blank(self.blank_rows)),
+            (self.short_rows > 0)
+                .then(|| messages::rows_short(self.short_rows, self.first_short_line)),
+            is_totals.then(|| messages::totals_row(last.line)),
+        ];
+        findings.notes.extend(notes.into_iter().flatten());
+        findings.rows = Some(self.rows);
+        Ok(())
+    }
+}
+
+/// Whether `record` has no cells after its columns, or only empty ones where those are allowed.
+pub(super) fn fits(record: &Record, columns: usize, allows_padding: bool) -> bool {
+    (columns..record.cells.len()).all(|extra| allows_padding && !record.cell(extra).is_filled())
+}

@@ -1,0 +1,146 @@
+//! Checks an `.xlsx` workbook against its limits and chooses the sheet.
+
+use std::io::{self, BufReader, Read};
+
+use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx};
+use zip::ZipArchive;
+
+use super::messages;
+use crate::read::input::Raw;
+use crate::read::signature::unsupported;
+use crate::read::{Findings, Input, Options, Refusal};
+
+/// The largest workbook file.
+const FILE_MIB_MAX: u64 = 100;
+/// The most that all parts of a workbook may hold uncompressed.
+const CONTENT_MIB_MAX: u64 = 1024;
+/// The same for the parts that are held in memory: all XML but the sheets, chiefly shared strings and styles.
+const SHARED_MIB_MAX: u64 = 128;
+
+pub(super) type Workbook = Xlsx<BufReader<Raw>>;
+
+pub(super) fn open(input: &Input) -> Result<Workbook, Refusal> {
+    Xlsx::new(BufReader::new(input.raw()?)).map_err(messages::workbook_damaged)
+}
+
+/// The name of the sheet to read.
+pub(super) fn choose_sheet(
+    input: &Input,
+    options: &Options,
+    findings: &mut Findings,
+) -> Result<String, Refusal> {
+    check_archive(input)?;
+    let mut workbook = open(input)?;
+    let mut sheets = workbook.sheets_metadata().to_vec();
+    sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet);
+    let (mut visible, mut hidden) = (Vec::new(), Vec::new());
+    for sheet in &sheets {
+        if has_data(&mut workbook, &sheet.name)? {
+            findings.sheets.push(sheet.name.clone());
+            match sheet.visible {
+                SheetVisible::Visible => visible.push(sheet.name.clone()),
+                SheetVisible::Hidden | SheetVisible::VeryHidden => hidden.push(sheet.name.clone()),
+            }
+        }
+    }
+    let names: Vec<String> = sheets.into_iter().map(|sheet| sheet.name).collect();
+    let name = match (&options.sheet, visible.as_slice()) {
+        (Some(wanted), _) => {
+            let numbered = || names.get(wanted.parse::<usize>().ok()?.checked_sub(1)?);
+            let named = names.iter().find(|name| *name == wanted);
+            (named.or_else(numbered)).ok_or_else(|| messages::sheet_unknown(wanted, &names))?
+        }
+        (None, [only]) => {
+            (findings.notes).extend((!hidden.is_empty()).then(|| messages::sheets_hidden(&hidden)));
+            only
+        }
+        (None, []) if hidden.is_empty() => names
+            .first()
+            .ok_or_else(|| messages::workbook_damaged("it has no worksheet"))?,
+        (None, _) => return Err(messages::sheet_required(&findings.sheets)),
+    };
+    findings.sheet = Some(name.clone());
+    Ok(name.clone())
+}
+
+fn has_data(workbook: &mut Workbook, sheet: &str) -> Result<bool, Refusal> {
+    let mut cells = (workbook.worksheet_cells_reader(sheet)).map_err(messages::workbook_damaged)?;
+    while let Some(cell) = cells.next_cell().map_err(messages::workbook_damaged)? {
+        if *cell.get_value() != DataRef::Empty {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Refuses formulas that were saved without their results, and notes merged cells. Both look like empty cells.
+pub(super) fn check_gaps(
+    input: &Input,
+    sheet: &str,
+    header_row: u64,
+    findings: &mut Findings,
+) -> Result<(), Refusal> {
+    let mut workbook = open(input)?;
+    let merged = (workbook.merge_cells_by_sheet_name(sheet)).map_err(messages::workbook_damaged)?;
+    let is_data = |row: u32| u64::from(row) >= header_row;
+    if let Some(region) = merged.iter().find(|region| is_data(region.start.0)) {
+        findings.notes.push(messages::cells_merged(region.start));
+    }
+    let mut cells = (workbook.worksheet_cells_reader(sheet)).map_err(messages::workbook_damaged)?;
+    while let Some(cell) =
+        (cells.next_cell_with_formula_metadata()).map_err(messages::workbook_damaged)?
+    {
+        if cell.formula.is_some() && cell.value == DataRef::Empty && is_data(cell.pos.0) {
+            return Err(messages::formula_without_value(cell.pos));
+        }
+    }
+    Ok(())
+}
+
+fn check_archive(input: &Input) -> Result<(), Refusal> {
+    if input.size_bytes(FILE_MIB_MAX << 20)? > FILE_MIB_MAX << 20 {
+        return Err(messages::workbook_too_large(FILE_MIB_MAX));
+    }
+    let archive = ZipArchive::new(BufReader::new(input.raw()?));
+    let mut archive = archive.map_err(messages::workbook_damaged)?;
+    let names = archive.file_names();
+    let names = names.map(|name| name.map(|name| name.to_ascii_lowercase()));
+    let names: Vec<String> = names
+        .collect::<Result<_, _>>()
+        .map_err(messages::workbook_damaged)?;
+    let has = |ending: &str| names.iter().any(|name| name.ends_with(ending));
+    if has("workbook.bin") {
+        return Err(unsupported("Excel binary (.xlsb)"));
+    } else if has("mimetype") && has("content.xml") {
+        return Err(unsupported("OpenDocument (.ods)"));
+    } else if !has("[content_types].xml") || has("word/document.xml") {
+        return Err(unsupported("ZIP"));
+    }
+    let (mut content, mut shared) = (0_u64, 0_u64);
+    for (index, name) in names.iter().enumerate() {
+        let part = archive.by_index(index);
+        let size = part.map_err(messages::workbook_damaged)?.size();
+        content = content.saturating_add(size);
+        let is_sheet = name.contains("worksheets/") && !name.ends_with("sharedstrings.xml");
+        if (name.ends_with(".xml") && !is_sheet) || name.ends_with(".rels") {
+            shared = shared.saturating_add(size);
+        }
+    }
+    if content > CONTENT_MIB_MAX << 20 {
+        return Err(messages::workbook_content_too_large(CONTENT_MIB_MAX));
+    } else if shared > SHARED_MIB_MAX << 20 {
+        return Err(messages::workbook_strings_too_large(SHARED_MIB_MAX));
+    }
+    // The stated sizes may be wrong. Reading each part to its end also verifies its checksum.
+    for index in 0..names.len() {
+        let part = (archive.by_index(index)).map_err(messages::workbook_damaged)?;
+        let size = part.size();
+        let read = io::copy(&mut part.take(size + 1), &mut io::sink());
+        if read.map_err(messages::workbook_damaged)? != size {
+            return Err(messages::workbook_damaged(
+                "a part does not have its stated size",
+            ));
+        }
+    }
+    Ok(())
+}
