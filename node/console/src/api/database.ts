@@ -65,7 +65,18 @@ async function execute(env: string, operation: Operation, input: object, options
   } catch (error) {
     // The cluster has forgotten the session, so nothing happened under this sequence lately.
     if (isError(error, 'SESSION_EXPIRED')) sessions.delete(env);
+    if (isError(error, 'DATABASE_DUPLICATE_WRITE')) await addDuplicate(error, env, request);
     throw error;
+  }
+}
+
+async function addDuplicate(error: ApiError, env: string, request: DataRequest): Promise<void> {
+  if (!error.known) return;
+  try {
+    const { findDuplicate } = await import('./duplicate');
+    error.duplicate = await findDuplicate(database(env), request, error.known.parameters.index);
+  } catch {
+    // The error is shown without the value.
   }
 }
 
@@ -74,8 +85,8 @@ function resultOf({ failure, id: _, leader: __, ...result }: Response): unknown 
   return Object.values(result)[0];
 }
 
-function errorOf({ code, message, requestId, retry }: Failure): ApiError {
-  const details = { code: 'failed_precondition', reason: code, message, requestId, retry: retry.toLowerCase() };
+function errorOf({ code, message, requestId, retry, cause }: Failure): ApiError {
+  const details = { code: 'failed_precondition', reason: code, message, requestId, retry: retry.toLowerCase(), cause };
   return new ApiError(details, retry === 'SAME_SEQUENCE');
 }
 

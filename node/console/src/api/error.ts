@@ -1,4 +1,4 @@
-import type { ErrorAnswer } from './types';
+import type { ErrorAnswer, ErrorCause } from './types';
 
 /** What kind of failure it is, by Connect's table. */
 export type ErrorCode = NonNullable<ErrorAnswer['code']>;
@@ -11,6 +11,7 @@ export interface ErrorDetails {
   requestId?: string | undefined;
   /** `safe`: nothing happened, it may be sent again. */
   retry?: string | undefined;
+  cause?: ErrorCause | undefined;
 }
 
 /** Why a call to the cluster has no answer. */
@@ -20,6 +21,10 @@ export class ApiError extends Error {
   readonly reason: string;
   readonly requestId: string;
   readonly retry: string;
+  /** The kind and parameters of a common error. */
+  readonly known: ErrorCause | undefined;
+  /** The value that a unique index has refused, if it was found. */
+  duplicate: string | undefined;
   /** Whether a change was sent of which nobody knows if it took effect. */
   readonly outcomeUnknown: boolean;
 
@@ -29,6 +34,7 @@ export class ApiError extends Error {
     this.reason = details.reason ?? '';
     this.requestId = details.requestId ?? '';
     this.retry = details.retry ?? 'never';
+    this.known = details.cause;
     this.outcomeUnknown = outcomeUnknown;
   }
 }

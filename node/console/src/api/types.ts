@@ -683,6 +683,15 @@ export interface ErrorAnswer {
   reason?: string | undefined;
   /** `never`: the same request will fail again. `safe`: the request had no effect and can be retried after a delay. `same-sequence`: the request may have been applied. */
   retry?: 'never' | 'safe' | 'same-sequence' | undefined;
+  cause?: ErrorCause | undefined;
+}
+
+/** The kind and parameters of a common error, for showing it in another language. The member `cause` describes the parameter `cause`, which is another error message. */
+export interface ErrorCause {
+  /** A stable name, such as `duplicate_key`. */
+  kind: string;
+  parameters: Record<string, string>;
+  cause?: ErrorCause | undefined;
 }
 
 export interface EventsRequest {
@@ -730,6 +739,7 @@ export interface Failure {
   retry: Retry;
   /** HTTP address of a node that can serve the request, if known. */
   hint: string;
+  cause?: ErrorCause | undefined;
 }
 
 /** At most one of `absent`, `version`, `etag` may be set. */

@@ -3,7 +3,7 @@ import { useTranslation } from 'react-i18next';
 import { ApiError } from '@/api/error';
 import { Button, IconButton } from '@/ui/Button';
 import { CopyButton } from '@/ui/Copy';
-import { useErrorText } from '@/ui/notes';
+import { ErrorText } from '@/ui/errorText';
 import { Text } from '@/ui/Text';
 import styles from './Notices.module.css';
 import { dismiss, type Notice, useNotices } from './notify';
@@ -24,14 +24,13 @@ export function Notices() {
 
 function Entry({ notice: { id, tone, content, action } }: { notice: Notice }) {
   const { t } = useTranslation('ui');
-  const errorText = useErrorText();
   const Icon = ICONS[tone];
   const requestId = content instanceof ApiError ? content.requestId : '';
   return (
     <div className={styles.notice} role={tone === 'danger' ? 'alert' : 'status'}>
       <Icon className={styles[tone]} />
       <div className={styles.text}>
-        <Text lines>{typeof content === 'string' ? content : errorText(content)}</Text>
+        {typeof content === 'string' ? <Text lines>{content}</Text> : <ErrorText error={content} />}
         {requestId && (
           <span className={styles.request}>
             <code>{requestId}</code>

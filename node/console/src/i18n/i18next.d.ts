@@ -23,6 +23,7 @@ declare module 'i18next' {
       settings: typeof import('./en/settings.json');
       shell: typeof import('./en/shell.json');
       site: typeof import('./en/site.json');
+      syntax: typeof import('./en/syntax.json');
       ui: typeof import('./en/ui.json');
       users: typeof import('./en/users.json');
       wechat: typeof import('./en/wechat.json');

@@ -7,6 +7,9 @@ type Words = () => Promise<{ default: Record<string, object> }>;
 
 const first: Record<Language, Words> = { en: () => import('./en.ts'), zh: () => import('./zh.ts') };
 const ofPages: Record<Language, Words> = { en: () => import('./enPages.ts'), zh: () => import('./zhPages.ts') };
+const serverErrors: Record<'zh', Words> = {
+  zh: async () => ({ default: { serverErrors: (await import('./errors.zh.json')).default } }),
+};
 let needsPages = false;
 
 /** Loads a language if need be and shows it. */
@@ -28,6 +31,8 @@ export async function loadLanguage(language: Language): Promise<void> {
   await Promise.all([add(language, first), needsPages && add(language, ofPages)]);
   await i18next.changeLanguage(language);
   document.documentElement.lang = language === 'zh' ? 'zh-CN' : 'en';
+  // The first page does not wait for these. Until they arrive, or if they cannot, errors keep the server's text.
+  if (language === 'zh') add(language, serverErrors).catch(() => undefined);
 }
 
 /** Loads what all pages but the first say: before one of them is shown. */
@@ -37,7 +42,7 @@ export async function loadPageWords(): Promise<void> {
   if (i18next.isInitialized) await add(i18next.language as Language, ofPages);
 }
 
-async function add(language: Language, words: Record<Language, Words>): Promise<void> {
+async function add<L extends Language>(language: L, words: Record<L, Words>): Promise<void> {
   for (const [page, content] of Object.entries((await words[language]()).default))
     i18next.addResourceBundle(language, page, content, true, true);
 }

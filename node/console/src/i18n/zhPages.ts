@@ -1,9 +1,12 @@
+import problems from './problems.zh.json';
+
 const files = import.meta.glob<object>(['./zh/*.json', '!./zh/{access,cluster,common,enter,home,shell,ui}.json'], {
   eager: true,
   import: 'default',
 });
 
 /** What the other pages say, by page. */
-export default Object.fromEntries(
-  Object.entries(files).map(([path, words]) => [path.slice('./zh/'.length, -'.json'.length), words]),
-);
+export default Object.fromEntries([
+  ...Object.entries(files).map(([path, words]) => [path.slice('./zh/'.length, -'.json'.length), words]),
+  ['problems', problems],
+]);

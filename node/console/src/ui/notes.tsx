@@ -6,8 +6,8 @@ import { ApiError } from '@/api/error';
 import { Button } from './Button';
 import { CodeBlock, CopyButton } from './Copy';
 import { classes } from './classes';
+import { ErrorText } from './errorText';
 import styles from './notes.module.css';
-import { Text } from './Text';
 
 export interface EmptyStateProps {
   icon?: LucideIcon;
@@ -35,18 +35,6 @@ export function EmptyState({ icon: Icon, title, children, snippet, actions }: Em
   );
 }
 
-/** What an error says in the language of the page, as far as it is one that the page itself has made. */
-export function useErrorText(): (error: unknown) => string {
-  const { t } = useTranslation('ui');
-  return (error) => {
-    if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error);
-    if (error.reason === 'UNREACHABLE') return t('error.unreachable');
-    if (error.reason === 'OUTCOME_UNKNOWN') return t('error.outcomeUnknown');
-    if (error.reason === 'STREAM_BROKEN') return t('error.streamBroken');
-    return error.message;
-  };
-}
-
 export interface ErrorNoteProps {
   error: unknown;
   /** Tries it again. */
@@ -56,7 +44,6 @@ export interface ErrorNoteProps {
 /** Why something is not there, with the id by which the logs know the request. */
 export function ErrorNote({ error, onRetry }: ErrorNoteProps) {
   const { t } = useTranslation('ui');
-  const text = useErrorText();
   const known = error instanceof ApiError ? error : undefined;
   return (
     <Note
@@ -69,7 +56,7 @@ export function ErrorNote({ error, onRetry }: ErrorNoteProps) {
         )
       }
     >
-      <Text lines>{text(error)}</Text>
+      <ErrorText error={error} />
       {(known?.reason || known?.requestId) && (
         <span className={styles.ids}>
           {known.reason && <code>{known.reason}</code>}

@@ -7,9 +7,31 @@ const INDEX_LIKE = /^(?:0|[1-9]\d{0,9})$/;
 /** Deepest nesting that is read; the database takes less. */
 const DEPTH_MAX = 200;
 
-/** Why a text is no JSON. The names are keys of the catalogue, below `json`. */
+/** Why a text cannot be parsed. The names are keys of `syntax.json`. */
 export type JsonProblem =
-  'value' | 'string' | 'number' | 'name' | 'colon' | 'commaObject' | 'commaArray' | 'depth' | 'rest' | 'type';
+  | 'value'
+  | 'string'
+  | 'number'
+  | 'name'
+  | 'colon'
+  | 'commaObject'
+  | 'commaArray'
+  | 'commaCall'
+  | 'depth'
+  | 'rest'
+  | 'type'
+  | 'duplicate'
+  | 'fullWidth'
+  | 'variable'
+  | 'call'
+  | 'arguments'
+  | 'date'
+  | 'position'
+  | 'command'
+  | 'field'
+  | 'filter'
+  | 'document'
+  | 'serverDate';
 
 export class JsonError extends SyntaxError {
   constructor(
@@ -47,15 +69,17 @@ export function keysOf(object: object): string[] {
   return (object as { [ORDER]?: string[] })[ORDER] ?? Object.keys(object);
 }
 
+/** The fields of an object in their order. */
+export const entriesOf = (object: Record<string, unknown>) => keysOf(object).map((key) => [key, object[key]] as const);
+
+/** Whether it is a plain object, and not an array or an instance of a class. */
+export const isObject = (json: unknown): json is Record<string, unknown> =>
+  typeof json === 'object' && json !== null && Object.getPrototypeOf(json) === Object.prototype;
+
 /** Reads JSON. Throws `JsonError`, or `SyntaxError` where the browser's own parser is enough. */
 export function parseJson(text: string): unknown {
   const mayBeReordered = /"\d+"\s*:/.test(text);
-  return mayBeReordered ? new Parser(text, Number).whole() : (JSON.parse(text) as unknown);
-}
-
-/** Reads JSON and leaves numbers as they were written. */
-export function parseJsonNumbers(text: string): unknown {
-  return new Parser(text, (number) => new NumberText(number)).whole();
+  return mayBeReordered ? new Parser(text).whole() : (JSON.parse(text) as unknown);
 }
 
 /** Writes JSON, with the keys in their order. */
@@ -72,10 +96,7 @@ class Parser {
   private at = 0;
   private depth = 0;
 
-  constructor(
-    private readonly text: string,
-    private readonly number: (text: string) => unknown,
-  ) {}
+  constructor(private readonly text: string) {}
 
   whole(): unknown {
     const value = this.value();
@@ -114,7 +135,7 @@ class Parser {
     const number = this.match(/-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y);
     if (number === undefined) throw new JsonError('value', start);
     if (/[\w.+-]/.test(this.text[this.at] ?? '')) throw new JsonError('number', start);
-    return this.number(number);
+    return Number(number);
   }
 
   private nested<T>(read: () => T): T {

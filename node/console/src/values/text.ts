@@ -7,21 +7,18 @@
 // | `{"$numberLong": "5"}` | a long that would fit an int |
 // | `{"$date": "2026-12-19T08:00:00.000Z"}` | date |
 // | everything else | as in Extended JSON |
-import { JsonError, keysOf, NumberText, parseJsonNumbers } from './json';
-import { dateDigits, decode, encode, type Scalar, type Value } from './value';
+import { keysOf } from './json';
+import { encode, type Scalar, type Value } from './value';
 
 const INT_MAX = 2 ** 31 - 1;
 const INT_MIN = -(2 ** 31);
-const LONG_MAX = 2n ** 63n - 1n;
-const LONG_MIN = -(2n ** 63n);
 /** Objects and arrays up to this length stand on one line. */
 const LINE_CHARS_MAX = 60;
 
-const isInt = (text: string) => {
+export const isInt = (text: string) => {
   const number = Number(text);
   return /^-?\d+$/.test(text) && number >= INT_MIN && number <= INT_MAX;
 };
-const isLong = (text: string) => /^-?\d{1,19}$/.test(text) && BigInt(text) >= LONG_MIN && BigInt(text) <= LONG_MAX;
 
 function scalarText(value: Scalar): string {
   const { type, text } = value;
@@ -62,77 +59,6 @@ export function toLine(value: Value): string {
   if (value.type === 'array') return `[${value.items.map(toLine).join(', ')}]`;
   const fields = value.fields.map(([name, field]) => `${JSON.stringify(name)}: ${toLine(field)}`);
   return fields.length ? `{ ${fields.join(', ')} }` : '{}';
-}
-
-/** Reads such a text. Throws `JsonError` with the place of what is wrong. */
-export function fromText(text: string): Value {
-  return typed(parseJsonNumbers(text));
-}
-
-function typed(json: unknown): Value {
-  if (json instanceof NumberText) return numberValue(json.text);
-  if (Array.isArray(json)) return { type: 'array', items: json.map(typed) };
-  if (json === null || typeof json !== 'object') return decode(json);
-  const object = json as Record<string, unknown>;
-  const keys = keysOf(object);
-  if (keys[0]?.startsWith('$')) {
-    const found = decode(plain(object));
-    if (found.type !== 'object') {
-      if ('text' in found && !isWellFormed(found)) throw new JsonError('type', 0);
-      return found;
-    }
-  }
-  return { type: 'object', fields: keys.map((key) => [key, typed(object[key])]) };
-}
-
-/** What is inside of `{"$…": …}`, with ordinary numbers. */
-function plain(json: unknown): unknown {
-  if (json instanceof NumberText) return Number(json.text);
-  if (json === null || typeof json !== 'object' || Array.isArray(json)) return json;
-  return Object.fromEntries(keysOf(json).map((key) => [key, plain((json as Record<string, unknown>)[key])]));
-}
-
-function numberValue(text: string): Scalar {
-  if (!/^-?\d+$/.test(text) || !isLong(text)) return { type: 'double', text: doubleText(text) };
-  return { type: isInt(text) ? 'int' : 'long', text: text === '-0' ? '0' : text };
-}
-
-/** A double as the cluster writes it: `1.0`. */
-function doubleText(written: string): string {
-  const number = Number(written);
-  const text = Object.is(number, -0) ? '-0' : String(number);
-  return /^-?\d+$/.test(text) ? `${text}.0` : text;
-}
-
-function isWellFormed({ type, text }: Scalar): boolean {
-  switch (type) {
-    case 'int':
-      return isInt(text);
-    case 'long':
-      return isLong(text);
-    case 'double':
-      return /^-?(Infinity|NaN)$/.test(text) || (text.trim() !== '' && !Number.isNaN(Number(text)));
-    case 'objectId':
-      return /^[0-9a-f]{24}$/i.test(text);
-    default:
-      return true;
-  }
-}
-
-/**
- * What somebody has typed into a cell, as a value of the type that was there. Numbers that do not fit an int become longs.
- * Undefined when it is no such value.
- */
-export function parseScalar(type: Scalar['type'], typedText: string): Scalar | undefined {
-  const text = type === 'string' ? typedText : typedText.trim();
-  if (type === 'date') {
-    const digits = dateDigits(text);
-    return isLong(digits) ? (decode({ $date: { $numberLong: digits } }) as Scalar) : undefined;
-  }
-  if (type === 'int') return isInt(text) ? { type, text } : isLong(text) ? { type: 'long', text } : undefined;
-  if (type === 'bool') return text === 'true' || text === 'false' ? { type, text } : undefined;
-  if (type === 'null') return text === 'null' ? { type, text } : undefined;
-  return isWellFormed({ type, text }) ? { type, text } : undefined;
 }
 
 /** A value on one line, cut where it gets long: for cells and lists. */

@@ -91,6 +91,8 @@ function special(json: Record<string, unknown>, key: string): Scalar | undefined
       const { t, i } = content as { t: unknown; i: unknown };
       return scalar('timestamp', `${String(numberOf(t))}:${String(numberOf(i))}`);
     }
+    case '$tcb_server_date':
+      return scalar('other', 'db.serverDate()', json);
     case '$undefined':
     case '$minKey':
     case '$maxKey':

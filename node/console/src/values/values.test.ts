@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { JsonError, keysOf, parseJson, stringifyJson } from './json';
-import { fromText, parseScalar, summary, toLine, toText } from './text';
+import { fromText, parseScalar } from './parse';
+import { summary, toLine, toText } from './text';
 import { at, decode, encode, isSame, replaceAt } from './value';
 
 describe('JSON', () => {
@@ -20,10 +21,10 @@ describe('JSON', () => {
   test.each([
     ['{"a" 1}', 'colon', 5],
     ['{"a": 1 "b": 2}', 'commaObject', 8],
-    ['{a: 1}', 'name', 1],
+    ['{,}', 'name', 1],
     ['[1, 2', 'commaArray', 5],
     ['{"a": 01}', 'number', 6],
-    ['{"a": tru}', 'value', 6],
+    ['{"a": tru}', 'variable', 6],
     ['{} x', 'rest', 3],
     ['"\\x"', 'string', 0],
   ])('%s is refused at its place', (text, problem, place) => {

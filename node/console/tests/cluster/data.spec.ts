@@ -206,7 +206,7 @@ test('what is chosen is exported and removed', async ({ page }) => {
   await expect(page.getByText('2 selected')).toBeVisible();
   let saving = page.waitForEvent('download');
   await page.getByRole('button', { name: 'Export' }).click();
-  await page.getByLabel('Format').selectOption('CSV');
+  await page.getByLabel('Format').selectOption('CSV for programs');
   await expectAccessible(page);
   await page.getByRole('dialog').getByRole('button', { name: 'Export' }).click();
   expect(await contentOf(await saving)).toBe('_id,title,n,done\nt0004,Task 4,4,true\nt0006,Task 6,6,true\n');

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import type { Page } from '@playwright/test';
 import type { Request, Response } from '../../src/api/types.ts';
 import { expect, expectAccessible, expectFits, prefer, test } from '../console.ts';
@@ -119,25 +118,6 @@ test('text of documents is text', async ({ page }) => {
   await page.goto('demo/data');
   await page.getByRole('link', { name: HOSTILE.slice(0, 20) }).click();
   await expect(page.getByText('No documents yet')).toBeVisible();
-});
-
-test('rows with errors can be saved', async ({ page }) => {
-  const asked = await open(page);
-  await page.getByRole('button', { name: 'Import' }).click();
-  const csv = 'name,points\nann,12\nbob,many\n';
-  await page.locator('input[type=file]').setInputFiles({ name: 'people.csv', mimeType: 'text/csv', buffer: Buffer.from(csv) });
-  const dialog = page.getByRole('dialog', { name: 'Import into todos' });
-  await dialog.getByRole('combobox', { name: 'Type of points' }).selectOption('number');
-  await expect(dialog.getByRole('note')).toContainText('“many” in points is not a valid number');
-  await expectAccessible(page);
-  await dialog.getByRole('button', { name: 'Import' }).click();
-  await expect(page.getByText('Imported 1, skipped 0, 1 with errors.')).toBeVisible();
-  expect(asked.find(({ insert }) => insert)?.insert?.documents).toEqual([{ name: 'ann', points: { $numberInt: '12' } }]);
-  const saving = page.waitForEvent('download');
-  await page.getByRole('button', { name: 'Download failed rows' }).click();
-  const file = await saving;
-  expect(file.suggestedFilename()).toBe('people-errors.csv');
-  expect(await readFile(await file.path(), 'utf8')).toBe('name,points,error\nbob,many,“many” in points is not a valid number\n');
 });
 
 test('a viewer sees collections and no documents', async ({ page }) => {

@@ -13,20 +13,54 @@ const press = (name: RegExp) => (page: Page) => page.getByRole('button', { name 
 const query = (state: Record<string, string>) => `?${new URLSearchParams(state)}`;
 const filter = '{ "done": false, "priority": { "$gte": 2, "$lt": 5 } }';
 
-const csv =
-  'name,address.city,zip,born,points\nann,杭州,01234,1990-04-01,12\nbob,Berlin,10115,1985-11-30,8\n"c ""x""",,1,2001-01-01,7\n';
+const previewLines = [
+  {
+    findings: {
+      format: 'csv',
+      encoding: 'gb18030',
+      columns: ['name', 'zip'].map((name) => ({ name, type: 'string' })),
+      notes: [],
+    },
+  },
+  { row: 1, line: 2, document: { name: '王芳', zip: '021000' } },
+  { row: 2, line: 3, error: { code: 'too_many_cells', parameters: { cells: 3, columns: 2 }, message: 'has 3 cells' } },
+];
 
-const choose = (name: string, content: string) => async (page: Page) => {
+const chooseFile = async (page: Page) => {
+  const body = previewLines.map((line) => `${JSON.stringify(line)}\n`).join('');
+  await page.route('**/yunbase.v1.Transfer/ReadFile*', (route) => route.fulfill({ body }));
   await press(/^(Import|导入)$/)(page);
-  await page.locator('input[type=file]').setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(content) });
-  await page.getByRole('dialog').getByRole('combobox').last().waitFor();
+  await page.locator('input[type=file]').setInputFiles({ name: 'people.csv', mimeType: 'text/plain', buffer: Buffer.from('-') });
+  await page.getByRole('dialog').getByText('王芳').waitFor();
 };
 
 const grid = async (page: Page) => {
   await page.getByRole('gridcell', { name: 'Call the bank' }).first().waitFor();
 };
 
+const duplicate = {
+  code: 'DATABASE_DUPLICATE_WRITE',
+  message: "a document with this _id already exists in collection 'todos'; choose another _id",
+  cause: { kind: 'duplicate_id', parameters: { collection: 'todos' } },
+  requestId: '8f2c41d09ab3',
+  retry: 'NEVER',
+  hint: '',
+} as const;
+
 export const views: View[] = [
+  {
+    name: 'data-error',
+    path: '{env}/data/todos/documents',
+    answers: documentAnswers(({ insert }) => insert && { failure: duplicate }),
+    prepare: async (page) => {
+      await page.getByRole('button', { name: /^(New document|新建文档)$/ }).click();
+      await page.getByRole('textbox', { name: /JSON/ }).fill("{\n  _id: '00000001', // a comment\n  at: new Date(),\n}");
+      await page.keyboard.press('Control+s');
+      await page.getByRole('alert').waitFor();
+    },
+  },
+  { name: 'data-filter-hint', path: '{env}/data/todos/documents?filter=price+over+15', answers: documentAnswers() },
+  { name: 'data-filter-id', path: '{env}/data/todos/documents?filter=00000001', answers: documentAnswers() },
   view('collections', ''),
   view('new-collection', '', press(/^(New collection|新建集合)$/)),
   view('grid', '/todos', grid),
@@ -60,12 +94,7 @@ export const views: View[] = [
   }),
   view('new', '/todos', press(/^(New document|新建文档)$/)),
   view('import', '/todos', press(/^(Import|导入)$/)),
-  view('import-csv', '/todos', choose('people.csv', csv)),
-  view(
-    'import-json',
-    '/todos',
-    choose('people.jsonl', '{"name": "ann", "points": 12}\n{"name": }\n{"name": "bob", "tags": ["a"]}\n'),
-  ),
+  view('import-csv', '/todos', chooseFile),
   view('export', '/todos', press(/^(Export|导出)$/)),
   view('empty', `/${encodeURIComponent(HOSTILE)}`),
   view('missing', '/nothing'),

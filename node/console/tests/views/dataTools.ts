@@ -18,6 +18,10 @@ export const views: View[] = [
     await page.getByRole('checkbox').nth(2).check();
     await page.getByRole('checkbox').nth(3).check();
   }),
+  view('text-index', 'indexes', async (page) => {
+    await press(/^(New index|新建索引)$/)(page);
+    await page.getByRole('dialog').locator('select').first().selectOption('text');
+  }),
   view('needed-index', `indexes?${new URLSearchParams({ fields: '{"done":1,"due":-1,"priority":1}' })}`),
   view('drop-index', 'indexes', press(/done_1_due_-1/)),
   view(
@@ -35,6 +39,10 @@ export const views: View[] = [
   }),
   view('aggregation-code', `aggregation?${pipeline}`, press(/^(Export code|导出代码)$/)),
   view('rules', 'rules'),
+  view('rules-mistake', 'rules', async (page) => {
+    await page.getByRole('textbox').first().fill('doc._openid = auth.openid');
+    await page.getByRole('alert').scrollIntoViewIfNeeded();
+  }),
   view('playground', 'rules?as=ann&action=update', async (page) => {
     await press(/^(Run test|测试)$/)(page);
     await page

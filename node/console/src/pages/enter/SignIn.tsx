@@ -1,7 +1,7 @@
 import { KeyRound, QrCode as QrIcon } from 'lucide-react';
 import { type FormEvent, useState } from 'react';
 import { useTranslation } from 'react-i18next';
-import { ApiError, isError } from '@/api/error';
+import { isError } from '@/api/error';
 import { signIn, whyEnded } from '@/api/session';
 import { go } from '@/app/place';
 import { Button } from '@/ui/Button';
@@ -56,8 +56,7 @@ function PasswordForm() {
   const [password, setPassword] = useState('');
   const [isPending, setPending] = useState(false);
   const [error, setError] = useState<unknown>();
-  // The one error here that many see, so it comes in the language of the page.
-  const shown = isError(error, 'unauthenticated') ? new ApiError({ ...error, message: t('wrong') }) : error;
+  const shown = isError(error, 'unauthenticated') ? new Error(t('wrong')) : error;
 
   const submit = async (event: FormEvent) => {
     event.preventDefault();

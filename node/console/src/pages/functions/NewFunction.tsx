@@ -13,7 +13,7 @@ import { configIn } from './upload/configJson';
 
 /** Makes a function from a template, and opens it. */
 export function NewFunction({ env, onClose }: { env: string; onClose: () => void }) {
-  const { t } = useTranslation(['functions', 'common']);
+  const { t, i18n } = useTranslation(['functions', 'common']);
   const [name, setName] = useState('');
   const [template, setTemplate] = useState<Template>('hello');
   const { data } = useCall('Functions/List', { env });
@@ -21,7 +21,7 @@ export function NewFunction({ env, onClose }: { env: string; onClose: () => void
   const problem = isTaken ? t('taken') : isFunctionName(name) ? undefined : t('nameRule');
   const create = useChange(
     async () => {
-      const files = templateFiles(template, name);
+      const files = templateFiles(template, name, i18n.language);
       return deploySource({ env, name, files, config: configIn(files), base: 0 });
     },
     {

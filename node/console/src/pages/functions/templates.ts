@@ -21,8 +21,26 @@ function triggers(template: Template, name: string): object[] {
   return [];
 }
 
-/** The files of a new function. */
-export function templateFiles(template: Template, name: string): SourceFile[] {
+/** The comments of the templates in Chinese, by their first words. A unit test fails for a comment that is missing here. */
+const CHINESE_COMMENTS = [
+  ['Runs a database operation', '执行数据库操作；如果集合不存在，先创建集合再重试。'],
+  ['A concurrent call may create', '并发的调用可能抢先创建了集合。如果集合仍不存在，第二次尝试会报错。'],
+  ['Adds a note', '为调用者添加一条笔记，并返回其最新的笔记。可以用 { "name": "Ann" } 或 { "text": "买茶叶" } 测试。'],
+  ['Calls from the command line', '从命令行和控制台发起的调用没有用户，所以这些笔记没有所有者。'],
+  ['Answers requests for the path', '响应 config.json 中所配路径的 HTTP 请求，不限请求方法。'],
+  ['Who calls is known', '这里取得的调用者身份是可信的，客户端无法伪造。'],
+  ['Removes old notes', '删除过期的笔记。触发时间在 config.json 中配置：秒 分 时 日 月 星期 年。'],
+] as const;
+
+function inChinese(code: string): string {
+  return code.replace(
+    /^( *\/\/ )(.*)/gm,
+    (_, lead: string, comment: string) => lead + (CHINESE_COMMENTS.find(([start]) => comment.startsWith(start))?.[1] ?? comment),
+  );
+}
+
+/** The files of a new function, with comments in `language`. */
+export function templateFiles(template: Template, name: string, language: string): SourceFile[] {
   const manifest = {
     name: name.toLowerCase(),
     version: '1.0.0',
@@ -32,7 +50,7 @@ export function templateFiles(template: Template, name: string): SourceFile[] {
   };
   const texts = {
     'config.json': `${JSON.stringify({ triggers: triggers(template, name) }, null, 2)}\n`,
-    'index.js': CODE[template],
+    'index.js': language === 'zh' ? inChinese(CODE[template]) : CODE[template],
     'package.json': `${JSON.stringify(manifest, null, 2)}\n`,
   };
   return Object.entries(texts).map(([path, text]) => ({ path, text, bytes: bytesOf(text) }));

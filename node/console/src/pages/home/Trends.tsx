@@ -31,17 +31,18 @@ export function Trends({ range }: { range: Range }) {
   const failed = totalOf(data, 'function_errors');
   const p50 = valuesOf(data, 'latency_p50');
   const p99 = valuesOf(data, 'latency_p99');
+  const slowest = newest(p99);
   const line = (name: Parameters<typeof valuesOf>[1], label: string, tone: 'accent' | 'danger' = 'accent') => (
     <Sparkline values={valuesOf(data, name)} label={t('trendOf', { name: label })} tone={tone} height={36} />
   );
   return (
     <div className={styles.cards}>
       <Trend range={range} name={t('requests')} value={show(newest(valuesOf(data, 'requests')), format.rate)}>
-        <span>{t('inAll', { shown: format.short(requests) })}</span>
+        <span>{requests ? t('inAll', { shown: format.short(requests) }) : t('noRequests')}</span>
         {line('requests', t('requests'))}
       </Trend>
       <Trend range={range} name={t('latency')} value={show(newest(p50), format.duration)}>
-        <span>{t('slowest', { time: show(newest(p99), format.duration) })}</span>
+        <span>{slowest === undefined ? t('noLatency') : t('slowest', { time: format.duration(slowest) })}</span>
         <Sparkline values={p99} below={p50} label={t('trendOf', { name: t('latency') })} height={36} />
       </Trend>
       <Trend range={range} name={t('errors')} value={format.percent(share)} isBad={share >= BAD_SHARE}>

@@ -68,7 +68,9 @@ function FacetGroup({ facet, counts, chosen, onChoose }: FacetGroupProps) {
             isSelected={chosen.includes(value)}
             onChange={(isChosen) => onChoose(isChosen ? [...chosen, value] : chosen.filter((other) => other !== value))}
           >
-            <Text>{name(facet, value)}</Text>
+            <span className={styles.name} title={name(facet, value)}>
+              <Text>{name(facet, value)}</Text>
+            </span>
           </Checkbox>
           <span className={styles.count}>{format.short(count)}</span>
         </div>

@@ -4,6 +4,7 @@ import { useTranslation } from 'react-i18next';
 import { isError } from '@/api/error';
 import { usePolicyChange } from '@/api/policy';
 import type { PolicySetting } from '@/api/types';
+import { useErrorText } from '@/ui/errorText';
 import { FormDialog } from '@/ui/FormDialog';
 import { Checkbox, Select, TextField } from '@/ui/fields';
 import styles from './policy.module.css';
@@ -18,11 +19,12 @@ const isInvalid = (error: unknown) => isError(error, 'invalid_argument');
 /** Saves one setting. `objection` is why the cluster refused it, until the value is changed. */
 function useSave(env: string, name: string, value: string) {
   const change = usePolicyChange(env, { quiet: true });
+  const errorText = useErrorText();
   const isSame = change.variables?.set?.[0]?.value === value;
   return {
     save: () => change.mutateAsync({ set: [{ name, value }] }),
     isPending: change.isPending,
-    objection: isSame && isInvalid(change.error) ? change.error?.message : undefined,
+    objection: isSame && isInvalid(change.error) ? errorText(change.error) : undefined,
   };
 }
 

@@ -1,5 +1,6 @@
 import type { CompletionSource } from '@codemirror/autocomplete';
 import { lazy, Suspense } from 'react';
+import { fromText } from '@/values/parse';
 import { Skeleton } from '../Progress';
 import styles from './CodeEditor.module.css';
 import type { CodeLanguage } from './setup';
@@ -18,8 +19,8 @@ export interface CodeEditorProps {
   onRun?: () => void;
   /** What to offer while one types; must be the same function each time. */
   complete?: CompletionSource;
-  /** Marks what `fromText` in `@/values/text` would not take. */
-  checksValues?: boolean;
+  /** Parses the text; the `JsonError` that it throws is marked. */
+  parse?: (text: string) => unknown;
   /** Height in lines; without it the editor fills its place. */
   lines?: number;
 }
@@ -36,9 +37,9 @@ export function CodeEditor(props: CodeEditorProps) {
   );
 }
 
-export type JsonEditorProps = Omit<CodeEditorProps, 'language' | 'checksValues'>;
+export type JsonEditorProps = Omit<CodeEditorProps, 'language'>;
 
 /** An editor for documents, filters and rules, in the notation of `@/values/text`. Marks mistakes while one types. */
 export function JsonEditor(props: JsonEditorProps) {
-  return <CodeEditor {...props} language="json" checksValues />;
+  return <CodeEditor parse={fromText} {...props} language="value" />;
 }

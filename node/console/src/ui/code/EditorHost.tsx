@@ -5,7 +5,6 @@ import { EditorView } from '@codemirror/view';
 import { useEffect, useEffectEvent, useRef } from 'react';
 import { useTranslation } from 'react-i18next';
 import { JsonError } from '@/values/json';
-import { fromText } from '@/values/text';
 import type { CodeEditorProps } from './CodeEditor';
 import styles from './CodeEditor.module.css';
 import { setup } from './setup';
@@ -19,7 +18,7 @@ export default function EditorHost({
   onSave,
   onRun,
   complete,
-  checksValues,
+  parse,
 }: CodeEditorProps) {
   const { t, i18n } = useTranslation('ui');
   const host = useRef<HTMLDivElement>(null);
@@ -28,17 +27,18 @@ export default function EditorHost({
   const saved = useEffectEvent(() => onSave?.());
   const ran = useEffectEvent(() => onRun?.());
   const canRun = onRun !== undefined;
+  const checksValues = parse !== undefined;
   const start = useEffectEvent(() => value);
 
   const check = useEffectEvent((text: string): Diagnostic[] => {
     if (!text.trim()) return [];
     try {
-      fromText(text);
+      parse?.(text);
       return [];
     } catch (error) {
       if (!(error instanceof JsonError)) throw error;
       const from = Math.min(error.at, text.length);
-      return [{ from, to: Math.min(from + 1, text.length), severity: 'error', message: t(`json.${error.problem}`) }];
+      return [{ from, to: Math.min(from + 1, text.length), severity: 'error', message: t(error.problem, { ns: 'syntax' }) }];
     }
   });
 

@@ -7,7 +7,7 @@ import {
   completionKeymap,
 } from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap, indentWithTab } from '@codemirror/commands';
-import { javascript } from '@codemirror/lang-javascript';
+import { javascript, javascriptLanguage } from '@codemirror/lang-javascript';
 import { json } from '@codemirror/lang-json';
 import { bracketMatching, foldGutter, foldKeymap, HighlightStyle, indentOnInput, syntaxHighlighting } from '@codemirror/language';
 import { lintKeymap } from '@codemirror/lint';
@@ -17,7 +17,10 @@ import { drawSelection, EditorView, highlightActiveLine, highlightSpecialChars, 
 import { tags } from '@lezer/highlight';
 import { i18next } from '@/i18n';
 
-export type CodeLanguage = 'json' | 'javascript' | 'typescript' | 'text';
+/** `value` is one JavaScript expression, such as a document or a filter. */
+export type CodeLanguage = 'json' | 'value' | 'javascript' | 'typescript' | 'text';
+
+const valueLanguage = javascriptLanguage.configure({ top: 'SingleExpression' });
 
 const colours = HighlightStyle.define([
   { tag: [tags.propertyName, tags.definition(tags.variableName)], color: 'var(--code-name)' },
@@ -114,6 +117,7 @@ export function setup({ language, label, isReadOnly = false, onSave, onRun, comp
     syntaxHighlighting(colours),
     theme,
     EditorView.lineWrapping,
+    language === 'value' ? valueLanguage : [],
     language === 'json' ? json() : isScript ? javascript({ typescript: language === 'typescript' }) : [],
     keymap.of([
       { key: 'Mod-s', preventDefault: true, run: () => take(onSave) },

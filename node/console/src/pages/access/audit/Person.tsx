@@ -1,14 +1,22 @@
-import { KeyRound, UserRound } from 'lucide-react';
+import { KeyRound, Server, UserRound } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import { Text } from '@/ui/Text';
 import styles from './audit.module.css';
 
-/** Who did something, as the logs have it: `operator:ann`, `key:AKID…` or `unknown`. */
+/** Who did something, as the logs have it: `operator:ann`, `key:AKID…`, `node:1` or `unknown`. */
 export function Person({ by }: { by: string }) {
   const { t } = useTranslation('access');
   const at = by.indexOf(':');
   const [kind, name] = [by.slice(0, at), by.slice(at + 1)];
   if (at < 0) return by === 'unknown' ? <em>{t('audit.unknown')}</em> : <Text>{by}</Text>;
+  if (kind === 'node') {
+    return (
+      <span className={styles.person}>
+        <Server aria-hidden />
+        <Text>{t('audit.node', { id: name })}</Text>
+      </span>
+    );
+  }
   const Icon = kind === 'key' ? KeyRound : UserRound;
   return (
     <span className={styles.person}>

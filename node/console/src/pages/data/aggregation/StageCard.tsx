@@ -7,7 +7,7 @@ import { classes } from '@/ui/classes';
 import { JsonEditor } from '@/ui/code/CodeEditor';
 import { Select } from '@/ui/fields';
 import styles from './aggregation.module.css';
-import { type Stage, TEMPLATES } from './stages';
+import { parserOf, type Stage, TEMPLATES } from './stages';
 
 const LINES_MIN = 3;
 const LINES_MAX = 14;
@@ -74,6 +74,7 @@ export function StageCard({ stage, place, isLast, complete, onChange, onMove, on
       </div>
       <div className={styles.editor}>
         <JsonEditor
+          parse={parserOf(operator)}
           label={t('aggregation.operand', { place, operator })}
           lines={Math.min(Math.max(text.split('\n').length, LINES_MIN), LINES_MAX)}
           value={text}

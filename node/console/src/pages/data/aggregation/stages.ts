@@ -1,7 +1,8 @@
 // The stages of a pipeline while somebody works on them.
 import type { BsonDocument } from '@/api/types';
 import { JsonError, makeObject } from '@/values/json';
-import { fromText, toText } from '@/values/text';
+import { filterFromText, fromText } from '@/values/parse';
+import { toText } from '@/values/text';
 import { encode, type Value } from '@/values/value';
 
 export interface Stage {
@@ -57,7 +58,7 @@ export function makeStage(operator: string, text = TEMPLATES[operator] ?? '{}', 
 /** The stage for the database, or what is wrong with its text. */
 export function stageOf({ operator, text }: Stage): BsonDocument | JsonError {
   try {
-    return makeObject([[operator, encode(fromText(text))]]);
+    return makeObject([[operator, encode(parserOf(operator)(text))]]);
   } catch (error) {
     if (error instanceof JsonError) return error;
     throw error;
@@ -74,7 +75,7 @@ export function pipelineOf(stages: readonly Stage[]): BsonDocument[] | undefined
 export function textOf(stages: readonly Stage[]): string {
   const items = stages
     .filter(({ isOff }) => !isOff)
-    .map((stage): Value => ({ type: 'object', fields: [[stage.operator, fromText(stage.text)]] }));
+    .map((stage): Value => ({ type: 'object', fields: [[stage.operator, parserOf(stage.operator)(stage.text)]] }));
   return toText({ type: 'array', items });
 }
 
@@ -112,4 +113,9 @@ export function readStages(written: string): Stage[] {
   } catch {
     return [];
   }
+}
+
+/** The parser for the text of a stage; only `$match` takes query commands. */
+export function parserOf(operator: string): (text: string) => Value {
+  return operator === '$match' ? filterFromText : fromText;
 }

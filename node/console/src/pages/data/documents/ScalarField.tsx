@@ -1,7 +1,7 @@
 import { type KeyboardEvent, useRef, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { notifyError } from '@/app/notify';
-import { parseScalar } from '@/values/text';
+import { parseScalar } from '@/values/parse';
 import type { Scalar } from '@/values/value';
 import styles from './documents.module.css';
 

@@ -1,10 +1,13 @@
 // Documents as somebody has written them.
-import { fromText } from '@/values/text';
+import { JsonError } from '@/values/json';
+import { fromText } from '@/values/parse';
 import type { ObjectValue, Value } from '@/values/value';
 
 /** Something that is no document: a number, or an array. */
-export class NoDocument extends Error {
-  override readonly name = 'NoDocument';
+export class NoDocument extends JsonError {
+  constructor() {
+    super('document', 0);
+  }
 }
 
 function checked(value: Value | undefined): ObjectValue {
@@ -12,7 +15,7 @@ function checked(value: Value | undefined): ObjectValue {
   return value;
 }
 
-/** Reads one document. Throws `JsonError` or `NoDocument`. */
+/** Reads one document. Throws `JsonError`. */
 export function readDocument(text: string): ObjectValue {
   return checked(fromText(text));
 }

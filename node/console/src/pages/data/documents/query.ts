@@ -1,6 +1,7 @@
 // What the documents tab shows: a filter and an order, as they stand in the address and in requests.
 import type { OperationInput } from '@/api/database';
-import { fromText, toLine } from '@/values/text';
+import { fromText } from '@/values/parse';
+import { toLine } from '@/values/text';
 import { encode, encodeDocument, type ObjectValue, type Value } from '@/values/value';
 
 export interface SortKey {

@@ -8,6 +8,7 @@ import { Progress } from '@/ui/Progress';
 import { Text } from '@/ui/Text';
 import { isTextPath, type NeededField, withoutText } from '@/values/neededIndex';
 import { summary } from '@/values/text';
+import { BuildError } from './BuildError';
 import { coveredBy, type IndexInfo, isUnused } from './describe';
 import { inUnits } from './draft';
 import styles from './indexes.module.css';
@@ -65,7 +66,7 @@ export function OptionBadges({ index }: { index: IndexInfo }) {
 }
 
 /** Whether it serves queries, and if it does, whether it is worth its room. */
-export function StateCell({ index, all }: { index: IndexInfo; all: readonly IndexInfo[] }) {
+export function StateCell({ collection, index, all }: { collection: string; index: IndexInfo; all: readonly IndexInfo[] }) {
   const { t } = useTranslation('dataTools');
   if (index.state === 'building') return <Progress label={t('indexes.building')} value={index.progress} />;
   if (index.state === 'failed') {
@@ -74,7 +75,7 @@ export function StateCell({ index, all }: { index: IndexInfo; all: readonly Inde
         <Badge tone="danger" hasDot>
           {t('indexes.failed')}
         </Badge>
-        <Text>{index.error}</Text>
+        <BuildError collection={collection} index={index} />
       </span>
     );
   }

@@ -1,6 +1,7 @@
 import { useTranslation } from 'react-i18next';
 import { JsonEditor } from '@/ui/code/CodeEditor';
 import { Checkbox, Select, TextField } from '@/ui/fields';
+import { storedFilterFromText } from '@/values/parse';
 import { EXPIRY_UNITS, type IndexDraft } from './draft';
 import styles from './indexes.module.css';
 
@@ -34,6 +35,7 @@ export function IndexOptions({ draft, onChange }: IndexOptionsProps) {
         <JsonEditor
           label={t('indexes.partialFilter')}
           lines={3}
+          parse={storedFilterFromText}
           value={partial}
           onChange={(text) => onChange({ ...draft, partial: text })}
         />

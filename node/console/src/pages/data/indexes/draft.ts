@@ -1,7 +1,7 @@
 // An index while somebody puts it together.
 import type { CreateIndex } from '@/api/types';
 import { indexName, isTextPath, type NeededField, withoutText } from '@/values/neededIndex';
-import { fromText } from '@/values/text';
+import { storedFilterFromText } from '@/values/parse';
 import { encodeDocument, type Value } from '@/values/value';
 
 const SECONDS = { seconds: 1, minutes: 60, hours: 3600, days: 86_400 } as const;
@@ -65,8 +65,8 @@ export function problemOf(draft: IndexDraft): DraftProblem | undefined {
 
 function filterOf(text: string): Value | undefined {
   try {
-    const filter = fromText(text);
-    return filter.type === 'object' && filter.fields.length ? filter : undefined;
+    const filter = storedFilterFromText(text);
+    return filter.fields.length ? filter : undefined;
   } catch {
     return undefined;
   }

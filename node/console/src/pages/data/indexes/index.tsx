@@ -69,7 +69,7 @@ export default function IndexesTab({ collection }: { collection: string }) {
       </Toolbar>
       {error && <ErrorNote error={error} onRetry={refetch} />}
       {!indexes && !error && <Skeleton />}
-      {indexes && <IndexTable indexes={indexes} whyNotDrop={reason} onDrop={setDropped} />}
+      {indexes && <IndexTable collection={collection} indexes={indexes} whyNotDrop={reason} onDrop={setDropped} />}
       {(isOpen || (proposed && !reason)) && <CreateIndex collection={collection} fields={proposed} onClose={close} />}
       {dropped && <DropIndex collection={collection} index={dropped} onClose={() => setDropped(undefined)} />}
     </div>
@@ -77,12 +77,13 @@ export default function IndexesTab({ collection }: { collection: string }) {
 }
 
 interface IndexTableProps {
+  collection: string;
   indexes: readonly IndexInfo[];
   whyNotDrop: string | undefined;
   onDrop: (index: IndexInfo) => void;
 }
 
-function IndexTable({ indexes, whyNotDrop, onDrop }: IndexTableProps) {
+function IndexTable({ collection, indexes, whyNotDrop, onDrop }: IndexTableProps) {
   const { t } = useTranslation(['dataTools', 'common']);
   const { number } = useFormat();
   const columns: TableColumn<IndexInfo>[] = [
@@ -90,7 +91,11 @@ function IndexTable({ indexes, whyNotDrop, onDrop }: IndexTableProps) {
     { id: 'options', title: t('indexes.options'), isExtra: true, render: (index) => <OptionBadges index={index} /> },
     { id: 'size', title: t('common:size'), isNumber: true, isExtra: true, render: ({ bytes }) => <Bytes value={bytes} /> },
     { id: 'uses', title: t('indexes.uses'), isNumber: true, isExtra: true, render: ({ uses }) => number(uses) },
-    { id: 'state', title: t('common:state'), render: (index) => <StateCell index={index} all={indexes} /> },
+    {
+      id: 'state',
+      title: t('common:state'),
+      render: (index) => <StateCell collection={collection} index={index} all={indexes} />,
+    },
   ];
   return (
     <>

@@ -55,7 +55,7 @@ export function AccessEditor({ access, onChange, fields, isReadOnly, onSave, mis
               complete={complete}
               isReadOnly={isReadOnly}
               onSave={onSave}
-              mistake={mistake?.rule === rule ? mistake.text : undefined}
+              refusal={mistake?.rule === rule ? mistake.error : undefined}
               onChange={(next) => onChange({ mode, rules: { ...rules, [rule]: next } })}
             />
           ))}

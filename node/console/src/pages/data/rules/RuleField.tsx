@@ -1,9 +1,10 @@
 import type { CompletionSource } from '@codemirror/autocomplete';
 import { useTranslation } from 'react-i18next';
 import { CodeEditor } from '@/ui/code/CodeEditor';
+import { useErrorText } from '@/ui/errorText';
 import { Select } from '@/ui/fields';
 import { Text } from '@/ui/Text';
-import type { Rule, RuleName } from './access';
+import { type Rule, type RuleName, wrongOperator } from './access';
 import styles from './rules.module.css';
 
 type Kind = 'everybody' | 'nobody' | 'condition' | 'asWrite';
@@ -23,13 +24,16 @@ export interface RuleFieldProps {
   complete: CompletionSource;
   isReadOnly: boolean;
   onSave: () => void;
-  /** What the database does not understand of it. */
-  mistake: string | undefined;
+  /** The error with which the server has refused it. */
+  refusal: Error | undefined;
 }
 
 /** Who may do one thing. */
-export function RuleField({ name, rule, onChange, complete, isReadOnly, onSave, mistake }: RuleFieldProps) {
+export function RuleField({ name, rule, onChange, complete, isReadOnly, onSave, refusal }: RuleFieldProps) {
   const { t } = useTranslation('dataTools');
+  const errorText = useErrorText();
+  const wrong = wrongOperator(rule);
+  const mistake = wrong ? t('rules.wrongOperator', wrong) : refusal && errorText(refusal);
   const kinds: Kind[] = [...(isPartOfWrite(name) ? (['asWrite'] as const) : []), 'everybody', 'nobody', 'condition'];
   const change = (kind: Kind) => {
     const next = { everybody: true, nobody: false, asWrite: undefined, condition: 'doc._openid == auth.openid' }[kind];

@@ -1,4 +1,5 @@
 // Who may do what with a collection, as the page shows and changes it.
+import { ApiError } from '@/api/error';
 import type { BsonDocument } from '@/api/types';
 import { makeObject } from '@/values/json';
 import { toText } from '@/values/text';
@@ -79,15 +80,33 @@ export function isOpenToAll({ mode, rules }: Access): boolean {
   return mode === 'CUSTOM' && (['update', 'delete'] as const).some((name) => (rules[name] ?? rules.write) === true);
 }
 
+/** The server's refusal of one rule. */
 export interface Mistake {
   rule: RuleName;
-  /** Where and what, as the database says it. */
-  text: string;
+  error: ApiError;
 }
 
-/** The expression that the database does not understand, of the error in which it says so. */
+/** The rule that an error names as invalid. */
 export function mistakeOf(error: unknown): Mistake | undefined {
-  const found = error instanceof Error ? /rule `(\w+)`, (at character \d+: .*)/s.exec(error.message) : null;
-  const rule = RULES.find((name) => name === found?.[1]);
-  return rule && found?.[2] ? { rule, text: found[2] } : undefined;
+  if (!(error instanceof ApiError) || error.known?.kind !== 'rule_invalid') return undefined;
+  const rule = RULES.find((name) => name === error.known?.parameters.rule);
+  return rule && { rule, error };
 }
+
+/** Strings, which are skipped, and runs of operator characters. */
+const TOKENS = /(["'`])(?:\\.|(?!\1)[^\\])*\1?|[=!<>]+|&+|\|+/gs;
+const INSTEAD = new Map(
+  Object.entries({ '=': '==', '===': '==', '!==': '!=', '<>': '!=', '=>': '>=', '=<': '<=', '&': '&&', '|': '||' }),
+);
+
+/** The first operator in a rule that belongs to another language, such as `=` for `==`. The position counts from 1. */
+export function wrongOperator(rule: Rule): { position: number; found: string; expected: string } | undefined {
+  if (typeof rule !== 'string') return undefined;
+  for (const { 0: found, index } of rule.matchAll(TOKENS)) {
+    const expected = INSTEAD.get(found);
+    if (expected) return { position: [...rule.slice(0, index)].length + 1, found, expected };
+  }
+  return undefined;
+}
+
+export const hasWrongOperator = ({ rules }: Access): boolean => RULES.some((name) => wrongOperator(rules[name]));

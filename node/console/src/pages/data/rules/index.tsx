@@ -13,7 +13,7 @@ import { Skeleton } from '@/ui/Progress';
 import tab from '../tools.module.css';
 import { useSample } from '../useSample';
 import { AccessEditor } from './AccessEditor';
-import { type Access, accessText, mistakeOf, type Stored, storedAccess } from './access';
+import { type Access, accessText, hasWrongOperator, mistakeOf, type Stored, storedAccess } from './access';
 import { Playground } from './Playground';
 import styles from './rules.module.css';
 import { SaveAccess } from './SaveAccess';
@@ -37,7 +37,8 @@ export default function RulesTab({ collection }: { collection: string }) {
   const { documents, fields } = useSample(collection);
   const reason = whyNot('rules.change');
   const isChanged = draft !== undefined && accessText(draft.access) !== accessText(draft.base.access);
-  const save = () => setSaving(isChanged && !reason);
+  const problem = draft && hasWrongOperator(draft.access) ? t('rules.fixFirst') : undefined;
+  const save = () => setSaving(isChanged && !reason && !problem);
   useShortcut('Mod+s', t('rules.review'), save);
 
   if (error && !stored) return <ErrorNote error={error} onRetry={refetch} />;
@@ -69,7 +70,7 @@ export default function RulesTab({ collection }: { collection: string }) {
               small
               kind="primary"
               icon={Save}
-              whyNot={reason ?? (isChanged ? undefined : t('rules.unchanged'))}
+              whyNot={reason ?? (isChanged ? problem : t('rules.unchanged'))}
               onPress={save}
             >
               {t('common:save')}

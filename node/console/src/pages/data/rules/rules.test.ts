@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { ApiError } from '@/api/error';
 import { decode } from '@/values/value';
-import { type Access, isOpenToAll, mistakeOf, readAccess, storedAccess, withMode, writeAccess } from './access';
+import { type Access, isOpenToAll, mistakeOf, readAccess, storedAccess, withMode, writeAccess, wrongOperator } from './access';
 import { expressionCompletions } from './completion';
 import { asNew, type Trial, trialOf } from './trial';
 
@@ -33,9 +34,19 @@ test('what is open to everybody is noticed', () => {
 });
 
 test('a mistake is found in the rule that has it', () => {
-  const error = new Error('rule `update`, at character 9: expected a value, found the end');
-  expect(mistakeOf(error)).toEqual({ rule: 'update', text: 'at character 9: expected a value, found the end' });
+  const cause = { kind: 'rule_invalid', parameters: { rule: 'update' } };
+  const error = new ApiError({ code: 'invalid_argument', message: '', cause });
+  expect(mistakeOf(error)).toEqual({ rule: 'update', error });
   expect(mistakeOf(new Error('no leader'))).toBeUndefined();
+});
+
+test('operators of other languages are found outside strings', () => {
+  expect(wrongOperator("doc.a == '😀=' && doc.b = 1")).toEqual({ position: 24, found: '=', expected: '==' });
+  expect(wrongOperator('doc.a === 1')?.expected).toBe('==');
+  expect(wrongOperator('doc.a | doc.b')?.expected).toBe('||');
+  for (const rule of [true, undefined, 'a<=1||b!=2&&!(c>=3)', "a == 'it\\'s = ' || b == `=`", "a == 'open = "]) {
+    expect(wrongOperator(rule)).toBeUndefined();
+  }
 });
 
 const trial: Trial = { action: 'create', login: 'WECHAT', uid: 'u1', openid: 'o1', before: '{', after: '{ "title": "a" }' };

@@ -1,7 +1,8 @@
 // A request that nobody has made, to see what rules say of it.
 import type { TryRulesRequest } from '@/api/types';
 import { JsonError } from '@/values/json';
-import { fromText, toText } from '@/values/text';
+import { fromText } from '@/values/parse';
+import { toText } from '@/values/text';
 import { at, encodeDocument, type ObjectValue, replaceAt, type Value } from '@/values/value';
 import { type Access, writeAccess } from './access';
 

@@ -2,8 +2,8 @@ import { useEffect, useRef, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { queryClient } from '@/api/hooks';
 import type { StoredFile } from '@/api/types';
+import { useErrorText } from '@/ui/errorText';
 import { useFormat } from '@/ui/format';
-import { useErrorText } from '@/ui/notes';
 import { CHANGED } from './changes';
 import { type Outcome, runMany } from './runMany';
 

@@ -8,7 +8,7 @@ import { Table } from '@/ui/Table';
 import styles from './detail.module.css';
 import { type Holder, healthOf, holdersOf } from './health';
 
-const TONES = { good: 'ok', fewer: 'warn', lost: 'danger' } as const;
+const TONES = { good: 'ok', single: 'warn', fewer: 'warn', lost: 'danger' } as const;
 const STATES = { up: 'ok', leaving: 'warn', down: 'danger', removed: 'danger', unknown: 'plain' } as const;
 
 /** How the content of a file is stored: what it shares with others, and where its copies are. */

@@ -9,6 +9,7 @@ const node = (id: number, changes: Partial<NodeStatus> = {}) =>
 
 test('the chunk with the fewest copies says how a file is', () => {
   expect([detail(3, 3), detail(4, 3), detail(1, 3), detail(0, 3)].map(healthOf)).toEqual(['good', 'good', 'fewer', 'lost']);
+  expect(healthOf(detail(1, 1))).toBe('single');
 });
 
 test('holders have the state of their nodes', () => {

@@ -1,12 +1,13 @@
 // How well a file is kept, by the copies of its chunks.
 import type { DescribeFileResponse, NodeStatus } from '@/api/types';
 
-export type FileHealth = 'good' | 'fewer' | 'lost';
+export type FileHealth = 'good' | 'single' | 'fewer' | 'lost';
 
-/** `fewer`: there are copies of everything, but not as many as there should be; `lost`: of a part none was found. */
+/** `single`: the cluster keeps only one copy; `fewer`: a chunk has fewer copies than it should; `lost`: a chunk has none. */
 export function healthOf({ replicasMin, replicasWanted }: DescribeFileResponse): FileHealth {
   if (!replicasMin && replicasWanted) return 'lost';
-  return replicasMin < replicasWanted ? 'fewer' : 'good';
+  if (replicasMin < replicasWanted) return 'fewer';
+  return replicasMin === 1 ? 'single' : 'good';
 }
 
 export interface Holder {

@@ -1,6 +1,7 @@
 // What people say about a file, as a text that they edit: an object of texts.
 import { JsonError } from '@/values/json';
-import { fromText, toText } from '@/values/text';
+import { fromText } from '@/values/parse';
+import { toText } from '@/values/text';
 
 export function metadataText(metadata: Readonly<Record<string, string>>): string {
   const fields = Object.entries(metadata).map(([name, text]) => [name, { type: 'string', text }] as const);

@@ -6,7 +6,7 @@ import { useAccess } from '@/app/access';
 import { Section } from '@/app/Page';
 import { usePlace } from '@/app/place';
 import { AccessEditor } from '@/pages/data/rules/AccessEditor';
-import { type Access, accessText, mistakeOf, type Stored } from '@/pages/data/rules/access';
+import { type Access, accessText, hasWrongOperator, mistakeOf, type Stored } from '@/pages/data/rules/access';
 import { SaveAccess } from '@/pages/data/rules/SaveAccess';
 import { Button } from '@/ui/Button';
 import { CopyAs } from '@/ui/Copy';
@@ -32,7 +32,8 @@ export function FileRules() {
   if (!stored) return error ? <ErrorNote error={error} onRetry={refetch} /> : <Skeleton lines={6} />;
   const access = draft?.access ?? stored.access;
   const isChanged = draft !== undefined && accessText(draft.access) !== accessText(draft.base.access);
-  const save = () => setSaving(isChanged && !reason);
+  const problem = draft && hasWrongOperator(draft.access) ? t('dataTools:rules.fixFirst') : undefined;
+  const save = () => setSaving(isChanged && !reason && !problem);
   const forget = () => {
     setDraft(undefined);
     setSaving(false);
@@ -60,7 +61,7 @@ export function FileRules() {
               small
               kind="primary"
               icon={Save}
-              whyNot={reason ?? (isChanged ? undefined : t('dataTools:rules.unchanged'))}
+              whyNot={reason ?? (isChanged ? problem : t('dataTools:rules.unchanged'))}
               onPress={save}
             >
               {t('common:save')}

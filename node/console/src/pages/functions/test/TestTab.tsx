@@ -12,8 +12,8 @@ import { JsonEditor } from '@/ui/code/CodeEditor';
 import { Select } from '@/ui/fields';
 import { EmptyState, ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
-import { parseJson } from '@/values/json';
 import { EventMenu } from './EventMenu';
+import { readEvent } from './event';
 import { KeepEvent } from './KeepEvent';
 import { Outcome } from './Outcome';
 import { useOwnEvents } from './ownEvents';
@@ -24,10 +24,10 @@ import styles from './TestTab.module.css';
 /** What was last written for each function: one looks at its code and comes back. */
 const written = new Map<string, string>();
 
-/** The event, or undefined when the text is no JSON. */
+/** The event, or undefined when the text cannot be parsed. */
 function read(text: string): { event: unknown } | undefined {
   try {
-    return { event: text.trim() ? parseJson(text) : {} };
+    return { event: readEvent(text) };
   } catch {
     return undefined;
   }
@@ -108,7 +108,7 @@ export function TestTab({ env, info, versions }: TestTabProps) {
             </Button>
           </Space>
         </Toolbar>
-        <JsonEditor label={t('test.event')} value={text} onChange={write} onRun={start} />
+        <JsonEditor label={t('test.event')} value={text} onChange={write} parse={readEvent} onRun={start} />
         <p className={styles.hint}>{t('test.identity')}</p>
       </section>
       <section className={styles.half} aria-label={t('test.outcome')} aria-busy={calling.isPending}>

@@ -6,7 +6,8 @@ import { ComboBox } from '@/ui/ComboBox';
 import { JsonEditor } from '@/ui/code/CodeEditor';
 import { FormDialog } from '@/ui/FormDialog';
 import { Checkbox, TextField } from '@/ui/fields';
-import { fromText } from '@/values/text';
+import { storedFilterFromText } from '@/values/parse';
+import { toLine } from '@/values/text';
 import { isTriggerName } from './names';
 import { KINDS } from './tables';
 import styles from './triggers.module.css';
@@ -25,11 +26,12 @@ export interface ChangeFormProps {
   onClose: () => void;
 }
 
-function isFilter(text: string): boolean {
+/** The filter as the JSON that the server stores; undefined if it cannot be parsed. */
+function filterJson(text: string): string | undefined {
   try {
-    return !text.trim() || fromText(text).type === 'object';
+    return text.trim() && toLine(storedFilterFromText(text));
   } catch {
-    return false;
+    return undefined;
   }
 }
 
@@ -49,7 +51,7 @@ export function ChangeForm({ env, change, taken, onSave, onClose }: ChangeFormPr
   const problem =
     nameProblem ??
     (collection ? undefined : t('triggers.collectionFirst')) ??
-    (isFilter(filter) ? undefined : t('triggers.noFilter')) ??
+    (filterJson(filter) !== undefined ? undefined : t('triggers.noFilter')) ??
     retriesProblem;
   return (
     <FormDialog
@@ -58,7 +60,7 @@ export function ChangeForm({ env, change, taken, onSave, onClose }: ChangeFormPr
       action={t('common:save')}
       whyNot={problem}
       onClose={onClose}
-      onSubmit={() => onSave({ name, collection, kinds: [...kinds], filter: filter.trim(), retries: times })}
+      onSubmit={() => onSave({ name, collection, kinds: [...kinds], filter: filterJson(filter) ?? '', retries: times })}
     >
       <TextField
         label={t('common:name')}
@@ -91,7 +93,7 @@ export function ChangeForm({ env, change, taken, onSave, onClose }: ChangeFormPr
       </fieldset>
       <div>
         <p className={styles.label}>{t('triggers.filter')}</p>
-        <JsonEditor label={t('triggers.filter')} value={filter} onChange={setFilter} lines={4} />
+        <JsonEditor label={t('triggers.filter')} value={filter} onChange={setFilter} parse={storedFilterFromText} lines={4} />
       </div>
       <TextField
         label={t('triggers.retries')}

@@ -19,6 +19,7 @@ import {
   VALUE_TYPES,
 } from './conditions';
 import styles from './filter.module.css';
+import { readFilter } from './text';
 
 export interface BuilderProps {
   /** Undefined while the text is no filter. */
@@ -47,7 +48,7 @@ export function Builder({ conditions, problem, text, fields, onChange, onText }:
             problem
           )}
         </Note>
-        <JsonEditor label={t('filter.json')} value={text} onChange={onText} lines={6} />
+        <JsonEditor label={t('filter.json')} value={text} onChange={onText} parse={readFilter} lines={6} />
       </div>
     );
   }

@@ -8,7 +8,7 @@ import { JsonError } from '@/values/json';
 import { Builder } from './Builder';
 import { type Conditions, toConditions, toFilter } from './conditions';
 import styles from './filter.module.css';
-import { readFilter, writeFilter } from './text';
+import { isId, readFilter, writeFilter } from './text';
 
 /** A filter that is not in force yet. */
 interface Draft {
@@ -38,14 +38,14 @@ export function FilterBar({ filter, onChange, fields }: FilterBarProps) {
       return { value: readFilter(draft.text) };
     } catch (error) {
       if (!(error instanceof JsonError)) throw error;
-      return { problem: t(`ui:json.${error.problem}`) };
+      return { problem: t(error.problem, { ns: 'syntax' }) };
     }
   };
   const { value, problem } = read();
   const apply = (event?: FormEvent) => {
     event?.preventDefault();
-    // A pasted `_id` stays as it is; JSON is written in one way.
-    if (value) onChange(draft.text.trim().startsWith('{') ? writeFilter(value) : draft.text.trim());
+    // A pasted `_id` stays as it is; a filter is rewritten as JSON, which shows how it was understood.
+    if (value) onChange(isId(draft.text) ? draft.text.trim() : writeFilter(value));
   };
   const write = (conditions: Conditions) => setBegun({ of: filter, text: writeFilter(toFilter(conditions)), conditions });
 
@@ -71,6 +71,7 @@ export function FilterBar({ filter, onChange, fields }: FilterBarProps) {
         </Button>
       </div>
       {problem && !isOpen && <p className={styles.problem}>{problem}</p>}
+      {value && !isOpen && isId(draft.text) && <p className={styles.byId}>{t('filter.byId')}</p>}
       {isOpen && (
         <Builder
           conditions={draft.conditions ?? (value && toConditions(value))}

@@ -1,5 +1,6 @@
 // Filters as rows of a builder: a field, an operator, a value of a type. Goes both ways, as far as rows can say it.
-import { fromText, parseScalar, toLine } from '@/values/text';
+import { fromText, parseScalar } from '@/values/parse';
+import { toLine } from '@/values/text';
 import type { ObjectValue, Scalar, ScalarType, Value } from '@/values/value';
 import { literalOf, patternOf } from './pattern';
 

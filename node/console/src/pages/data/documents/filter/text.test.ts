@@ -23,9 +23,17 @@ test('what stands in code is read, too', () => {
   expect(read(`{ ref: ObjectId("0123456789abcdef01234567") }`)).toEqual({ ref: { $oid: '0123456789abcdef01234567' } });
 });
 
-test('anything else is an _id', () => {
+test('a word or a quoted string is an _id', () => {
   expect(read('a1b2c3')).toEqual({ _id: 'a1b2c3' });
+  expect(read('"user:1 == a"')).toEqual({ _id: 'user:1 == a' });
   expect(read('0042')).toEqual({ _id: { $in: ['0042', { $numberInt: '42' }] } });
+});
+
+test('text that looks like a condition is never an _id', () => {
+  expect(read('price>15')).toEqual({ price: { $gt: { $numberInt: '15' } } });
+  for (const text of ['price >', 'price ＞ 15', 'price≥15', 'price over 15', 'name == Ann', '_.gt(15)']) {
+    expect(() => readFilter(text), text).toThrow(JsonError);
+  }
 });
 
 test('a mistake is told', () => {

@@ -1,17 +1,19 @@
 import { FileUp } from 'lucide-react';
-import { useEffect, useRef, useState } from 'react';
+import { useRef, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { usePlace } from '@/app/place';
 import { Button } from '@/ui/Button';
 import { Dialog } from '@/ui/Dialog';
 import { DropArea } from '@/ui/DropArea';
 import { Select } from '@/ui/fields';
-import { EmptyState, ErrorNote } from '@/ui/notes';
+import { EmptyState } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { startTask } from '../tasks';
 import { importFile } from './importFile';
 import { Preview } from './Preview';
-import { look, type Source } from './source';
+import { ReadingOptions } from './ReadingOptions';
+import type { Options, Source } from './rows';
+import { usePreview } from './usePreview';
 import { POLICIES, type Policy } from './write';
 
 export interface ImportDialogProps {
@@ -26,30 +28,18 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
   const { t } = useTranslation('data');
   const { env } = usePlace();
   const picker = useRef<HTMLInputElement>(null);
-  const [file, setFile] = useState(dropped);
-  const [source, setSource] = useState<Source>();
-  const [error, setError] = useState<unknown>();
-  const [policy, setPolicy] = useState<Policy>('reject');
-
-  useEffect(() => {
-    if (!file) return;
-    let isGone = false;
-    const take = (set: () => void) => isGone || set();
-    look(file).then(
-      (found) => take(() => setSource(found)),
-      (problem: unknown) => take(() => setError(problem)),
-    );
-    return () => {
-      isGone = true;
-    };
-  }, [file]);
-
-  const pick = (next: File | undefined) => {
-    if (!next) return;
-    setSource(undefined);
-    setError(undefined);
-    setFile(next);
+  const sourceOf = (file: File): Source => {
+    // Without it, dates would be read in the time zone of the node.
+    const timezone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+    return { env, file, options: { collection, timezone } };
   };
+  const [source, setSource] = useState(dropped && sourceOf(dropped));
+  const [policy, setPolicy] = useState<Policy>('reject');
+  const previewed = usePreview(source);
+  const isChecked = previewed?.of === source && previewed?.findings !== undefined;
+
+  const pick = (next: File | undefined) => next && setSource(sourceOf(next));
+  const setOptions = (options: Options) => source && setSource({ ...source, options });
   const start = () => {
     if (!source) return;
     onClose();
@@ -66,10 +56,14 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
       title={t('import.title', { collection })}
       actions={
         <>
-          <Button kind="primary" whyNot={source ? undefined : t('import.fileFirst')} onPress={start}>
+          <Button
+            kind="primary"
+            whyNot={isChecked ? undefined : t(source ? 'import.previewFirst' : 'import.fileFirst')}
+            onPress={start}
+          >
             {t('import.action')}
           </Button>
-          {file && <Button onPress={() => picker.current?.click()}>{t('import.otherFile')}</Button>}
+          {source && <Button onPress={() => picker.current?.click()}>{t('import.otherFile')}</Button>}
         </>
       }
     >
@@ -78,22 +72,27 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
         type="file"
         hidden
         aria-label={t('import.file')}
-        accept=".json,.jsonl,.ndjson,.csv,.tsv,.gz"
+        accept=".json,.jsonl,.ndjson,.csv,.tsv,.txt,.xlsx,.bson,.gz"
         onChange={(event) => pick(event.target.files?.[0])}
       />
-      {file ? (
+      {source ? (
         <>
-          {error !== undefined && <ErrorNote error={error} />}
-          {!source && error === undefined && <Skeleton />}
-          {source && <Preview source={source} onChange={setSource} />}
-          {source && (
-            <Select
-              label={t('import.policy')}
-              value={policy}
-              onChange={setPolicy}
-              options={POLICIES.map((id) => ({ id, label: t(`import.policies.${id}`) }))}
+          {previewed ? (
+            <Preview
+              previewed={previewed}
+              types={(source.options.types as readonly string[] | undefined) ?? []}
+              onTypes={(types) => setOptions({ ...source.options, types })}
             />
+          ) : (
+            <Skeleton />
           )}
+          <ReadingOptions options={source.options} onChange={setOptions} isTable={previewed?.findings?.columns.length !== 0} />
+          <Select
+            label={t('import.policy')}
+            value={policy}
+            onChange={setPolicy}
+            options={POLICIES.map((id) => ({ id, label: t(`import.policies.${id}`) }))}
+          />
         </>
       ) : (
         <DropArea label={t('import.drop')} onDrop={(transfer) => pick(transfer.files[0])}>

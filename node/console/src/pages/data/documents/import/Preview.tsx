@@ -1,62 +1,55 @@
-import { useEffect, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { Select } from '@/ui/fields';
 import { useFormat } from '@/ui/format';
-import { Note } from '@/ui/notes';
-import { Skeleton } from '@/ui/Progress';
+import { ErrorNote, Note } from '@/ui/notes';
 import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import { ValueTree } from '@/ui/ValueTree';
-import type { Value } from '@/values/value';
 import styles from '../documents.module.css';
-import { CELL_TYPES, type CellType } from './cells';
+import { problemText } from '../transfer/problem';
 import { reasonText } from './reasons';
-import { type Row, readRows } from './rows';
-import type { Source } from './source';
+import type { Findings } from './rows';
+import type { Previewed } from './usePreview';
 
-/** Rows that are looked at, and documents that are shown. */
-const ROWS = 100;
+/** The documents that are shown. */
 const SHOWN = 3;
+const TYPES = ['string', 'int', 'double', 'bool', 'date', 'objectid', 'json'];
 
-async function firstRows(source: Source): Promise<Row[]> {
-  const found: Row[] = [];
-  for await (const rows of readRows(source)) {
-    found.push(...rows);
-    if (found.length >= ROWS) break;
-  }
-  return found.slice(0, ROWS);
+interface TypesProps {
+  /** Entries such as `born:date`. */
+  types: readonly string[];
+  onTypes: (types: string[]) => void;
 }
 
-/** The first documents of a file as they would be stored; the types of columns of CSV can be changed. */
-export function Preview({ source, onChange }: { source: Source; onChange: (source: Source) => void }) {
+/** What was detected in a file, and its first documents as they would be stored. */
+export function Preview({ previewed, ...typing }: { previewed: Previewed } & TypesProps) {
   const { t } = useTranslation('data');
   const format = useFormat();
-  const [found, setFound] = useState<{ of: Source; rows: Row[]; error?: unknown }>();
-  useEffect(() => {
-    let isGone = false;
-    const take = (rows: Row[], error?: unknown) => isGone || setFound({ of: source, rows, error });
-    firstRows(source).then(take, (error: unknown) => take([], error));
-    return () => {
-      isGone = true;
-    };
-  }, [source]);
-
-  if (!found) return <Skeleton />;
-  const { rows, error } = found;
+  const { of, findings, rows, error } = previewed;
   const wrong = rows.filter(({ document }) => !document);
   // By their numbers, as the problems are.
   const documents = rows.flatMap(({ number, document }) => (document ? [[String(number), document] as const] : []));
-  const shown: Value = { type: 'object', fields: documents.slice(0, SHOWN) };
+  const facts = [
+    findings?.format.toUpperCase(),
+    format.bytes(of.file.size),
+    findings?.encoding,
+    findings?.sheet,
+    findings?.timezone,
+  ];
   return (
     <>
       <p className={styles.fileName}>
-        <Text>{source.file.name}</Text>
+        <Text>{of.file.name}</Text>
         <span>
-          {t(`import.formats.${source.kind}`)} · {format.bytes(source.file.size)}
-          {source.encoding !== 'utf-8' && ` · ${source.encoding.toUpperCase()}`}
+          <Text>{facts.filter(Boolean).join(' · ')}</Text>
         </span>
       </p>
-      {error !== undefined && <Note tone="danger">{reasonText(error)}</Note>}
+      {error !== undefined && <ErrorNote error={error} />}
+      {findings?.notes[0] && (
+        <Note>
+          <Text lines>{findings.notes.map(problemText).join('\n')}</Text>
+        </Note>
+      )}
       {wrong[0] && (
         <Note tone="warn">
           <span>{t('import.wrong', { count: wrong.length, rows: rows.length })}</span>
@@ -66,37 +59,42 @@ export function Preview({ source, onChange }: { source: Source; onChange: (sourc
           </span>
         </Note>
       )}
-      {source.kind === 'csv' && <ColumnTypes source={source} onChange={onChange} />}
-      <div className={styles.preview}>
-        <ValueTree value={shown} depth={2} />
-      </div>
+      {findings?.columns[0] && <ColumnTypes columns={findings.columns} {...typing} />}
+      {documents[0] && (
+        <div className={styles.preview}>
+          <ValueTree value={{ type: 'object', fields: documents.slice(0, SHOWN) }} depth={2} />
+        </div>
+      )}
     </>
   );
 }
 
-function ColumnTypes({ source, onChange }: { source: Source & { kind: 'csv' }; onChange: (source: Source) => void }) {
+function ColumnTypes({ columns, types, onTypes }: Pick<Findings, 'columns'> & TypesProps) {
   const { t } = useTranslation(['data', 'common']);
-  const { columns } = source;
-  const change = (at: number, type: CellType) =>
-    onChange({ ...source, columns: columns.map((column, other) => (other === at ? { ...column, type } : column)) });
+  const chosen = (name: string): string | undefined => TYPES.find((type) => types.includes(`${name}:${type}`));
+  const change = (name: string, type: string): void =>
+    onTypes([
+      ...types.filter((entry) => entry !== `${name}:${chosen(name)}`),
+      ...(TYPES.includes(type) ? [`${name}:${type}`] : []),
+    ]);
   return (
     <Table
       label={t('import.columns')}
-      rows={columns.map((column, at) => ({ ...column, at }))}
-      rowKey={({ at }) => String(at)}
+      rows={columns}
+      rowKey={({ name }) => name}
       columns={[
-        { id: 'name', title: t('import.column'), render: ({ name }) => <Text code>{name || '–'}</Text> },
+        { id: 'name', title: t('import.column'), render: ({ name }) => <Text code>{name}</Text> },
         {
           id: 'type',
           title: t('common:type'),
-          render: ({ at, name, type }) => (
+          render: ({ name, type }) => (
             <Select
               small
               hideLabel
               label={t('import.typeOf', { name })}
-              value={type}
-              onChange={(next) => change(at, next)}
-              options={CELL_TYPES.map((id) => ({ id, label: id === 'skip' ? t('import.skipColumn') : id }))}
+              value={chosen(name) ?? type}
+              onChange={(next) => change(name, next)}
+              options={[...new Set([...TYPES, type])].map((id) => ({ id, label: id }))}
             />
           ),
         },

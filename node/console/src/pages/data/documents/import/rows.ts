@@ -1,81 +1,78 @@
-// The rows of a file as documents. What is wrong with one row is that row's own problem.
-import type { Value } from '@/values/value';
-import { readDocument } from '../documentText';
-import { csvLine } from '../transfer/csv';
-import { documentOf } from './cells';
-import { CsvSplitter } from './csvSplitter';
-import { LineSplitter, ObjectSplitter, type Splitter } from './pieces';
-import { type Source, textOf } from './source';
+// The rows of a file as documents. A node reads the file with the importer that the CLI uses.
+import { parseJson } from '@/values/json';
+import { decode, type Value } from '@/values/value';
+import { type Problem, Refusal } from '../transfer/problem';
+import { send } from '../transfer/send';
+
+/** The flags of `yunbase db import`, with underscores in their names. What is absent is detected. */
+export type Options = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+
+/** A file and how to read it. */
+export interface Source {
+  env: string;
+  file: File;
+  options: Options;
+}
+
+/** What was detected. */
+export interface Findings {
+  format: 'jsonl' | 'json' | 'csv' | 'bson' | 'xlsx';
+  encoding: string | null;
+  sheet: string | null;
+  timezone: string | null;
+  columns: { name: string; type: string }[];
+  notes: Problem[];
+}
 
 export interface Row {
-  /** From 1; the names of the fields of CSV do not count. */
+  /** From 1; the header of a table does not count. */
   number: number;
-  /** As it stands in the file. */
+  /** Where a row of a table starts. */
+  line?: number | undefined;
+  /** The row as the node returned it, or the beginning of an invalid row. */
   text: string;
   /** Undefined when there is a problem. */
   document?: Value;
   problem?: unknown;
 }
 
-/** Long work is done in turns of this many milliseconds, so that the page answers. */
-const TURN_MS = 12;
-
-/** The rows of a file in the order in which they come, some at a time. */
-export async function* readRows(source: Source, onBytes?: (bytes: number) => void): AsyncGenerator<Row[]> {
-  if (source.kind === 'csv') {
-    const { columns, delimiter } = source;
-    let isHead = true;
-    const records = split(source, new CsvSplitter(delimiter), onBytes, (record, number) => {
-      const filled = columns.map((_, at) => record[at] ?? '');
-      return rowOf(number, csvLine(filled), () => documentOf(columns, record));
-    });
-    for await (const rows of records) {
-      // The first record has the names.
-      const own = (isHead ? rows.slice(1) : rows).map((row) => ({ ...row, number: row.number - 1 }));
-      isHead &&= !rows.length;
-      yield own;
-    }
-    return;
-  }
-  const splitter = source.kind === 'lines' ? new LineSplitter() : new ObjectSplitter();
-  yield* split(source, splitter, onBytes, (text, number) => rowOf(number, text, () => readDocument(text)));
+export interface Reading {
+  findings: Findings;
+  /** Some rows at a time, with the share of all rows that has been returned. */
+  parts: AsyncGenerator<{ rows: Row[]; share: number }>;
 }
 
-async function* split<T>(
-  source: Source,
-  splitter: Splitter<T>,
-  onBytes: ((bytes: number) => void) | undefined,
-  make: (piece: T, number: number) => Row,
-): AsyncGenerator<Row[]> {
-  const reader = textOf(source, onBytes).getReader();
-  let number = 0;
-  try {
-    for (;;) {
-      const { done, value } = await reader.read();
-      const pieces = done ? splitter.end() : splitter.push(value);
-      let rows: Row[] = [];
-      let since = performance.now();
-      for (const piece of pieces) {
-        number += 1;
-        rows.push(make(piece, number));
-        if (performance.now() - since < TURN_MS) continue;
-        yield rows;
-        rows = [];
-        await new Promise((resolve) => setTimeout(resolve));
-        since = performance.now();
-      }
-      if (rows.length) yield rows;
-      if (done) return;
+/** The bytes of rows that are decoded without giving the page a turn. */
+const PART_BYTES = 128 * 1024;
+
+/** Has a node read the first `limit` rows, or all. Throws if it refuses the file. */
+export async function read({ env, file, options }: Source, signal: AbortSignal, limit?: number): Promise<Reading> {
+  const query = { env, name: file.name, options: JSON.stringify(options), ...(limit ? { limit: String(limit) } : {}) };
+  const result = await send('ReadFile', query, file, signal);
+  const first = await linesFrom(result, 0);
+  const { findings } = JSON.parse(first.lines.shift() ?? '') as { findings: Findings };
+  async function* parts(): Reading['parts'] {
+    for (let part = first; ; part = await linesFrom(result, part.end)) {
+      yield { rows: part.lines.map(rowOf), share: part.end / result.size };
+      if (part.end >= result.size) return;
     }
-  } finally {
-    await reader.cancel().catch(() => undefined);
+  }
+  return { findings, parts: parts() };
+}
+
+/** At least one whole line from the offset `start`, and the offset after the last. */
+async function linesFrom(result: Blob, start: number): Promise<{ lines: string[]; end: number }> {
+  for (let size = PART_BYTES; ; size *= 4) {
+    const bytes = new Uint8Array(await result.slice(start, start + size).arrayBuffer());
+    const last = bytes.lastIndexOf(0x0a);
+    if (last >= 0) return { lines: new TextDecoder().decode(bytes.subarray(0, last)).split('\n'), end: start + last + 1 };
+    if (bytes.length < size) throw new Error('the response of the node ends inside a row');
   }
 }
 
-function rowOf(number: number, text: string, read: () => Value): Row {
-  try {
-    return { number, text, document: read() };
-  } catch (problem) {
-    return { number, text, problem };
-  }
+function rowOf(text: string): Row {
+  const row = parseJson(text) as { row: number; line: number | null; document?: unknown; error?: Problem; text?: string };
+  const place = { number: row.row, line: row.line ?? undefined };
+  if (row.error) return { ...place, text: row.text ?? '', problem: new Refusal(row.error) };
+  return { ...place, text, document: decode(row.document) };
 }

@@ -11,7 +11,6 @@ import type { Value } from '@/values/value';
 import { changeWhole } from '../change';
 import styles from '../documents.module.css';
 import { readDocument } from '../documentText';
-import { reasonText } from '../import/reasons';
 import type { Edit } from '../useSave';
 
 /** What somebody has begun to write, and the version that he has seen. */
@@ -52,7 +51,7 @@ export function DocumentJson({ document, drafts, id, save, complete }: DocumentJ
     try {
       wanted = readDocument(draft.text);
     } catch (problem) {
-      notifyError(new Error(reasonText(problem)));
+      notifyError(problem);
       return;
     }
     setPending(true);

@@ -5,7 +5,7 @@ import { useAccess } from '@/app/access';
 import { Button, IconButton } from '@/ui/Button';
 import { Select, TextField } from '@/ui/fields';
 import { type Steps, ValueTree } from '@/ui/ValueTree';
-import { parseScalar } from '@/values/text';
+import { parseScalar } from '@/values/parse';
 import type { Scalar, ScalarType, Value } from '@/values/value';
 import { changePlace } from '../change';
 import styles from '../documents.module.css';

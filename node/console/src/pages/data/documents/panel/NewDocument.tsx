@@ -2,7 +2,6 @@ import type { CompletionSource } from '@codemirror/autocomplete';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { database } from '@/api/database';
-import { ApiError } from '@/api/error';
 import { useChange } from '@/api/hooks';
 import { notify } from '@/app/notify';
 import { usePlace } from '@/app/place';
@@ -13,7 +12,6 @@ import { SidePanel } from '@/ui/SidePanel';
 import { decode, encodeDocument } from '@/values/value';
 import { readDocuments } from '../documentText';
 import { writeId } from '../id';
-import { reasonText } from '../import/reasons';
 
 export interface NewDocumentProps {
   collection: string;
@@ -25,7 +23,7 @@ export interface NewDocumentProps {
   onClose: () => void;
 }
 
-/** A new document, or several in an array, as JSON. */
+/** A new document, or several in an array. */
 export function NewDocument({ collection, text: initial, complete, onDone, onClose }: NewDocumentProps) {
   const { t } = useTranslation(['data', 'common']);
   const { env } = usePlace();
@@ -38,7 +36,6 @@ export function NewDocument({ collection, text: initial, complete, onDone, onClo
       onDone(ids.length === 1 ? writeId(decode(ids[0]?.[''])) : undefined);
     },
   });
-  const problem: unknown = add.error;
   return (
     <SidePanel
       isWide
@@ -55,7 +52,7 @@ export function NewDocument({ collection, text: initial, complete, onDone, onClo
     >
       <p>{t('panel.newHint')}</p>
       <JsonEditor label={t('panel.json')} value={text} onChange={setText} onSave={() => add.mutate()} complete={complete} />
-      {problem !== null && <ErrorNote error={problem instanceof ApiError ? problem : new Error(reasonText(problem))} />}
+      {add.error && <ErrorNote error={add.error} />}
     </SidePanel>
   );
 }

@@ -2,11 +2,13 @@ import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { Button } from '@/ui/Button';
 import { Dialog } from '@/ui/Dialog';
-import { Select } from '@/ui/fields';
+import { Checkbox, Select } from '@/ui/fields';
 import { selectedCount } from '@/ui/grid/selection';
-import { startTask } from '../tasks';
-import { type ExportColumn, exportDocuments, FORMATS, type Format } from './exportDocuments';
-import { openSink } from './sink';
+import { saveFile } from '@/ui/saveFile';
+import { type Control, type Outcome, startTask } from '../tasks';
+import { type ExportColumn, exportLines, exportTable, FORMATS, type Format } from './exportDocuments';
+import { problemText } from './problem';
+import { openSink, type Sink } from './sink';
 import type { Chosen } from './walk';
 
 export interface ExportDialogProps {
@@ -23,23 +25,37 @@ export interface ExportDialogProps {
 export function ExportDialog({ chosen, count, averageBytes, columns, onClose }: ExportDialogProps) {
   const { t } = useTranslation('data');
   const [format, setFormat] = useState<Format>('jsonl');
+  const [onlyShown, setOnlyShown] = useState(false);
   const total = selectedCount(chosen.selection, count);
+  const { collection = '' } = chosen.find;
+  const name = `${collection}.${format === 'excel' ? 'csv' : format}`;
+  const what = { chosen, total, averageBytes };
 
+  const writeLines = async (sink: Sink, control: Control): Promise<Outcome> => {
+    const documents = await exportLines(what, sink, control);
+    if (control.signal.aborted) {
+      await sink.abort();
+      return { text: t('export.stopped') };
+    }
+    await sink.close();
+    return { text: t('export.done', { count: documents }) };
+  };
+  const writeTable = async (control: Control): Promise<Outcome> => {
+    try {
+      const { file, documents, notes } = await exportTable(what, format, onlyShown ? columns : [], control);
+      saveFile(name, file);
+      return { text: [t('export.done', { count: documents }), ...notes.map(problemText)].join(' · ') };
+    } catch (error) {
+      if (control.signal.aborted) return { text: t('export.stopped') };
+      throw error;
+    }
+  };
   const start = async () => {
-    const { collection = '' } = chosen.find;
-    const name = `${collection}.${format === 'jsonl' ? 'jsonl' : 'csv'}`;
     onClose();
+    const task = { env: chosen.env, collection, label: t('export.label', { name }) };
+    if (format !== 'jsonl') return startTask(task, writeTable);
     const sink = await openSink(name, total * averageBytes);
-    if (!sink) return;
-    await startTask({ env: chosen.env, collection, label: t('export.label', { name }) }, async (control) => {
-      const documents = await exportDocuments({ chosen, total, averageBytes, format, columns }, sink, control);
-      if (control.signal.aborted) {
-        await sink.abort();
-        return { text: t('export.stopped') };
-      }
-      await sink.close();
-      return { text: t('export.done', { count: documents }) };
-    });
+    if (sink) await startTask(task, (control) => writeLines(sink, control));
   };
 
   return (
@@ -58,8 +74,13 @@ export function ExportDialog({ chosen, count, averageBytes, columns, onClose }: 
         value={format}
         onChange={setFormat}
         options={FORMATS.map((id) => ({ id, label: t(`export.formats.${id}`) }))}
-        hint={format === 'jsonl' ? t('export.whole') : t('export.columns', { count: columns.length })}
+        hint={format === 'jsonl' ? t('export.whole') : t(format === 'csv' ? 'export.unguarded' : 'export.table')}
       />
+      {format !== 'jsonl' && (
+        <Checkbox isSelected={onlyShown} onChange={setOnlyShown}>
+          {t('export.columns', { count: columns.length })}
+        </Checkbox>
+      )}
     </Dialog>
   );
 }

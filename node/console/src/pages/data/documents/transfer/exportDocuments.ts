@@ -1,58 +1,91 @@
-// Documents as a file. It is written part by part, so its size is no matter.
+// Documents as a file. JSON lines are written here, part by part. A node writes tables, with the writer that the CLI uses.
+import { stringifyJson } from '@/values/json';
 import { toLine } from '@/values/text';
-import { decode, type Value } from '@/values/value';
-import { type Field, valueAt } from '../fields';
+import { decode } from '@/values/value';
+import type { Field } from '../fields';
 import type { Control } from '../tasks';
-import { cellText, csvLine, harmless } from './csv';
+import { LongText } from './longText';
+import type { Problem } from './problem';
+import { checkSize, send } from './send';
 import type { Sink } from './sink';
 import { type Chosen, PART_MAX, walk } from './walk';
 
 /** About as much is read at once, so that the page has no long work with it. */
 const PART_BYTES = 2 * 1024 * 1024;
+/** The summary that follows a table has a few notes, and the name of each column at most once. */
+const SUMMARY_BYTES_MAX = 8 * 1024 * 1024;
 
-/** `excel` is CSV with a mark that tells spreadsheets its encoding, and no text in it runs as a formula. */
-export const FORMATS = ['jsonl', 'csv', 'excel'] as const;
+/** `excel` is CSV with a byte order mark, in which no text runs as a formula. `csv` has neither. */
+export const FORMATS = ['jsonl', 'xlsx', 'excel', 'csv'] as const;
 export type Format = (typeof FORMATS)[number];
 
 export type ExportColumn = Pick<Field, 'steps' | 'path'>;
-
-/** Writes documents as lines; CSV has `columns`, JSON has whole documents. */
-export function lineWriter(
-  format: Format,
-  columns: readonly ExportColumn[],
-): { head: string; line: (document: Value) => string } {
-  if (format === 'jsonl') return { head: '', line: (document) => `${toLine(document)}\n` };
-  const isExcel = format === 'excel';
-  const record = (cells: readonly string[]) => `${csvLine(isExcel ? cells.map(harmless) : cells)}${isExcel ? '\r\n' : '\n'}`;
-  return {
-    head: (isExcel ? '\ufeff' : '') + record(columns.map(({ path }) => path)),
-    line: (document) => record(columns.map(({ steps }) => cellText(valueAt(document, steps)))),
-  };
-}
 
 export interface Export {
   chosen: Chosen;
   total: number;
   /** Of a document. */
   averageBytes: number;
-  format: Format;
-  columns: readonly ExportColumn[];
 }
 
-/** Writes what is chosen into `sink`, and answers how many documents that were. */
-export async function exportDocuments(
-  { chosen, total, averageBytes, format, columns }: Export,
-  sink: Sink,
+/** Passes each part of the chosen documents to `write`, and returns their number. */
+async function readAll(
+  { chosen, total, averageBytes }: Export,
   control: Control,
+  write: (part: object[]) => unknown,
 ): Promise<number> {
-  const { head, line } = lineWriter(format, columns);
   const limit = Math.ceil(Math.min(PART_BYTES / Math.max(averageBytes, 1), PART_MAX));
   let documents = 0;
-  await sink.write(head);
   for await (const part of walk(chosen, control.signal, { limit })) {
-    await sink.write(part.map((document) => line(decode(document))).join(''));
+    await write(part);
     documents += part.length;
     if (!(await control.goesOn({ documents, share: total ? documents / total : undefined }))) break;
   }
   return documents;
+}
+
+/** Writes JSON lines into `sink`, and returns their number. */
+export function exportLines(what: Export, sink: Sink, control: Control): Promise<number> {
+  return readAll(what, control, (part) => sink.write(part.map((document) => `${toLine(decode(document))}\n`).join('')));
+}
+
+export interface ExportedTable {
+  file: Blob;
+  documents: number;
+  notes: Problem[];
+}
+
+/** A table with `columns`, or with the fields of all documents if there are none. */
+export async function exportTable(
+  what: Export,
+  format: Format,
+  columns: readonly ExportColumn[],
+  control: Control,
+): Promise<ExportedTable> {
+  const lines = new LongText();
+  let chars = 0;
+  await readAll(what, control, (part) => {
+    const text = part.map((document) => `${stringifyJson(document)}\n`).join('');
+    chars += text.length;
+    checkSize(chars);
+    lines.add(text);
+  });
+  const options = {
+    format: format === 'xlsx' ? 'xlsx' : 'csv',
+    unguarded: format === 'csv',
+    fields: columns.map(({ steps }) => steps.map((step) => String(step).replaceAll('.', '\\.')).join('.')),
+    timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+  };
+  const result = await send(
+    'WriteFile',
+    { env: what.chosen.env, options: JSON.stringify(options) },
+    lines.blob(),
+    control.signal,
+  );
+  const tail = new Uint8Array(await result.slice(-SUMMARY_BYTES_MAX).arrayBuffer());
+  const summary = tail.subarray(tail.lastIndexOf(0x0a));
+  return {
+    ...(JSON.parse(new TextDecoder().decode(summary)) as Omit<ExportedTable, 'file'>),
+    file: result.slice(0, -summary.length),
+  };
 }

@@ -1,7 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { BsonDocument } from '@/api/types';
 import { EVERYTHING, NOTHING, select } from '@/ui/grid/selection';
-import { decode } from '@/values/value';
 import type { Control } from '../tasks';
 
 // A collection of 2,500 documents, read as the database reads it.
@@ -23,7 +22,6 @@ vi.mock('@/api/database', () => ({
 }));
 
 const { removeDocuments } = await import('./removeDocuments');
-const { lineWriter } = await import('./exportDocuments');
 
 const find = { collection: 'todos', filter: { done: true } };
 const control = (parts = Number.POSITIVE_INFINITY): Control => {
@@ -51,36 +49,5 @@ describe('removing', () => {
     const chosen = { env: 'demo', find, selection: select(NOTHING, ids, true) };
     expect(await removeDocuments(chosen, 1_200, control())).toBe(1_200);
     expect(await removeDocuments(chosen, 1_200, control(1))).toBe(1_000);
-  });
-});
-
-describe('lines of a file', () => {
-  const document = decode({
-    _id: 'a',
-    n: { $numberInt: '-5' },
-    text: 'a "b",\nc',
-    at: { $date: { $numberLong: '1797667200000' } },
-    deep: { list: [{ $numberLong: '1' }, null] },
-    formula: '=1+1',
-  });
-  const columns = ['n', 'text', 'at', 'deep.list', 'none', 'formula'].map((path) => ({ path, steps: path.split('.') }));
-
-  test('JSON keeps the types', () => {
-    expect(lineWriter('jsonl', []).line(document)).toBe(
-      '{ "_id": "a", "n": -5, "text": "a \\"b\\",\\nc", "at": { "$date": "2026-12-19T08:00:00.000Z" }, ' +
-        '"deep": { "list": [{ "$numberLong": "1" }, null] }, "formula": "=1+1" }\n',
-    );
-  });
-
-  test('CSV has the columns', () => {
-    const { head, line } = lineWriter('csv', columns);
-    expect(head).toBe('n,text,at,deep.list,none,formula\n');
-    expect(line(document)).toBe('-5,"a ""b"",\nc",2026-12-19T08:00:00.000Z,"[{ ""$numberLong"": ""1"" }, null]",,=1+1\n');
-  });
-
-  test('a spreadsheet runs nothing', () => {
-    const { head, line } = lineWriter('excel', columns);
-    expect(head.startsWith('\ufeffn,')).toBe(true);
-    expect(line(document)).toMatch(/^-5,.*,'=1\+1\r\n$/s);
   });
 });

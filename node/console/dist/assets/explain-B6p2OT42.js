@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-jh2c94P0.js";

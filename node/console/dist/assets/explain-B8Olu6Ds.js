@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-Dq4WD6gt.js";

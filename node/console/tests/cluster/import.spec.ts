@@ -1,0 +1,126 @@
+// A file gives the same documents through the CLI and through the console.
+import { readFile, writeFile } from 'node:fs/promises';
+import type { Page } from '@playwright/test';
+import type { BsonDocument } from '../../src/api/types.ts';
+import { addOperator, apiOf, type Call, newName } from '../api.ts';
+import { runCommands } from '../cli.ts';
+import { expect, expectAccessible, prefer, signIn, test } from '../console.ts';
+import { cluster } from '../environment.ts';
+import { CASES } from '../importCases.ts';
+
+const env = cluster?.env ?? '';
+const target = `--target ${cluster?.http[0]} --env ${env}`;
+
+async function newCollection(call: Call): Promise<string> {
+  const collection = newName('c');
+  await call('Data/Execute', { env, createCollection: { collection } });
+  return collection;
+}
+
+async function expectStored(call: Call, collection: string, expected: object[]) {
+  const projection = expected.some((document) => '_id' in document) ? {} : { _id: 0 };
+  const { found } = await call('Data/Execute', { env, find: { collection, projection } });
+  const stored: BsonDocument[] = found?.documents ?? [];
+  expect(stored).toHaveLength(expected.length);
+  expect(stored).toEqual(expect.arrayContaining(expected));
+}
+
+async function choose(page: Page, collection: string, path: string) {
+  await page.goto(`${env}/data/${collection}`);
+  await page
+    .getByRole('button', { name: /^(Import|导入)$/ })
+    .first()
+    .click();
+  await page.locator('input[type=file]').setInputFiles(path);
+  return page.getByRole('dialog');
+}
+
+test.beforeEach(({ allowed }) => {
+  allowed.push(/400.*Transfer\/ReadFile/);
+});
+
+for (const { name, content, flags = {}, documents = [], refusal, note } of CASES) {
+  test(name, async ({ page }, info) => {
+    const call = await apiOf();
+    const [byCli, byConsole] = [await newCollection(call), await newCollection(call)];
+    await writeFile(info.outputPath(name), content);
+    const words = Object.entries(flags).map(([flag, value]) => (value === true ? `--${flag}` : `--${flag}=${value}`));
+    const command = `yunbase db import ${byCli} ${name} ${words.join(' ')} ${target} 2>said`;
+    await runCommands(info.outputPath(), {}, refusal ? `if ${command}; then exit 1; fi` : command);
+    expect(await readFile(info.outputPath('said'), 'utf8')).toContain(refusal ?? note ?? 'reading');
+    await expectStored(call, byCli, documents);
+
+    await signIn(page);
+    const dialog = await choose(page, byConsole, info.outputPath(name));
+    if (words.length) await dialog.getByText('Reading options').click();
+    for (const [flag, value] of Object.entries(flags)) {
+      if (value === true) await dialog.getByText(`(--${flag})`).click();
+      else await dialog.getByLabel(`(--${flag})`).fill(value);
+    }
+    if (refusal) return expect(dialog.getByRole('alert')).toContainText(refusal);
+    if (note) await expect(dialog).toContainText(note);
+    await dialog.getByRole('button', { name: 'Import', exact: true }).click();
+    await expect(page.getByText(`Imported ${documents.length}, skipped 0, 0 with errors.`)).toBeVisible();
+    await expectStored(call, byConsole, documents);
+  });
+}
+
+test('a row that does not fit a chosen type is reported, in Chinese too', async ({ page }, info) => {
+  const call = await apiOf();
+  const collection = await newCollection(call);
+  await writeFile(info.outputPath('people.csv'), 'name;points\nann;12\nbob;many\n');
+  await prefer(page, { language: 'zh' });
+  await signIn(page);
+  const dialog = await choose(page, collection, info.outputPath('people.csv'));
+  await dialog.getByRole('combobox', { name: 'points 的类型' }).selectOption('int');
+  const reason = '字段“points”的值“many”不是有效的 int。';
+  await expect(dialog).toContainText(reason);
+  await expectAccessible(page);
+  await dialog.getByRole('button', { name: '导入', exact: true }).click();
+  await expect(page.getByText('已导入 1 行，跳过 0 行，出错 1 行。')).toBeVisible();
+  await expectStored(call, collection, [{ name: 'ann', points: { $numberInt: '12' } }]);
+  const saving = page.waitForEvent('download');
+  await page.getByRole('button', { name: '保存出错的行' }).click();
+  expect(JSON.parse(await readFile(await (await saving).path(), 'utf8'))).toMatchObject({ row: 2, line: 3, reason });
+});
+
+for (const format of ['excel', 'xlsx']) {
+  test(`an export as ${format} has all fields and imports again`, async ({ page }, info) => {
+    const call = await apiOf();
+    const [collection, copy] = [await newCollection(call), await newCollection(call)];
+    const documents = [
+      { _id: 'a', sum: '=7*6', tel: '+8613900000011', who: '@王芳', mood: '-.-', owed: { $numberInt: '-8' } },
+      { _id: 'b', rare: '只有这里有' },
+    ];
+    await call('Data/Execute', { env, insert: { collection, documents } });
+    await signIn(page);
+    await page.goto(`${env}/data/${collection}`);
+    await expect(page.getByText('2 documents')).toBeVisible();
+    await page.getByRole('button', { name: 'Export' }).click();
+    await page.getByLabel('Format').selectOption(format);
+    const saving = page.waitForEvent('download');
+    await page.getByRole('dialog').getByRole('button', { name: 'Export' }).click();
+    const name = (await saving).suggestedFilename();
+    await (await saving).saveAs(info.outputPath(name));
+    const commands = [
+      `yunbase db import ${copy} ${name} --types owed:int ${target}`,
+      `yunbase db export ${collection} -f cli.csv ${target}`,
+    ];
+    await runCommands(info.outputPath(), {}, commands.join('\n'));
+    await expectStored(call, copy, documents);
+    const csv = "\ufeff_id,sum,tel,who,mood,owed,rare\na,'=7*6,'+8613900000011,'@王芳,'-.-,-8,\nb,,,,,,只有这里有\n";
+    expect(await readFile(info.outputPath(format === 'excel' ? name : 'cli.csv'), 'utf8')).toBe(csv);
+  });
+}
+
+test('the conversion endpoints need a role that may use the data', async ({ request }) => {
+  const { username, password } = await addOperator(await apiOf(), 'viewer');
+  const base = `${cluster?.http[0]}/yunbase.v1`;
+  const signedIn = await request.post(`${base}.Operators/SignIn`, { data: { name: username, password } });
+  const headers = { authorization: `Bearer ${((await signedIn.json()) as { accessToken: string }).accessToken}` };
+  for (const method of ['ReadFile', 'WriteFile']) {
+    const url = `${base}.Transfer/${method}?env=${env}`;
+    expect((await request.post(url, { data: '{}' })).status()).toBe(401);
+    expect((await request.post(url, { data: '{}', headers })).status()).toBe(403);
+  }
+});
