@@ -11,7 +11,9 @@ mod contact;
 mod cursors;
 pub mod disk_space;
 pub mod forward;
+mod forwarded;
 pub mod group_runtime;
+mod handle;
 pub mod leader_hints;
 mod leadership;
 pub mod maintenance;
@@ -25,40 +27,35 @@ mod user;
 mod watch_source;
 
 use std::collections::HashMap;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use yunbase_docdb_core::manage::{self, Management};
 
 use parking_lot::RwLock;
 use yunbase_base::audit::append_only;
 use yunbase_base::call::{
-    Call, CallFuture, Caller, Execute, Failure, ReadLevel, Retry, SessionSequence,
-    check_collection, check_environment,
+    Call, Caller, Failure, ReadLevel, Retry, SessionSequence, check_collection, check_environment,
 };
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::FILES;
-use yunbase_base::transact::Transact;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::{DiskRoom, GroupId, NodeId};
+use yunbase_docdb_core::manage::{self, Management};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::Recorder;
 use yunbase_rules::{Denials, RuleCache, Rules};
 
-use crate::forward::codec::{
-    ForwardBody, ForwardRequest, ForwardResponse, failure, level, level_code,
-};
-use crate::forward::{ForwardError, ForwardPool, Leader};
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure, level_code};
+use crate::forward::{ForwardError, ForwardPool};
 use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
 use crate::leader_hints::LeaderHints;
 use crate::sessions::SessionPool;
 use crate::transactions::Registry;
 
 pub use contact::Contact;
-use yunbase_base::error_code::ErrorCode;
-use yunbase_base::transact::TransactionCall;
+pub use handle::{Leaders, OpenSessions, RouterHandle, SessionFuture};
 
-use outcome::{doubt, settle, unknown};
+use outcome::{doubt, settle};
 
 /// First pause after an attempt that found no leader; doubles up to the second. A vote takes some
 /// milliseconds, so the first retries come soon; a watch on the leader cuts the pause short anyway.
@@ -512,98 +509,6 @@ impl Router {
             }
         }
     }
-
-    async fn lead(&self, request: ForwardRequest) -> ForwardResponse {
-        let deadline =
-            Instant::now() + Duration::from_millis(request.remaining_ms).min(self.timeout);
-        let step = match &request.body {
-            ForwardBody::Transaction { id, step } => Some((id, step, None)),
-            ForwardBody::UserTransaction { id, step, user } => Some((id, step, Some(user))),
-            _ => None,
-        };
-        if let Some((id, step, user)) = step {
-            let caller = match user {
-                None => Caller::Administrator {
-                    key_id: String::new(),
-                },
-                Some(user) => Caller::User(Arc::new(user.user())),
-            };
-            let call = TransactionCall {
-                id: id.clone(),
-                step: step.clone(),
-                caller,
-                env: request.env,
-                deadline,
-                request_id: request.request_id,
-            };
-            return match Box::pin(self.transact_here(call)).await {
-                Ok(reply) => ForwardResponse::Replied(reply),
-                Err(failure) => failure.into(),
-            };
-        }
-        let group = GroupId(request.group);
-        let Some(local) = self.group(group) else {
-            return ForwardResponse::NotLeader { leader: None };
-        };
-        if !local.is_leader() {
-            // A replica that the group has moved away from names the leader that it last heard of: better none.
-            let leader = local.leader().filter(|_| self.lives_here(&local));
-            return ForwardResponse::NotLeader { leader };
-        }
-        let session = request.session();
-        let outcome = match request.body {
-            ForwardBody::OpenSession => {
-                return match local.open_session(deadline).await {
-                    Attempt::Done(Ok(session)) => ForwardResponse::SessionOpened { session },
-                    Attempt::Done(Err(failure)) => failure.into(),
-                    Attempt::NotLeader(leader) => ForwardResponse::NotLeader { leader },
-                    Attempt::Unknown(reason) => unknown(reason).into(),
-                };
-            }
-            ForwardBody::Transaction { .. } | ForwardBody::UserTransaction { .. } => {
-                Attempt::Done(Err(unknown_body()))
-            }
-            ForwardBody::Write(op) => match session {
-                Some(session) => {
-                    let write = WriteRequest {
-                        env: request.env,
-                        op,
-                        session,
-                        deadline,
-                    };
-                    local.write(write, &request.request_id).await
-                }
-                None => Attempt::Done(Err(Failure::new(
-                    ErrorCode::InvalidParam,
-                    "a forwarded write requires a session",
-                    Retry::Never,
-                ))),
-            },
-            body @ (ForwardBody::Watch { .. } | ForwardBody::Changes { .. }) => {
-                return watch_source::serve(&local, request.env, body, deadline).await;
-            }
-            ForwardBody::Read { op, level: code } => {
-                let (env, request_id) = (&request.env, &request.request_id);
-                local
-                    .read(env, Arc::new(op), level(code), deadline, request_id)
-                    .await
-            }
-        };
-        match outcome {
-            Attempt::Done(Ok(reply)) => ForwardResponse::Replied(reply),
-            Attempt::Done(Err(failure)) => failure.into(),
-            Attempt::NotLeader(leader) => ForwardResponse::NotLeader { leader },
-            Attempt::Unknown(reason) => unknown(reason).into(),
-        }
-    }
-}
-
-fn unknown_body() -> Failure {
-    Failure::new(
-        ErrorCode::SysErr,
-        "a transaction step was unexpectedly routed to a group",
-        Retry::Never,
-    )
 }
 
 /// The pauses between the attempts of one call.
@@ -637,80 +542,4 @@ impl Pause {
         self.next = (self.next * 2).min(RETRY_PAUSE_MAX);
         Ok(())
     }
-}
-
-/// The router as its users see it.
-#[derive(Clone)]
-pub struct RouterHandle(pub Arc<Router>);
-
-impl Execute for RouterHandle {
-    fn execute(&self, call: Call) -> CallFuture {
-        let router = self.0.clone();
-        Box::pin(async move { router.run(call).await })
-    }
-}
-
-impl Transact for RouterHandle {
-    fn begin(&self, env: &str, caller: &Caller) -> Result<String, Failure> {
-        self.0.begin_transaction(env, caller)
-    }
-
-    fn step(&self, call: TransactionCall) -> CallFuture {
-        let router = self.0.clone();
-        Box::pin(async move { router.transact(call).await })
-    }
-}
-
-impl Leaders for RouterHandle {
-    fn leader_elsewhere(&self, env: &str) -> Option<String> {
-        let router = &self.0;
-        let map = router.map.get();
-        let leader = router.group(map.group_of(env)?)?.leader()?;
-        if leader == router.node_id {
-            return None;
-        }
-        map.nodes.get(&leader).map(|node| node.http_address.clone())
-    }
-
-    fn contact(&self, env: &str) -> Option<Arc<Contact>> {
-        self.0.contact(self.0.map.get().group_of(env)?)
-    }
-}
-
-impl OpenSessions for RouterHandle {
-    fn open_session(&self, env: String, deadline: Instant) -> SessionFuture {
-        let router = self.0.clone();
-        Box::pin(async move {
-            let group = router.group_of(&env)?;
-            router.session_opened(group, deadline, String::new()).await
-        })
-    }
-}
-
-impl Leader for RouterHandle {
-    fn lead(
-        &self,
-        request: ForwardRequest,
-    ) -> Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
-        let router = self.0.clone();
-        Box::pin(async move { router.lead(request).await })
-    }
-}
-
-/// A session being opened: its id and window.
-pub type SessionFuture = Pin<Box<dyn Future<Output = Result<(u64, u32), Failure>> + Send>>;
-
-/// Opens sessions for callers that keep their own.
-pub trait OpenSessions: Send + Sync + 'static {
-    /// A new session in the group of `env`: its id and window.
-    fn open_session(&self, env: String, deadline: Instant) -> SessionFuture;
-}
-
-/// Knows where writes are decided.
-pub trait Leaders: Send + Sync + 'static {
-    /// HTTP address of the leader of `env`'s group, when it is known and another node.
-    fn leader_elsewhere(&self, env: &str) -> Option<String>;
-
-    /// This node's contact with the group of `env`, if there is such an environment.
-    fn contact(&self, env: &str) -> Option<Arc<Contact>>;
 }

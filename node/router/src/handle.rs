@@ -1,0 +1,88 @@
+//! The traits through which other crates use the router.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Instant;
+
+use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure};
+use yunbase_base::transact::{Transact, TransactionCall};
+
+use crate::forward::Leader;
+use crate::forward::codec::{ForwardRequest, ForwardResponse};
+use crate::{Contact, Router};
+
+/// A shared router.
+#[derive(Clone)]
+pub struct RouterHandle(pub Arc<Router>);
+
+impl Execute for RouterHandle {
+    fn execute(&self, call: Call) -> CallFuture {
+        let router = self.0.clone();
+        Box::pin(async move { router.run(call).await })
+    }
+}
+
+impl Transact for RouterHandle {
+    fn begin(&self, env: &str, caller: &Caller) -> Result<String, Failure> {
+        self.0.begin_transaction(env, caller)
+    }
+
+    fn step(&self, call: TransactionCall) -> CallFuture {
+        let router = self.0.clone();
+        Box::pin(async move { router.transact(call).await })
+    }
+}
+
+impl Leaders for RouterHandle {
+    fn leader_elsewhere(&self, env: &str) -> Option<String> {
+        let router = &self.0;
+        let map = router.map.get();
+        let leader = router.group(map.group_of(env)?)?.leader()?;
+        if leader == router.node_id {
+            return None;
+        }
+        map.nodes.get(&leader).map(|node| node.http_address.clone())
+    }
+
+    fn contact(&self, env: &str) -> Option<Arc<Contact>> {
+        self.0.contact(self.0.map.get().group_of(env)?)
+    }
+}
+
+impl OpenSessions for RouterHandle {
+    fn open_session(&self, env: String, deadline: Instant) -> SessionFuture {
+        let router = self.0.clone();
+        Box::pin(async move {
+            let group = router.group_of(&env)?;
+            router.session_opened(group, deadline, String::new()).await
+        })
+    }
+}
+
+impl Leader for RouterHandle {
+    fn lead(
+        &self,
+        request: ForwardRequest,
+    ) -> Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
+        let router = self.0.clone();
+        Box::pin(async move { router.lead(request).await })
+    }
+}
+
+/// A session being opened: its id and window.
+pub type SessionFuture = Pin<Box<dyn Future<Output = Result<(u64, u32), Failure>> + Send>>;
+
+/// Opens sessions for callers that keep their own.
+pub trait OpenSessions: Send + Sync + 'static {
+    /// A new session in the group of `env`: its id and window.
+    fn open_session(&self, env: String, deadline: Instant) -> SessionFuture;
+}
+
+/// Knows where writes are decided.
+pub trait Leaders: Send + Sync + 'static {
+    /// HTTP address of the leader of `env`'s group, when it is known and another node.
+    fn leader_elsewhere(&self, env: &str) -> Option<String>;
+
+    /// This node's contact with the group of `env`, if there is such an environment.
+    fn contact(&self, env: &str) -> Option<Arc<Contact>>;
+}
