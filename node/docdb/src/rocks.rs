@@ -11,7 +11,9 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::RwLock;
 use rocksdb::checkpoint::Checkpoint;
-use rocksdb::{ColumnFamily, DB, DBRawIterator, FlushOptions, Snapshot, WriteBatch as RocksBatch};
+use rocksdb::{
+    ColumnFamily, DB, DBRawIterator, FlushOptions, ReadOptions, Snapshot, WriteBatch as RocksBatch,
+};
 
 use crate::kv::{
     Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View,
@@ -80,13 +82,15 @@ fn column(db: &DB, family: Family) -> StorageResult<&ColumnFamily> {
 
 struct RocksView<'a> {
     db: &'a DB,
+    /// Options that name `snapshot`, for all point reads.
+    at_snapshot: ReadOptions,
     snapshot: Snapshot<'a>,
 }
 
 impl View for RocksView<'_> {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
-        self.snapshot
-            .get_cf(column(self.db, family)?, key)
+        self.db
+            .get_cf_opt(column(self.db, family)?, key, &self.at_snapshot)
             .map_err(engine("read a key"))
     }
 
@@ -119,6 +123,18 @@ struct RocksCursor<'a> {
     started: bool,
 }
 
+impl RocksCursor<'_> {
+    /// Whether the last move reached an entry. Releases the iterator if it did not.
+    fn settle(&mut self) -> StorageResult<bool> {
+        self.started = true;
+        if self.rows.as_ref().is_some_and(DBRawIterator::valid) {
+            return Ok(true);
+        }
+        let status = self.rows.take().map_or(Ok(()), |rows| rows.status());
+        status.map(|()| false).map_err(engine("scan a range"))
+    }
+}
+
 impl Cursor for RocksCursor<'_> {
     fn advance(&mut self) -> StorageResult<bool> {
         let Some(rows) = &mut self.rows else {
@@ -130,13 +146,23 @@ impl Cursor for RocksCursor<'_> {
             (true, Direction::Forward) => rows.next(),
             (true, Direction::Backward) => rows.prev(),
         }
-        self.started = true;
-        if rows.valid() {
-            return Ok(true);
+        self.settle()
+    }
+
+    fn skip_to(&mut self, range: &KeyRange, direction: Direction) -> StorageResult<bool> {
+        let Some(rows) = &mut self.rows else {
+            return Ok(false);
+        };
+        match direction {
+            Direction::Forward => rows.seek(&range.start),
+            Direction::Backward => {
+                rows.seek_for_prev(&range.end);
+                if rows.key() == Some(range.end.as_slice()) {
+                    rows.prev();
+                }
+            }
         }
-        let status = rows.status().map_err(engine("scan a range"));
-        self.rows = None;
-        status.map(|()| false)
+        self.settle()
     }
 
     fn key(&self) -> &[u8] {
@@ -180,9 +206,13 @@ impl Store for RocksStore {
 
     fn with_view(&self, read: &mut dyn FnMut(&dyn View)) -> StorageResult<()> {
         let open = self.open.read_recursive();
+        let snapshot = open.db.snapshot();
+        let mut at_snapshot = ReadOptions::default();
+        at_snapshot.set_snapshot(&snapshot);
         read(&RocksView {
             db: &open.db,
-            snapshot: open.db.snapshot(),
+            at_snapshot,
+            snapshot,
         });
         Ok(())
     }

@@ -117,6 +117,14 @@ impl KeyRange {
         self.start.as_slice() <= key && key < self.end.as_slice()
     }
 
+    /// Whether a cursor at `key` that runs in `direction` has yet to reach the range.
+    pub fn is_ahead_of(&self, key: &[u8], direction: Direction) -> bool {
+        match direction {
+            Direction::Forward => key < self.start.as_slice(),
+            Direction::Backward => key >= self.end.as_slice(),
+        }
+    }
+
     /// The bounds in the form that `BTreeMap::range` takes.
     pub(crate) fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>) {
         (Bound::Included(&self.start), Bound::Excluded(&self.end))
@@ -149,6 +157,16 @@ pub enum Direction {
 pub trait Cursor {
     /// Moves to the next entry; false at the end. After false it stays at the end.
     fn advance(&mut self) -> StorageResult<bool>;
+    /// Moves to the first entry that `range` is not ahead of; false at the end. `range` must be ahead of the current
+    /// entry, and `direction` must be the cursor's.
+    fn skip_to(&mut self, range: &KeyRange, direction: Direction) -> StorageResult<bool> {
+        while self.advance()? {
+            if !range.is_ahead_of(self.key(), direction) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
     /// The key of the current entry; empty before the first and behind the last.
     fn key(&self) -> &[u8];
     /// The value of the current entry; empty before the first and behind the last.

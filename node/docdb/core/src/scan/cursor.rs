@@ -10,6 +10,10 @@ use crate::kv::{
     Cursor, Direction, Family, KeyRange, StorageError, StorageResult, View, after_prefix,
 };
 
+/// Up to this many ranges get a cursor each, which never reads the deleted keys between them. With more, creating the
+/// cursors costs more than the scan.
+const SEPARATE_CURSORS_MAX: usize = 8;
+
 /// The entries of ascending, disjoint ranges.
 pub(crate) fn ranges<'a>(
     view: &'a dyn View,
@@ -17,7 +21,59 @@ pub(crate) fn ranges<'a>(
     ranges: &[KeyRange],
     direction: Direction,
 ) -> Box<dyn Cursor + 'a> {
-    Box::new(Chained::new(view, family, ranges, direction))
+    match ranges {
+        [first, .., last] if ranges.len() > SEPARATE_CURSORS_MAX => {
+            let (start, end) = (first.start.clone(), last.end.clone());
+            Box::new(Skipping {
+                all: view.scan(family, &KeyRange { start, end }, direction),
+                remaining: next_last(ranges, direction),
+                direction,
+            })
+        }
+        _ => Box::new(Chained::new(view, family, ranges, direction)),
+    }
+}
+
+/// Ascending ranges, ordered so that a cursor in `direction` pops them off the end.
+fn next_last(ranges: &[KeyRange], direction: Direction) -> Vec<KeyRange> {
+    let mut ranges = ranges.to_vec();
+    if direction == Direction::Forward {
+        ranges.reverse();
+    }
+    ranges
+}
+
+/// One cursor over all ranges that skips the gaps between them.
+struct Skipping<'a> {
+    all: Box<dyn Cursor + 'a>,
+    /// The current range is the last.
+    remaining: Vec<KeyRange>,
+    direction: Direction,
+}
+
+impl Cursor for Skipping<'_> {
+    fn advance(&mut self) -> StorageResult<bool> {
+        let mut has_entry = self.all.advance()?;
+        while has_entry && let Some(range) = self.remaining.last() {
+            if range.contains(self.all.key()) {
+                return Ok(true);
+            }
+            if range.is_ahead_of(self.all.key(), self.direction) {
+                has_entry = self.all.skip_to(range, self.direction)?;
+            } else {
+                self.remaining.pop();
+            }
+        }
+        Ok(false)
+    }
+
+    fn key(&self) -> &[u8] {
+        self.all.key()
+    }
+
+    fn value(&self) -> &[u8] {
+        self.all.value()
+    }
 }
 
 struct Chained<'a> {
@@ -31,15 +87,11 @@ struct Chained<'a> {
 
 impl<'a> Chained<'a> {
     fn new(view: &'a dyn View, family: Family, ranges: &[KeyRange], direction: Direction) -> Self {
-        let mut remaining = ranges.to_vec();
-        if direction == Direction::Forward {
-            remaining.reverse();
-        }
         Self {
             view,
             family,
             direction,
-            remaining,
+            remaining: next_last(ranges, direction),
             current: None,
         }
     }

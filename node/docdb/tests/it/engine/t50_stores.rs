@@ -7,6 +7,7 @@ use bson::doc;
 use tempfile::tempdir;
 use yunbase_docdb::kv::{Family, Store, WriteBatch};
 use yunbase_docdb::memory::MemoryStore;
+use yunbase_docdb::op::FindOp;
 use yunbase_docdb::rocks::RocksStore;
 use yunbase_docdb::rocks_options::RocksShared;
 use yunbase_docdb::{Database, Options};
@@ -297,4 +298,27 @@ fn nine_idle_databases_stay_small() {
         .sum();
     assert!(buffers < 1 << 20, "{buffers} bytes");
     assert!(shared.cache_used_bytes() + shared.write_buffer_used_bytes() < 4 << 20);
+}
+
+#[test]
+fn a_scan_of_many_ranges_skips_the_keys_between_them() {
+    let folder = tempdir().unwrap();
+    let wanted: Vec<i32> = (-6..120).filter(|n| n % 7 == 0 || n % 5 == 0).collect();
+    let stored: Vec<i32> = (0..100).filter(|n| wanted.contains(n)).collect();
+    for db in [memory(), rocks(folder.path())].map(prepared) {
+        fill(&db, 0, 100);
+        for (field, direction) in [("n", 1), ("n", -1), ("_id", 1)] {
+            let find = FindOp {
+                filter: harness::raw(&doc! { "n": { "$in": wanted.clone() } }),
+                sort: harness::raw(&doc! { field: direction }),
+                ..FindOp::default()
+            };
+            let (found, _) = db.find_op("c", find).unwrap();
+            let mut found: Vec<i32> = found.iter().map(|it| it.get_i32("n").unwrap()).collect();
+            if direction < 0 {
+                found.reverse();
+            }
+            assert_eq!(found, stored, "sorted by {field}: {direction}");
+        }
+    }
 }
