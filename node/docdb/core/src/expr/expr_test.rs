@@ -160,6 +160,10 @@ fn strings() {
         bson!({ "$replaceAll": { "input": "aaa", "find": "a", "replacement": "b" } }),
         "bbb",
     );
+    check(
+        bson!({ "$replaceAll": { "input": "茶a", "find": "", "replacement": "-" } }),
+        "-茶-a-",
+    );
     check(bson!({ "$toString": 1.5 }), "1.5");
     check(bson!({ "$toString": "$d" }), "2000-02-29T00:00:00.123Z");
     refused(

@@ -3,6 +3,8 @@
 use bson::Bson;
 
 use super::difference::{Aspect, Difference};
+use super::notation::show;
+use super::server::INVALID_UTF8;
 
 /// The reason for a case on which MongoDB agrees with yunbase once its optimizations are off.
 pub(super) const OPTIMIZER: &str =
@@ -10,7 +12,7 @@ pub(super) const OPTIMIZER: &str =
 
 type Predicate = fn(&Difference) -> bool;
 
-const EXPLAINED: [(&str, Predicate); 14] = [
+const EXPLAINED: [(&str, Predicate); 17] = [
     (
         "MongoDB reports an error in a constant expression even if no document reaches it",
         unreached_constant_error,
@@ -66,6 +68,18 @@ const EXPLAINED: [(&str, Predicate); 14] = [
     (
         "MongoDB's largest percentile of numbers that are not positive is 2.2e-308, which is not among them",
         percentile_of_no_positive_number,
+    ),
+    (
+        "$replaceAll of an empty string inserts between characters; MongoDB inserts between bytes, which gives invalid UTF-8",
+        replacement_between_bytes,
+    ),
+    (
+        "an invalid constant n of an accumulator is refused even if no document reaches it",
+        unreached_invalid_n,
+    ),
+    (
+        "$inc and $mul of NaN change nothing; MongoDB counts the document as modified",
+        arithmetic_on_nan,
     ),
 ];
 
@@ -255,4 +269,28 @@ fn contains(answer: &super::difference::Answer, test: &dyn Fn(&Bson) -> bool) ->
         }
     }
     answer.as_ref().is_ok_and(|value| within(value, test))
+}
+
+fn replacement_between_bytes(difference: &Difference) -> bool {
+    difference.aspect == Aspect::OnlyMongoDbRefuses(INVALID_UTF8.to_string())
+        && difference.case.uses(&["$replaceAll"])
+}
+
+fn unreached_invalid_n(difference: &Difference) -> bool {
+    matches!(&difference.theirs, Ok(Bson::Array(documents)) if documents.is_empty())
+        && matches!(&difference.ours, Err(refusal) if refusal.message.starts_with("'n' of '$"))
+}
+
+fn arithmetic_on_nan(difference: &Difference) -> bool {
+    let (Ok(Bson::Document(ours)), Ok(Bson::Document(theirs))) =
+        (&difference.ours, &difference.theirs)
+    else {
+        return false;
+    };
+    let [ours, theirs] = [ours, theirs].map(|outcome| {
+        let mut outcome = outcome.clone();
+        outcome.remove("modified");
+        show(&Bson::Document(outcome))
+    });
+    difference.case.uses(&["$inc", "$mul"]) && ours == theirs && ours.contains("NaN")
 }

@@ -6,10 +6,13 @@ use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-use bson::Document;
+use bson::error::ErrorKind;
+use bson::{Document, doc};
 use tempfile::TempDir;
 
 const OP_MSG: i32 = 2013;
+/// The error code that stands for a reply whose text is not UTF-8. MongoDB has no negative codes.
+pub(super) const INVALID_UTF8: i32 = -1;
 /// The message header, the flags, and the kind of the only section.
 const PREFIX_BYTES: usize = 21;
 /// The longest wait for the server to start or to reply.
@@ -92,6 +95,12 @@ impl Server {
         message.extend(body);
         self.stream.write_all(&message)?;
         self.stream.read_exact(&mut [0; PREFIX_BYTES])?;
-        Document::from_reader(&mut self.stream).map_err(io::Error::other)
+        // The whole reply is read before it is parsed, so the connection stays usable.
+        match Document::from_reader(&mut self.stream) {
+            Err(error) if matches!(error.kind, ErrorKind::Utf8Encoding { .. }) => {
+                Ok(doc! { "code": INVALID_UTF8, "errmsg": "the reply contains invalid UTF-8" })
+            }
+            reply => reply.map_err(io::Error::other),
+        }
     }
 }
