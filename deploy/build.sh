@@ -69,26 +69,24 @@ compile() (
   cd "$root" && exec cargo "$@"
 )
 
-# Sets `optimized` to cargo's arguments for programs that serve requests. The dev profile at level 1 shares its
-# dependencies with unit tests, and is fast enough for system tests.
-select_optimized() {
-  if [[ $profile == release ]]; then optimized=(--release); else optimized=(--config profile.dev.opt-level=1); fi
-}
-
+# Builds programs that serve requests. The dev profile at level 1 shares its dependencies with the tests.
 build() {
-  select_optimized
+  local optimized=(--config profile.dev.opt-level=1)
+  [[ $profile != release ]] || optimized=(--release)
   compile build --locked "${optimized[@]}" "$@"
 }
 
-# Builds the programs of the named packages and links them into `$CARGO_TARGET_DIR/bin`, where a build with other
-# settings does not replace them. `$cache/bin` points to the folder that was built last.
-install_programs() {
+# Links built programs into `$CARGO_TARGET_DIR/bin`, where a build with other settings does not replace them.
+# `$cache/bin` points to the folder that was built last.
+link_programs() {
   local name
-  build "${@/#/--package=}" --bins
   mkdir -p "$CARGO_TARGET_DIR/bin"
   for name; do ln -f "$CARGO_TARGET_DIR/$profile/$name" "$CARGO_TARGET_DIR/bin/"; done
   ln -sfn "$CARGO_TARGET_DIR/bin" "$cache/bin"
 }
+
+# Builds and links the programs of the named packages.
+install_programs() { build "${@/#/--package=}" --bins && link_programs "$@"; }
 
 build_yunbase() {
   say "building yunbase"
