@@ -82,14 +82,17 @@ pub struct JsonOptions {
 /// Whether text that starts with `beginning` is JSON, possibly after comments or a Markdown code fence.
 pub(super) fn is_json(beginning: &[u8]) -> bool {
     let text = content(beginning);
-    let is_remark = |line: &[u8]| {
-        [&b"//"[..], b"#", b"```"]
-            .iter()
-            .any(|mark| line.starts_with(mark))
-    };
+    matches!(first_data_line(text), Some([b'{' | b'[', ..])) || text.starts_with(LEANCLOUD_HEADER)
+}
+
+/// Whether a line is a comment or a Markdown code fence.
+fn is_remark(line: &[u8]) -> bool {
+    matches!(line, [b'/', b'/', ..] | [b'#', ..] | [b'`', b'`', b'`', ..])
+}
+
+fn first_data_line(text: &[u8]) -> Option<&[u8]> {
     let mut lines = text.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
-    let first = lines.find(|line| !line.is_empty() && !is_remark(line));
-    matches!(first, Some([b'{' | b'[', ..])) || text.starts_with(LEANCLOUD_HEADER)
+    lines.find(|line| !line.is_empty() && !is_remark(line))
 }
 
 /// `text` without a leading byte order mark and white space.

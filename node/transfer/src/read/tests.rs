@@ -160,12 +160,16 @@ fn the_content_tells_the_format() {
 
 #[test]
 fn json_after_a_comment_is_not_read_as_csv() {
-    let after = |remark: &str| import(format!("{remark}\n[\n {{\n  \"a\": 1\n }}\n]\n"), "");
-    assert_eq!(after("// exported").documents(), [doc! {"a": 1}]);
+    let array = |remark: &str| format!("{remark}\n[\n {{\n  \"a\": 1\n }}\n]\n");
+    assert_eq!(
+        import(array("// exported"), "").documents(),
+        [doc! {"a": 1}]
+    );
     for remark in ["# exported", "```json"] {
-        let imported = after(remark);
-        assert_eq!(imported.errors(), ["json_not_data", "not_an_object"]);
-        assert_eq!(imported.rows.len(), 2);
+        assert_refused(array(remark), "", "json_leading_text", "before `[`");
+        let lines = import(format!("{remark}\n{{\"a\": 1}}\n"), "");
+        assert_eq!(lines.errors(), ["json_not_data"]);
+        assert_eq!(lines.rows[1].as_ref().unwrap(), &doc! {"a": 1});
     }
 }
 

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::cursor::{Cursor, Fault};
 use super::messages::{self, Message};
 use super::outline::{COLLECTIONS_MAX, Kind, Node};
-use super::{JsonOptions, JsonPlan, LEANCLOUD_HEADER, Layout, content, rewrite};
+use super::{JsonOptions, JsonPlan, LEANCLOUD_HEADER, Layout, content, first_data_line, rewrite};
 use crate::read::products::{self, Product};
 
 /// The product is recognized from the first rows, up to either limit.
@@ -141,6 +141,10 @@ impl<R: BufRead> Inspection<'_, R> {
         let is_forced = layout.is_some() || from.is_some();
         match (root.kind, outcome) {
             (_, Err(Fault::Io(error))) => Err(error.into()),
+            // Read as lines, the array would be imported only in part.
+            (Kind::Scalar, _) if matches!(first_data_line(beginning), Some([b'[', ..])) => {
+                Err(messages::leading_text())
+            }
             (Kind::Scalar, _) if !is_forced => Ok(lines),
             (Kind::Scalar, _) => Err(messages::layout_mismatch()),
             (Kind::Array, Ok(None)) => match (layout, from) {

@@ -33,6 +33,13 @@ pub(super) fn malformed(line: u64) -> Message {
     )
 }
 
+pub(super) fn leading_text() -> Message {
+    Message::new(
+        "json_leading_text",
+        "a comment or a Markdown code fence precedes the array; remove the lines before `[`",
+    )
+}
+
 pub(super) fn trailing_text(line: u64) -> Message {
     message!(
         "json_trailing_text",

@@ -11,13 +11,17 @@ use yunbase_base::ejson::well_formed;
 
 use super::messages::{self, Message};
 use super::transcode::Dialect;
-use super::{LongNumbers, numbers};
+use super::{LongNumbers, is_remark, numbers};
 
 /// The JSON value of `text`.
 pub(super) fn parse(text: &[u8], dialect: Dialect) -> Result<Value, Message> {
+    // `rewrite` removes the comments of JavaScript, which a document may follow.
+    if is_remark(text) && !text.starts_with(b"//") {
+        return Err(messages::not_data());
+    }
     let text = std::str::from_utf8(text).map_err(|error| messages::not_json(&error))?;
     let text = rewrite(text, dialect.long_numbers)?;
-    if text.trim().is_empty() || text.starts_with("```") {
+    if text.trim().is_empty() {
         return Err(messages::not_data());
     }
     let text = well_formed(&text);
