@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-jh2c94P0.js";
