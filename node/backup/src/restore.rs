@@ -135,6 +135,12 @@ impl Restore {
             creates_environment: self.plan.creates_environment,
         };
         let done = self.cluster.begin_restore(begin).await?.steps_done;
+        for (name, tracked) in &self.collections {
+            if let Some(definition) = tracked.early_definition() {
+                // An index that fails here is tried again, and reported, with the whole definition.
+                self.define(name, definition.as_bytes()).await?;
+            }
+        }
         let (steps, damaged_files) = self.load(done, progress).await?;
 
         let mut problems = Vec::new();
@@ -144,18 +150,7 @@ impl Restore {
             ));
         }
         for (name, tracked) in &self.collections {
-            let define = DefineCollectionRequest {
-                restore: restore(),
-                collection: name.clone(),
-                definition: tracked.definition.to_vec().into(),
-            };
-            loop {
-                let defined = self.cluster.define_collection(define.clone()).await?;
-                if defined.is_ready {
-                    problems.extend(defined.problems);
-                    break;
-                }
-            }
+            problems.extend(self.define(name, &tracked.definition).await?);
         }
         let finish = FinishRestoreRequest {
             restore: restore(),
@@ -165,6 +160,21 @@ impl Restore {
         };
         self.cluster.finish_restore(finish).await?;
         Ok(problems)
+    }
+
+    /// Applies a definition, waits for its indexes, and returns what could not be applied.
+    async fn define(&self, collection: &str, definition: &[u8]) -> Result<Vec<String>> {
+        let request = DefineCollectionRequest {
+            restore: Some(self.id.clone()),
+            collection: collection.to_owned(),
+            definition: Bytes::copy_from_slice(definition),
+        };
+        loop {
+            let defined = self.cluster.define_collection(request.clone()).await?;
+            if defined.is_ready {
+                return Ok(defined.problems);
+            }
+        }
     }
 
     /// Writes all documents but those of the first `done` steps. Returns the number of steps and of damaged files.

@@ -16,7 +16,7 @@ use crate::op::OpReply;
 use crate::session::StepProgress;
 use crate::update::{Effect, Update, UpdateContext, replace};
 use crate::value::malformed;
-use crate::write::{Failure, Writer, wrapped_id};
+use crate::write::{Failure, Writer, encoded_id, wrapped_id};
 
 /// Bytes beyond its own size that a positional update of an end user may add to one document. Quotas are charged by the
 /// size of the update, but `$[]` repeats an operand for each element.
@@ -214,7 +214,7 @@ pub(crate) fn insert(
     now_ms: i64,
 ) -> Result<Vec<RawDocumentBuf>, Failure> {
     let held = Held::parse(guard, now_ms)?;
-    writer.look_ahead(documents)?;
+    writer.look_ahead(documents.iter().map(|one| encoded_id(one)))?;
     let mut ids = Vec::with_capacity(documents.len());
     for document in documents {
         match &held {

@@ -43,6 +43,10 @@ pub fn restore_area(env: &str) -> String {
     format!("{RESTORE_PREFIX}{env}")
 }
 
+pub(crate) fn is_restore_area(name: &str) -> bool {
+    name.starts_with(RESTORE_PREFIX)
+}
+
 /// The environment that `area` belongs to; `None` if it is not an area.
 pub fn owner_of(area: &str) -> Option<&str> {
     (area.strip_prefix(DROPPED_PREFIX)).or_else(|| area.strip_prefix(RESTORE_PREFIX))

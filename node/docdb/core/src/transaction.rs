@@ -278,6 +278,7 @@ pub(crate) fn commit(
     for (collection, writes) in by_collection(state, env, &transaction.writes[..kept])? {
         let mut writer = Writer::new(draft, state, &collection, place.now_ms);
         writer.carry(written_bytes);
+        writer.look_ahead(writes.iter().map(|write| id_key(&write.id)))?;
         // A new document may have the value of a unique index that one which is removed gives up.
         let (removals, others): (Vec<_>, Vec<_>) = writes
             .into_iter()

@@ -18,7 +18,7 @@ use crate::kv::{Family, StorageError, StorageResult};
 use crate::limits::{COMMAND_WRITTEN_BYTES_MAX, DOCUMENT_BYTES_MAX, ID_BYTES_MAX};
 use crate::state::{State, Tally};
 use crate::value::{encode_value, malformed, type_name};
-use crate::{keys, mutant};
+use crate::{keys, manage, mutant};
 
 /// Inserts of fewer documents do not gain by looking them up together.
 const LOOK_AHEAD_DOCUMENTS_MIN: usize = 8;
@@ -106,18 +106,19 @@ impl<'a, 's> Writer<'a, 's> {
         bytes.map(stored_document).transpose()
     }
 
-    /// Says which documents are about to be inserted; without this each is looked up by itself.
-    pub(crate) fn look_ahead(&mut self, documents: &[RawDocumentBuf]) -> StorageResult<()> {
-        if documents.len() < LOOK_AHEAD_DOCUMENTS_MIN {
+    /// Looks up together the documents with these encoded `_id`s, which are about to be written.
+    pub(crate) fn look_ahead(
+        &mut self,
+        ids: impl ExactSizeIterator<Item = Result<Vec<u8>>>,
+    ) -> StorageResult<()> {
+        if ids.len() < LOOK_AHEAD_DOCUMENTS_MIN {
             return Ok(());
         }
         // A document without a good `_id` is refused in its turn.
-        let keys = documents
-            .iter()
-            .filter_map(|document| encoded_id(document).ok())
-            .map(|id| keys::document(self.collection.id, &id))
-            .collect();
-        self.draft.look_ahead(Family::Docs, keys)
+        let keys = ids
+            .flatten()
+            .map(|id| keys::document(self.collection.id, &id));
+        self.draft.look_ahead(Family::Docs, keys.collect())
     }
 
     /// Inserts a new document.
@@ -358,6 +359,10 @@ impl<'a, 's> Writer<'a, 's> {
         before: Option<&RawDocument>,
         after: Option<&RawDocument>,
     ) -> Result<(), Failure> {
+        // Nothing follows a restore area, and its documents would push the changes of live environments out of the log.
+        if manage::is_restore_area(&self.collection.env) {
+            return Ok(self.count_written(after.map_or(0, |after| after.as_bytes().len()))?);
+        }
         let change = ChangeRef::new(
             kind,
             &self.collection.env,

@@ -266,3 +266,15 @@ fn a_definition_gives_back_the_operations_that_made_it() {
         assert_eq!(ops, defining("b"));
     }
 }
+
+#[test]
+fn restored_documents_stay_out_of_the_change_log() {
+    let mut group = Group::at_level(LEVEL);
+    group.fill(&restore_area(ENV), "a", 20);
+    group.fill(ENV, "a", 1);
+    let read = group.database.changes(Position::default(), 100, 1 << 20);
+    let changes = read.unwrap().changes.into_iter().map(|(_, change)| change);
+    let inserts = changes.filter(|change| change.kind == ChangeKind::Insert);
+    assert_eq!(inserts.map(|one| one.env).collect::<Vec<_>>(), [ENV]);
+    assert_eq!(group.database.stats().unwrap().documents, 21);
+}
