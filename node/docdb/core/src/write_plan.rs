@@ -441,7 +441,8 @@ fn found_work(
     Sort::parse(&sort)?;
     let filter = Filter::parse(&target.filter, &FilterContext::default())?;
     crate::change::check_upsert(&target, &filter)?;
-    if let Some(id) = filter.id_equality() {
+    // Only the planner checks a hint.
+    if let Some(id) = filter.id_equality().filter(|_| filter.hint().is_none()) {
         // An _id that no document can have matches nothing.
         let candidates = encode_id(id).map(ByteBuf::from).into_iter().collect();
         let one = WriteOne {

@@ -296,6 +296,21 @@ fn a_hint_selects_the_index() {
         let error = db.read(&hinted(hint.into())).unwrap_err();
         assert!(error.message.contains(problem), "{error}");
     }
+    db.insert(&[doc! { "_id": "hinted" }]);
+    let remove = |hint: &str| {
+        db.write(Op::Remove {
+            collection: COLLECTION.into(),
+            filter: raw(&doc! { "_id": "hinted", "$hint": hint }),
+            multi: false,
+        })
+    };
+    assert!(
+        remove("nothing")
+            .unwrap_err()
+            .message
+            .contains("matches no index")
+    );
+    assert_eq!(remove("user"), Ok(OpReply::Removed { removed: 1 }));
     let nested = db.read(&count_op(&doc! { "$or": [{ "$hint": "user" }] }));
     assert!(nested.unwrap_err().message.contains("top level"));
 }

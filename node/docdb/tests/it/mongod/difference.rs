@@ -74,7 +74,12 @@ pub(super) fn compare(ours: &Bson, theirs: &Bson) -> Option<Aspect> {
             fields.max().max(order)
         }
         (Bson::Double(a), Bson::Double(b)) => {
-            let scale = if *a == 0.0 || *b == 0.0 { 1.0 } else { a.abs() };
+            // MongoDB computes some results as decimals, which leaves a remainder of 1e-34 in place of zero.
+            let scale = if *a == 0.0 || b.abs() < 1e-30 {
+                1.0
+            } else {
+                a.abs()
+            };
             if a.to_bits() == b.to_bits() || (a.is_nan() && b.is_nan()) {
                 None
             } else if a == b {

@@ -1,5 +1,7 @@
 //! The accepted differences from MongoDB. Each predicate must be as narrow as its reason.
 
+use std::collections::BTreeSet;
+
 use bson::Bson;
 
 use super::difference::{Aspect, Difference};
@@ -12,7 +14,7 @@ pub(super) const OPTIMIZER: &str =
 
 type Predicate = fn(&Difference) -> bool;
 
-const EXPLAINED: [(&str, Predicate); 17] = [
+const EXPLAINED: [(&str, Predicate); 20] = [
     (
         "MongoDB reports an error in a constant expression even if no document reaches it",
         unreached_constant_error,
@@ -80,6 +82,18 @@ const EXPLAINED: [(&str, Predicate); 17] = [
     (
         "$inc and $mul of NaN change nothing; MongoDB counts the document as modified",
         arithmetic_on_nan,
+    ),
+    (
+        "an error in a field that a later stage of an update removes is reported; MongoDB does not compute the field",
+        error_in_removed_field,
+    ),
+    (
+        "a compound index accepts two arrays below the same top-level field",
+        sibling_arrays_in_index,
+    ),
+    (
+        "$round of a 32-bit integer past its range gives a 64-bit integer; MongoDB overflows",
+        overflow_in_round,
     ),
 ];
 
@@ -293,4 +307,77 @@ fn arithmetic_on_nan(difference: &Difference) -> bool {
         show(&Bson::Document(outcome))
     });
     difference.case.uses(&["$inc", "$mul"]) && ours == theirs && ours.contains("NaN")
+}
+
+fn error_in_removed_field(difference: &Difference) -> bool {
+    let update = difference.case.document("update");
+    let stages = update.get_array("$pipeline").into_iter().flatten();
+    let stages: Vec<_> = stages.filter_map(Bson::as_document).collect();
+    let (Err(refusal), Ok(_)) = (&difference.ours, &difference.theirs) else {
+        return false;
+    };
+    let Some(operator) = refusal
+        .message
+        .split('\'')
+        .nth(1)
+        .filter(|it| it.starts_with('$'))
+    else {
+        return false;
+    };
+    stages.iter().enumerate().any(|(at, stage)| {
+        let mut fields = stage.values().filter_map(Bson::as_document).flatten();
+        fields.any(|(name, expression)| {
+            let is_name = |it: &Bson| it.as_str() == Some(name);
+            let mut removed = stages[at + 1..].iter().filter_map(|it| it.get("$unset"));
+            show(expression).contains(operator)
+                && removed.any(|it| contains(&Ok(it.clone()), &is_name))
+        })
+    })
+}
+
+fn sibling_arrays_in_index(difference: &Difference) -> bool {
+    let (Ok(Bson::Array(ours)), Ok(Bson::Array(theirs))) = (&difference.ours, &difference.theirs)
+    else {
+        return false;
+    };
+    let indexes = difference.case.documents("indexes");
+    let is_refused = |document: &Bson| {
+        indexes
+            .iter()
+            .flat_map(|index| index.get_document("key"))
+            .any(|key| {
+                let arrays: BTreeSet<_> = key
+                    .keys()
+                    .filter_map(|path| first_array(document, path))
+                    .collect();
+                arrays.len() > 1
+            })
+    };
+    let accepted = ours.iter().filter(|document| !is_refused(document));
+    ours.len() > theirs.len() && accepted.map(show).eq(theirs.iter().map(show))
+}
+
+/// The beginning of `path` up to the first array on it.
+fn first_array<'a>(mut value: &Bson, path: &'a str) -> Option<Vec<&'a str>> {
+    let mut parts = Vec::new();
+    for part in path.split('.') {
+        value = value.as_document()?.get(part)?;
+        parts.push(part);
+        if value.as_array().is_some() {
+            return Some(parts);
+        }
+    }
+    None
+}
+
+fn overflow_in_round(difference: &Difference) -> bool {
+    difference.case.uses(&["$round"])
+        && contains(&difference.ours, &|ours| match ours {
+            Bson::Int64(wide) if i32::try_from(*wide).is_err() && wide.unsigned_abs() < 1 << 32 => {
+                contains(&difference.theirs, &|theirs| {
+                    *theirs == Bson::Int32(*wide as i32)
+                })
+            }
+            _ => false,
+        })
 }
