@@ -26,6 +26,7 @@ pub mod layout;
 pub mod limits;
 mod local;
 pub mod peers;
+mod pin;
 mod read;
 pub mod releases;
 pub mod repairs;

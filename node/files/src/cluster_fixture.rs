@@ -247,6 +247,14 @@ impl Fixture {
         }
     }
 
+    /// Makes a node look paused to peers that have not connected yet: it accepts connections and never responds.
+    pub fn silence(&self, at: usize) -> std::net::TcpListener {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+        let address = listener.local_addr().expect("an address");
+        self.addresses.lock().insert(self.nodes[at].id, address);
+        listener
+    }
+
     /// Stops a node: it answers nobody from now on.
     pub async fn stop(&mut self, at: usize) {
         self.addresses.lock().remove(&self.nodes[at].id);

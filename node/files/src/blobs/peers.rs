@@ -99,7 +99,7 @@ impl ChunkPeers {
         }
     }
 
-    fn suspect(&self, node: u64) {
+    pub(super) fn suspect(&self, node: u64) {
         let until = Instant::now() + self.suspicion;
         self.suspects.lock().insert(node, until);
     }

@@ -14,11 +14,11 @@ use yunbase_base::mutant;
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 
 use super::peers::HolderError;
-use super::{Blobs, SPLIT, local};
+use super::{Blobs, local};
 use crate::error::{StorageError, StorageResult};
 
 /// Nodes on which a chunk must be durable before its file is acknowledged, where there are as many.
-const ACKNOWLEDGED_ON: usize = 2;
+pub(super) const ACKNOWLEDGED_ON: usize = 2;
 /// A batch of no more bytes is sent at once, together with others; a larger one asks first what is there already.
 const UNASKED_BYTES_MAX: usize = 64 << 10;
 
@@ -182,109 +182,6 @@ impl Blobs {
         inner.peers.put(holder, &missing).await
     }
 
-    /// Keeps chunks that are there already for an upload; returns the sizes of those that are durable on as many nodes
-    /// as a put promises.
-    pub async fn pin(
-        &self,
-        upload: UploadId,
-        hashes: &[ChunkHash],
-    ) -> StorageResult<Vec<Option<u32>>> {
-        let layout = self.inner.layout.get();
-        let needed = ACKNOWLEDGED_ON.min(layout.copies());
-        let mut copies: Vec<(usize, u32)> = vec![(0, 0); hashes.len()];
-        let mut failures = Vec::new();
-        // Ask the assigned replicas first, then the nodes that may hold chunks in their place.
-        for is_first in [true, false] {
-            let mut places: HashMap<u64, Vec<usize>> = HashMap::new();
-            for (number, hash) in hashes.iter().enumerate() {
-                if copies[number].0 >= needed {
-                    continue;
-                }
-                let (skip, take) = match is_first {
-                    true => (0, layout.copies()),
-                    false => (layout.copies(), usize::MAX),
-                };
-                for holder in layout.takers(hash).skip(skip).take(take) {
-                    places.entry(holder).or_default().push(number);
-                }
-            }
-            let asked = places
-                .into_iter()
-                .map(|(holder, numbers)| self.pin_at(holder, upload, hashes, numbers));
-            for (found, failure) in futures::future::join_all(asked).await {
-                for (number, size) in found {
-                    copies[number].0 += 1;
-                    copies[number].1 = size;
-                }
-                failures.extend(failure);
-            }
-        }
-        if failures.len() >= layout.hosts().len() - layout.idle().count() {
-            return Err(unavailable(&failures, needed));
-        }
-        let durable = |(count, size)| (count >= needed).then_some(size);
-        Ok(copies.into_iter().map(durable).collect())
-    }
-
-    /// Keeps chunks for an upload, durable on as many nodes as a put promises; returns their sizes. A copy can be lost
-    /// at any time, also between the moment in which an upload learned that it is there and the one in which it counts
-    /// on it, so what too few nodes have is copied again from any node that has it.
-    pub async fn pin_all(&self, upload: UploadId, hashes: &[ChunkHash]) -> StorageResult<Vec<u32>> {
-        let known = self.pin(upload, hashes).await?;
-        let lacking = hashes.iter().zip(&known);
-        let lacking: Vec<ChunkHash> = lacking
-            .filter_map(|(hash, size)| size.is_none().then_some(*hash))
-            .collect();
-        // Not looked for again: a holder that is silent or finds damage after it has acknowledged takes nothing back.
-        let mut completed = self.complete(upload, &lacking).await?.into_iter();
-        let sizes = known.into_iter();
-        Ok(sizes
-            .filter_map(|size| size.or_else(|| completed.next()))
-            .collect())
-    }
-
-    /// Makes chunks durable on as many nodes as a put promises, copying from any node that has one; returns their sizes.
-    async fn complete(&self, upload: UploadId, hashes: &[ChunkHash]) -> StorageResult<Vec<u32>> {
-        let chunks_max = self.inner.limits.batch_bytes / SPLIT.chunk_bytes_max as usize;
-        let mut sizes = Vec::with_capacity(hashes.len());
-        for part in hashes.chunks(chunks_max.max(1)) {
-            let contents = self.fetch(part).await?;
-            // A chunk has no more bytes than `chunk_bytes_max`.
-            sizes.extend(contents.iter().map(|content| content.len() as u32));
-            let chunks: Result<Vec<Chunk>, _> = contents.into_iter().map(Chunk::new).collect();
-            let chunks = chunks.map_err(|error| StorageError::Damaged(error.to_string()))?;
-            self.put(upload, chunks).await?;
-        }
-        Ok(sizes)
-    }
-
-    /// Keeps those of `hashes` that `numbers` names at one node; returns the sizes of those that are there.
-    pub(super) async fn pin_at(
-        &self,
-        holder: u64,
-        upload: UploadId,
-        hashes: &[ChunkHash],
-        numbers: Vec<usize>,
-    ) -> (Vec<(usize, u32)>, Option<(u64, HolderError)>) {
-        let mut found = Vec::new();
-        for part in numbers.chunks(self.inner.limits.hashes_per_call_max) {
-            let names: Vec<ChunkHash> = part.iter().map(|number| hashes[*number]).collect();
-            let pinned = if holder == self.inner.node {
-                local::pin(&self.inner.store, upload, &names).await
-            } else {
-                self.inner.peers.pin(holder, upload, &names).await
-            };
-            match pinned {
-                Ok(sizes) => {
-                    let known = part.iter().zip(sizes);
-                    found.extend(known.filter_map(|(number, size)| Some((*number, size?))));
-                }
-                Err(error) => return (found, Some((holder, error))),
-            }
-        }
-        (found, None)
-    }
-
     /// An upload that a caller has named has ended.
     pub fn end(&self, upload: UploadId) {
         self.inner.store.release(upload);
@@ -359,7 +256,7 @@ impl Batch {
     }
 }
 
-fn unavailable(failures: &[(u64, HolderError)], needed: usize) -> StorageError {
+pub(super) fn unavailable(failures: &[(u64, HolderError)], needed: usize) -> StorageError {
     let told: Vec<String> = failures
         .iter()
         .map(|(node, error)| format!("node {node}: {error}"))

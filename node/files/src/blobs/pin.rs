@@ -1,0 +1,185 @@
+//! Finds the chunks of an upload that are already stored, and protects them from garbage collection.
+//!
+//! Only confirmed copies are counted. A node that does not respond counts as having none, so the worst result of not
+//! waiting for it is that a chunk is stored again.
+
+use std::collections::{BTreeSet, HashMap};
+
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use tokio::time::timeout;
+use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
+
+use super::peers::HolderError;
+use super::spread::{ACKNOWLEDGED_ON, unavailable};
+use super::{Blobs, SPLIT, local};
+use crate::error::{StorageError, StorageResult};
+
+/// The positions and sizes of the chunks that one node has, and its failure, if any.
+type Pinned = (Vec<(usize, u32)>, Option<(u64, HolderError)>);
+
+impl Blobs {
+    /// Keeps chunks that are there already for an upload; returns the sizes of those that are durable on as many nodes
+    /// as a put promises.
+    pub async fn pin(
+        &self,
+        upload: UploadId,
+        hashes: &[ChunkHash],
+    ) -> StorageResult<Vec<Option<u32>>> {
+        let layout = self.inner.layout.get();
+        let needed = ACKNOWLEDGED_ON.min(layout.copies());
+        let mut copies: Vec<(usize, u32)> = vec![(0, 0); hashes.len()];
+        let mut failures = Vec::new();
+        let nodes = layout.hosts().len() - layout.idle().count();
+        let minority = nodes.saturating_sub(1) / 2;
+        // Ask the assigned replicas first, then the nodes that may hold chunks in their place.
+        for is_first in [true, false] {
+            let mut places: HashMap<u64, Vec<usize>> = HashMap::new();
+            for (number, hash) in hashes.iter().enumerate() {
+                if copies[number].0 >= needed {
+                    continue;
+                }
+                let (skip, take) = match is_first {
+                    true => (0, layout.copies()),
+                    false => (layout.copies(), usize::MAX),
+                };
+                for holder in layout.takers(hash).skip(skip).take(take) {
+                    places.entry(holder).or_default().push(number);
+                }
+            }
+            for (found, failure) in self
+                .pin_at_responsive(upload, hashes, places, minority)
+                .await
+            {
+                for (number, size) in found {
+                    copies[number].0 += 1;
+                    copies[number].1 = size;
+                }
+                failures.extend(failure);
+            }
+        }
+        if failures.len() >= nodes {
+            return Err(unavailable(&failures, needed));
+        }
+        let durable = |(count, size)| (count >= needed).then_some(size);
+        Ok(copies.into_iter().map(durable).collect())
+    }
+
+    /// Asks all nodes of `places`, but waits only briefly for the last `silent_max`, and not at all for suspects.
+    async fn pin_at_responsive(
+        &self,
+        upload: UploadId,
+        hashes: &[ChunkHash],
+        places: HashMap<u64, Vec<usize>>,
+        silent_max: usize,
+    ) -> Vec<Pinned> {
+        let inner = &self.inner;
+        let mut pending: BTreeSet<u64> = places.keys().copied().collect();
+        let ask = |(holder, numbers)| async move {
+            (holder, self.pin_at(holder, upload, hashes, numbers).await)
+        };
+        let mut asked: FuturesUnordered<_> = places.into_iter().map(ask).collect();
+        let mut answers: Vec<Pinned> = Vec::new();
+        loop {
+            let failed = answers
+                .iter()
+                .filter(|(_, failure)| failure.is_some())
+                .count();
+            let next = if pending.len() + failed > silent_max || pending.contains(&inner.node) {
+                asked.next().await
+            } else if pending.iter().all(|node| inner.peers.is_suspect(*node)) {
+                None
+            } else if let Ok(next) = timeout(inner.limits.read_patience, asked.next()).await {
+                next
+            } else {
+                pending.iter().for_each(|node| inner.peers.suspect(*node));
+                None
+            };
+            let Some((holder, answer)) = next else {
+                return answers;
+            };
+            pending.remove(&holder);
+            answers.push(answer);
+        }
+    }
+
+    /// Keeps chunks for an upload, durable on as many nodes as a put promises; returns their sizes. A copy can be lost
+    /// at any time, also between the moment in which an upload learned that it is there and the one in which it counts
+    /// on it, so what too few nodes have is copied again from any node that has it.
+    pub async fn pin_all(&self, upload: UploadId, hashes: &[ChunkHash]) -> StorageResult<Vec<u32>> {
+        let known = self.pin(upload, hashes).await?;
+        let lacking = hashes.iter().zip(&known);
+        let lacking: Vec<ChunkHash> = lacking
+            .filter_map(|(hash, size)| size.is_none().then_some(*hash))
+            .collect();
+        // Not looked for again: a holder that is silent or finds damage after it has acknowledged takes nothing back.
+        let mut completed = self.complete(upload, &lacking).await?.into_iter();
+        let sizes = known.into_iter();
+        Ok(sizes
+            .filter_map(|size| size.or_else(|| completed.next()))
+            .collect())
+    }
+
+    /// Makes chunks durable on as many nodes as a put promises, copying from any node that has one; returns their sizes.
+    async fn complete(&self, upload: UploadId, hashes: &[ChunkHash]) -> StorageResult<Vec<u32>> {
+        let chunks_max = self.inner.limits.batch_bytes / SPLIT.chunk_bytes_max as usize;
+        let mut sizes = Vec::with_capacity(hashes.len());
+        for part in hashes.chunks(chunks_max.max(1)) {
+            let contents = self.fetch(part).await?;
+            // A chunk has no more bytes than `chunk_bytes_max`.
+            sizes.extend(contents.iter().map(|content| content.len() as u32));
+            let chunks: Result<Vec<Chunk>, _> = contents.into_iter().map(Chunk::new).collect();
+            let chunks = chunks.map_err(|error| StorageError::Damaged(error.to_string()))?;
+            self.put(upload, chunks).await?;
+        }
+        Ok(sizes)
+    }
+
+    /// Keeps those of `hashes` that `numbers` names at one node; returns the sizes of those that are there.
+    pub(super) async fn pin_at(
+        &self,
+        holder: u64,
+        upload: UploadId,
+        hashes: &[ChunkHash],
+        numbers: Vec<usize>,
+    ) -> Pinned {
+        let mut found = Vec::new();
+        for part in numbers.chunks(self.inner.limits.hashes_per_call_max) {
+            let names: Vec<ChunkHash> = part.iter().map(|number| hashes[*number]).collect();
+            let pinned = if holder == self.inner.node {
+                local::pin(&self.inner.store, upload, &names).await
+            } else {
+                self.inner.peers.pin(holder, upload, &names).await
+            };
+            match pinned {
+                Ok(sizes) => {
+                    let known = part.iter().zip(sizes);
+                    found.extend(known.filter_map(|(number, size)| Some((*number, size?))));
+                }
+                Err(error) => return (found, Some((holder, error))),
+            }
+        }
+        (found, None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster_fixture::{Fixture, noise};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_silent_node_is_not_waited_for() {
+        let cluster = Fixture::new(3).await;
+        let _silent = cluster.silence(2);
+        let (blobs, upload) = (cluster.nodes[0].files.blobs(), UploadId(rand::random()));
+        let [stored, missing] = [1, 2].map(|seed| Chunk::new(noise(1000, seed).into()).unwrap());
+        let hashes = [stored.hash(), missing.hash()];
+        blobs.put(upload, vec![stored]).await.unwrap();
+
+        let places = (1..=3).map(|node| (node, vec![0, 1])).collect();
+        let answers = blobs.pin_at_responsive(upload, &hashes, places, 1).await;
+        // Waiting for the third node would add its timeout to the answers.
+        assert_eq!(answers, vec![(vec![(0, 1000)], None); 2]);
+        assert_eq!(blobs.pin(upload, &hashes).await, Ok(vec![Some(1000), None]));
+    }
+}
