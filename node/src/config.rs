@@ -6,6 +6,7 @@
 //! the default.
 
 mod keys;
+mod memory;
 mod security;
 
 use std::collections::BTreeMap;
@@ -411,6 +412,7 @@ impl Config {
         let peer_address = layers.text("peer_address").to_owned();
         let http_address = layers.text("http_address").to_owned();
         let security = Security::from_layers(layers)?;
+        let caches = memory::Caches::from_layers(layers)?;
         let config = Self {
             data_dir: layers.text("data_dir").into(),
             peer_advertise: layers
@@ -442,11 +444,11 @@ impl Config {
             audit_retention_days: layers.parse("audit_retention_days")?,
             log_level: layers.text("log_level").to_owned(),
             log_format: layers.parse("log_format")?,
-            block_cache_bytes: mebibytes("block_cache_mib")?,
-            write_buffer_bytes: mebibytes("write_buffer_mib")?,
+            block_cache_bytes: caches.block_mib << 20,
+            write_buffer_bytes: caches.write_buffer_mib << 20,
             disk_reserve_bytes: u64::from(layers.parse::<u32>("disk_reserve_mib")?) << 20,
             chunk_dirs: layers.list("chunk_dirs"),
-            chunk_cache_bytes: u64::from(layers.parse::<u32>("chunk_cache_mib")?) << 20,
+            chunk_cache_bytes: (caches.chunk_mib as u64) << 20,
             chunk_reserve_bytes: u64::from(layers.parse::<u32>("chunk_reserve_mib")?) << 20,
             chunk_grace: seconds("chunk_grace_s")?,
             chunk_pin_lease: seconds("chunk_pin_lease_s")?,

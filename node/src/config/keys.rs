@@ -199,7 +199,11 @@ pub const KEYS: &[Key] = &[
         "log filter, for example `info,yunbase_consensus=debug,openraft=warn`",
     ),
     key("log_format", "text", "log format: `text` or `json`"),
-    // Two small caches keep an idle node small; a server with memory to spare raises the first.
+    key(
+        "memory_mib",
+        "",
+        "memory budget, which sizes each cache that is not set; `auto` = half of the machine or control group; empty = none",
+    ),
     key(
         "block_cache_mib",
         "64",
