@@ -26,10 +26,14 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 /// serve them as soon as they can, and not in ever longer pauses of their own.
 const REGAIN_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// Failed probes in a row after which a caller without another address is refused. One can be a repeated election.
+const ISOLATED_PROBES_MIN: u32 = 2;
+
 /// The contact of this node with one group. Probes end when it is dropped.
 pub struct Contact {
     group: GroupId,
-    is_lost: watch::Receiver<bool>,
+    /// Probes that have failed since the last successful one.
+    failures: watch::Receiver<u32>,
     wanted: Arc<Notify>,
     probes: JoinHandle<()>,
 }
@@ -65,7 +69,7 @@ impl Contact {
     where
         F: Future<Output = bool> + Send + 'static,
     {
-        let (finding, is_lost) = watch::channel(false);
+        let (finding, failures) = watch::channel(0_u32);
         let wanted = Arc::new(Notify::new());
         let asked = wanted.clone();
         let probes = tokio::spawn(async move {
@@ -82,15 +86,19 @@ impl Contact {
                         true => tracing::debug!(%group, "lost contact with the majority"),
                         false => tracing::debug!(%group, "regained contact with the majority"),
                     }
-                    finding.send_replace(is_lost);
-                    was_lost = is_lost;
                 }
+                if is_lost || was_lost {
+                    finding.send_modify(|count| {
+                        *count = if is_lost { count.saturating_add(1) } else { 0 }
+                    });
+                }
+                was_lost = is_lost;
                 sleep_until(began + PROBE_INTERVAL).await;
             }
         });
         Self {
             group,
-            is_lost,
+            failures,
             wanted,
             probes,
         }
@@ -98,8 +106,12 @@ impl Contact {
 
     /// What the last probe has found; asking causes the next.
     pub fn is_lost(&self) -> bool {
+        self.has_failed(1)
+    }
+
+    fn has_failed(&self, probes: u32) -> bool {
         self.wanted.notify_one();
-        *self.is_lost.borrow()
+        *self.failures.borrow() >= probes
     }
 
     /// Has `begin` begin a request and waits for its outcome, for as long as there is contact.
@@ -115,11 +127,42 @@ impl Contact {
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        if self.is_lost() && !self.turns(false, REGAIN_TIMEOUT).await {
+        self.unless_failed(1, if_broken_off, begin).await
+    }
+
+    /// Like [`Self::unless_lost`], but waits longer, for a caller that may have no other node to turn to.
+    pub(crate) async fn unless_isolated<T, F>(
+        &self,
+        if_broken_off: Retry,
+        begin: impl FnOnce() -> F,
+    ) -> Result<T, Failure>
+    where
+        F: Future<Output = Result<T, Failure>>,
+    {
+        self.unless_failed(ISOLATED_PROBES_MIN, if_broken_off, begin)
+            .await
+    }
+
+    async fn unless_failed<T, F>(
+        &self,
+        probes: u32,
+        if_broken_off: Retry,
+        begin: impl FnOnce() -> F,
+    ) -> Result<T, Failure>
+    where
+        F: Future<Output = Result<T, Failure>>,
+    {
+        if self.has_failed(probes) && !self.turns(|failures| failures == 0, REGAIN_TIMEOUT).await {
             return Err(self.failure(Retry::Safe));
         }
         // The request may be the only one, and have come a moment before the cut: it asks again and again.
-        let lost = async { while !self.is_lost() && !self.turns(true, PROBE_INTERVAL).await {} };
+        let lost = async {
+            while !self.has_failed(probes)
+                && !self
+                    .turns(|failures| failures >= probes, PROBE_INTERVAL)
+                    .await
+            {}
+        };
         tokio::select! {
             biased;
             outcome = begin() => outcome,
@@ -127,11 +170,11 @@ impl Contact {
         }
     }
 
-    /// Whether the finding is `to_lost` within `wait`.
-    async fn turns(&self, to_lost: bool, wait: Duration) -> bool {
-        let mut is_lost = self.is_lost.clone();
+    /// Whether the number of failed probes passes `test` within `wait`.
+    async fn turns(&self, test: impl Fn(u32) -> bool, wait: Duration) -> bool {
+        let mut failures = self.failures.clone();
         let turned = async {
-            if is_lost.wait_for(|now| *now == to_lost).await.is_err() {
+            if failures.wait_for(|now| test(*now)).await.is_err() {
                 // Without probes nothing is ever found.
                 std::future::pending::<()>().await;
             }
@@ -212,6 +255,29 @@ mod tests {
         // One that waits is served once the contact is back.
         let (outcome, ()) = tokio::join!(write(&contact, 0), plug(&cable, true, 50));
         assert_eq!(outcome, Ok(()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_caller_without_another_node_waits_through_two_elections() {
+        let (contact, cable, _) = wired();
+        let request = || async {
+            let slow = || async {
+                sleep(Duration::from_secs(10)).await;
+                Ok(())
+            };
+            let began = Instant::now();
+            let outcome = contact.unless_isolated(Retry::SameSequence, slow).await;
+            (
+                outcome.map_err(|failure| failure.retry),
+                began.elapsed().as_secs(),
+            )
+        };
+        cable.send_replace(false);
+        let (outcome, ()) = tokio::join!(request(), plug(&cable, true, 3_600));
+        assert_eq!(outcome, (Ok(()), 10));
+        cable.send_replace(false);
+        assert_eq!(request().await, (Err(Retry::SameSequence), 4));
+        assert_eq!(request().await, (Err(Retry::Safe), 0));
     }
 
     #[tokio::test(start_paused = true)]

@@ -4,10 +4,9 @@
 //! one or more commands. The state machine detects duplicate commands.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use bson::{RawBsonRef, RawDocument};
 use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use yunbase_base::call::{
@@ -27,12 +26,19 @@ use yunbase_docdb_core::{Budget, Database, Step, WritePlan, limits};
 use yunbase_insight::{Ran, Recorder};
 
 use crate::cursors::{self, Cursors};
+use crate::read_cost::ReadCost;
+
+/// How long a query may run on a request thread before it starts again on a scan thread. Handing a short query to
+/// another thread costs more than the query.
+const INLINE_TIME_MAX: Duration = Duration::from_micros(500);
 
 /// Queries that scan run beside each other at most this many a group.
 const SCANS_MAX: usize = 4;
 
 /// Pause between attempts at a barrier while there is no leader; a new one cuts it short.
 const BARRIER_PAUSE: Duration = Duration::from_millis(100);
+
+type ReadOutcome = Result<OpReply, yunbase_docdb_core::Error>;
 
 /// What came of one attempt at a call.
 #[derive(Debug)]
@@ -64,6 +70,9 @@ pub struct GroupRuntime {
     leadership: watch::Receiver<Leadership>,
     applied: watch::Receiver<u64>,
     scans: Arc<Semaphore>,
+    /// The last plain query took longer than [`INLINE_TIME_MAX`], so the next one goes to a scan thread. While queries
+    /// wait for the disk, they thus stay off the request threads.
+    was_slow: AtomicBool,
     /// One at a time.
     pattern_writes: Arc<Semaphore>,
     scan_threads: ScanThreads,
@@ -95,6 +104,7 @@ impl GroupRuntime {
             leadership,
             applied,
             scans: Arc::new(Semaphore::new(SCANS_MAX)),
+            was_slow: AtomicBool::new(false),
             pattern_writes: Arc::new(Semaphore::new(1)),
             scan_threads,
             spill,
@@ -251,16 +261,69 @@ impl GroupRuntime {
         if let Some(request) = cursor {
             return Attempt::Done(self.cursors.page(env, request, now_ms, deadline).await);
         }
-        if is_cheap(&op) {
-            let outcome = self
-                .database
-                .read(env, &op, &Budget::new(&|| false), now_ms);
+        let cost = ReadCost::of(&op);
+        let inline = match cost {
+            ReadCost::Point => Some(
+                self.database
+                    .read(env, &op, &Budget::new(&|| false), now_ms),
+            ),
+            ReadCost::Plain => self.try_inline(env, &op, now_ms, request_id),
+            ReadCost::Unknown => None,
+        };
+        if let Some(outcome) = inline {
             return Attempt::Done(outcome.map_err(Failure::from));
         }
-        let permit = match self.scan_turn(deadline).await {
-            Ok(permit) => permit,
-            Err(failure) => return Attempt::Done(Err(failure)),
+        let scanned = self.scan(env, op, now_ms, deadline, request_id).await;
+        Attempt::Done(scanned.and_then(|(outcome, took)| {
+            if cost == ReadCost::Plain {
+                self.was_slow
+                    .store(took > INLINE_TIME_MAX, Ordering::Relaxed);
+            }
+            Ok(outcome?)
+        }))
+    }
+
+    /// Runs a query on this thread. Returns `None` if it takes too long for that.
+    fn try_inline(&self, env: &str, op: &Op, now_ms: i64, request_id: &str) -> Option<ReadOutcome> {
+        if self.was_slow.load(Ordering::Relaxed) {
+            return None;
+        }
+        let began = Instant::now();
+        let expired = || began.elapsed() > INLINE_TIME_MAX;
+        let budget = Budget {
+            documents_examined_max: self.documents_examined_max(op),
+            ..Budget::new(&expired)
         };
+        let outcome = self.database.read(env, op, &budget, now_ms);
+        let took = began.elapsed();
+        if took > INLINE_TIME_MAX {
+            self.was_slow.store(true, Ordering::Relaxed);
+            if outcome.is_err() {
+                return None;
+            }
+        }
+        let ran = Ran {
+            database: &self.database,
+            env,
+            request_id,
+            at_ms: now_ms,
+            took,
+            examined: budget.examined.get(),
+        };
+        self.recorder.queries.read(&ran, op, &outcome);
+        Some(outcome)
+    }
+
+    /// Runs a query on a scan thread, and returns its outcome and duration.
+    async fn scan(
+        &self,
+        env: &str,
+        op: Arc<Op>,
+        now_ms: i64,
+        deadline: Instant,
+        request_id: &str,
+    ) -> Result<(ReadOutcome, Duration), Failure> {
+        let permit = self.scan_turn(deadline).await?;
         let (database, env) = (self.database.clone(), env.to_owned());
         let (spill, threads) = (self.spill.clone(), self.scan_threads.clone());
         let (recorder, request_id) = (self.recorder.clone(), request_id.to_owned());
@@ -283,12 +346,9 @@ impl GroupRuntime {
                 examined: budget.examined.get(),
             };
             recorder.queries.read(&ran, &op, &outcome);
-            outcome
+            (outcome, ran.took)
         });
-        Attempt::Done(match scan.await {
-            Ok(outcome) => outcome.map_err(Failure::from),
-            Err(error) => Err(error.into()),
-        })
+        Ok(scan.await?)
     }
 
     /// What a missing read barrier means for a call of which nothing has happened yet.
@@ -502,66 +562,6 @@ fn changed(reply: &OpReply) -> u64 {
     }
 }
 
-/// Whether a read touches so little that it may run on the threads that serve everybody: it names its document by `_id`.
-fn is_cheap(op: &Op) -> bool {
-    match op {
-        Op::Find { find, .. } => names_one(&find.filter),
-        Op::Count { filter, .. } => names_one(filter),
-        Op::GetAccess { .. } => true,
-        Op::Guarded { op, .. } | Op::Positioned(op) => is_cheap(op),
-        _ => false,
-    }
-}
-
-/// How deep a filter is looked into before it is taken for one that is not quick.
-const QUICK_DEPTH_MAX: usize = 8;
-
-/// Whether a filter fixes `_id` to one value, and says nothing else that may take long on that document.
-fn names_one(filter: &RawDocument) -> bool {
-    fixes_id(filter) && is_quick(filter, QUICK_DEPTH_MAX)
-}
-
-/// Anything else a filter says can only narrow that down.
-fn fixes_id(filter: &RawDocument) -> bool {
-    filter.into_iter().flatten().any(|(name, value)| {
-        name == "_id"
-            && match value {
-                RawBsonRef::String(_)
-                | RawBsonRef::Int32(_)
-                | RawBsonRef::Int64(_)
-                | RawBsonRef::Double(_) => true,
-                RawBsonRef::Document(inner) => inner
-                    .into_iter()
-                    .flatten()
-                    .any(|(operator, _)| operator == "$eq"),
-                _ => false,
-            }
-    })
-}
-
-/// Whether it has neither a regular expression nor an expression, each of which may be tried on many elements.
-fn is_quick(filter: &RawDocument, depth: usize) -> bool {
-    filter.into_iter().flatten().all(|(name, value)| {
-        !matches!(
-            name.as_str(),
-            "$regex" | "$expr" | "$text" | "$hint" | "$let"
-        ) && match value {
-            RawBsonRef::RegularExpression(_) => false,
-            RawBsonRef::Document(inner) => depth > 0 && is_quick(inner, depth - 1),
-            RawBsonRef::Array(inner) => {
-                depth > 0
-                    && inner.into_iter().flatten().all(|element| match element {
-                        RawBsonRef::RegularExpression(_) => false,
-                        RawBsonRef::Document(inner) => is_quick(inner, depth - 1),
-                        // An array in an array is a value and no condition.
-                        _ => true,
-                    })
-            }
-            _ => true,
-        }
-    })
-}
-
 /// A place behind `semaphore`, if one is free before the deadline.
 async fn turn(semaphore: Arc<Semaphore>, deadline: Instant) -> Option<OwnedSemaphorePermit> {
     // None of them is ever closed, so that only time can run out.
@@ -598,8 +598,6 @@ fn stopped(group: GroupId) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use bson::rawdoc;
-
     use super::*;
 
     #[tokio::test]
@@ -619,31 +617,5 @@ mod tests {
             (failure.code.as_ref(), failure.retry),
             ("SERVER_TIMEOUT", Retry::Safe)
         );
-    }
-
-    #[test]
-    fn only_what_names_its_document_is_cheap() {
-        assert!(names_one(&rawdoc! { "_id": "a" }));
-        assert!(names_one(&rawdoc! { "n": 1, "_id": { "$eq": 5 } }));
-        assert!(!names_one(&rawdoc! { "_id": { "$gt": 5 } }));
-        assert!(!names_one(&rawdoc! { "$or": [{ "_id": 1 }] }));
-        assert!(!names_one(&rawdoc! {}));
-        assert!(names_one(
-            &rawdoc! { "_id": 1, "o": { "a": [1, [2]] }, "$or": [{ "n": 1 }] }
-        ));
-        let pattern = || bson::Regex {
-            pattern: bson::raw::cstr!("a").into(),
-            options: bson::raw::cstr!("").into(),
-        };
-        for slow in [
-            rawdoc! { "_id": 1, "s": { "$regex": "(a|aa)+$" } },
-            rawdoc! { "_id": 1, "s": { "$not": { "$regex": "a" } } },
-            rawdoc! { "_id": 1, "s": pattern() },
-            rawdoc! { "_id": 1, "s": { "$in": [pattern()] } },
-            rawdoc! { "_id": 1, "$and": [{ "s": { "$elemMatch": { "t": pattern() } } }] },
-            rawdoc! { "_id": 1, "$expr": { "$gt": ["$a", 1] } },
-        ] {
-            assert!(!names_one(&slow), "{slow:?}");
-        }
     }
 }

@@ -10,6 +10,7 @@
 mod contact;
 mod cursors;
 pub mod disk_space;
+mod fail_fast;
 pub mod forward;
 mod forwarded;
 pub mod group_runtime;
@@ -19,6 +20,7 @@ mod leadership;
 pub mod maintenance;
 mod outcome;
 mod output;
+mod read_cost;
 pub mod sessions;
 pub mod state_bridge;
 mod transaction;
@@ -53,6 +55,7 @@ use crate::sessions::SessionPool;
 use crate::transactions::Registry;
 
 pub use contact::Contact;
+pub use fail_fast::FailFast;
 pub use handle::{Leaders, OpenSessions, RouterHandle, SessionFuture};
 
 use outcome::{doubt, settle};

@@ -16,7 +16,7 @@ use yunbase_net::peers::{EndpointFactory, PeerAddresses};
 use yunbase_net::tls::NodeCertificates;
 use yunbase_router::disk_space::{self, Reserve};
 use yunbase_router::forward::ForwardPool;
-use yunbase_router::{Router, RouterHandle};
+use yunbase_router::{FailFast, Router, RouterHandle};
 
 use super::bootstrap::{found, start_host};
 use super::opened::Opened;
@@ -127,6 +127,11 @@ impl Replication {
             lead: self.router.clone(),
             map: self.map.clone(),
         })
+    }
+
+    /// The router for requests of HTTP clients.
+    pub(super) fn fail_fast(&self) -> Arc<FailFast> {
+        Arc::new(FailFast(self.handle()))
     }
 
     pub(super) fn handle(&self) -> RouterHandle {

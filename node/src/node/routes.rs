@@ -262,9 +262,9 @@ fn app_routes(
 ) -> anyhow::Result<axum::Router> {
     let config = &node.config;
     let clock = Arc::new(SystemClock);
-    let access = StorageAccess::new(node.execute.clone(), config.request_timeout)
+    let access = StorageAccess::new(node.fail_fast(), config.request_timeout)
         .with_policies(node.map.clone());
-    let enforced = Enforced::new(services.enforcer.clone(), Arc::new(node.handle()));
+    let enforced = Enforced::new(services.enforcer.clone(), node.fail_fast());
     let files = FileService::new(services.files.clone(), links, access);
     let transfers = TransferState::new(files.clone(), services.keys.clone(), clock.clone());
     let signer = TokenSigner::of_cluster(node.map.clone());

@@ -93,7 +93,7 @@ impl Services {
         };
         let auth = Arc::new(
             Auth::new(
-                execute.clone(),
+                node.fail_fast(),
                 map.clone(),
                 clock.clone(),
                 Arc::new(SystemRandom),

@@ -7,7 +7,7 @@ use nix::sys::signal::Signal;
 use yunbase_client::{Client, ReadLevel};
 
 use crate::cluster::Cluster;
-use crate::transfer_client::send;
+use crate::transfer_client::{send, send_body};
 
 /// How long a node may take to find out, either way; it needs less than 3 s.
 const NOTICE_MAX: Duration = Duration::from_secs(15);
@@ -59,6 +59,29 @@ async fn t55_a_node_that_is_cut_off_sends_on_who_has_somewhere_to_go() {
     let sent_on = hasty.get(1).await.unwrap_err();
     assert!(sent_on.message().contains("use another node"), "{sent_on}");
     hasty.insert_one(&doc! {"_id": 3}).await.unwrap_err();
+    let key = |name: &str| cluster.json[name].as_str().unwrap();
+    let count = serde_json::json!({
+        "action": "database.countDocument",
+        "collectionName": "things",
+        "env": key("env"),
+        "access_token": format!("{}.{}", key("secretId"), key("secretKey")),
+    });
+    let over_http = || {
+        let headers = [("content-type", "application/json")];
+        let address = url.replace("http://", "");
+        send_body(
+            &address,
+            "POST /web",
+            &headers,
+            count.to_string().as_bytes(),
+        )
+        .text()
+    };
+    let refused = over_http();
+    assert!(
+        refused.contains("SERVER_TIMEOUT") && refused.contains("use another node"),
+        "{refused}"
+    );
     let stale = things(&mobile.with_read_level(ReadLevel::Stale));
     assert!(stale.get(1).await.unwrap().is_some());
 
@@ -66,4 +89,5 @@ async fn t55_a_node_that_is_cut_off_sends_on_who_has_somewhere_to_go() {
     waiting.await.unwrap().unwrap();
     until_readiness_is(200, &url).await;
     assert_eq!(things(&mobile).count(doc! {}).await.unwrap(), 2);
+    assert!(over_http().contains(r#""total":2"#));
 }

@@ -100,7 +100,14 @@ impl<'a> Budget<'a> {
 
     /// Refuses to go on past the deadline; looks at the clock only at some of the calls.
     pub(crate) fn check_time(&self, entries: u64) -> Result<()> {
-        if entries.is_multiple_of(DEADLINE_CHECK_ENTRIES) && (self.expired)() {
+        match entries.is_multiple_of(DEADLINE_CHECK_ENTRIES) {
+            true => self.check_time_now(),
+            false => Ok(()),
+        }
+    }
+
+    pub(crate) fn check_time_now(&self) -> Result<()> {
+        if (self.expired)() {
             return Err(exceeded(
                 "the time limit",
                 "add an index, narrow the filter or request fewer documents",

@@ -25,6 +25,9 @@ use source::Source;
 /// The memory that holding an `_id` takes beyond its bytes.
 pub(crate) const GATHERED_ID_OVERHEAD_BYTES: usize = 32;
 
+/// The deadline is checked before every document of this size, and only at intervals between smaller ones.
+const LARGE_DOCUMENT_BYTES: usize = 16 << 10;
+
 /// The work that a scan has done.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Effort {
@@ -103,7 +106,7 @@ impl<'a> Scan<'a> {
                 visit(id, &text::with_score(search, document)?)
             }),
         };
-        self.report();
+        self.report(outcome.is_ok());
         outcome
     }
 
@@ -115,7 +118,7 @@ impl<'a> Scan<'a> {
         visit: &mut Visit<'_>,
     ) -> Result<Option<Vec<u8>>> {
         let progress = self.pull(query, entries, visit);
-        self.report();
+        self.report(progress.is_ok());
         match (progress?, &self.source) {
             (Progress::Paused, Some(source)) => Ok(Some(source.id()?.to_vec())),
             _ => Ok(None),
@@ -166,11 +169,14 @@ impl<'a> Scan<'a> {
         self.pull(query, u64::MAX, visit).map(drop)
     }
 
-    /// Adds the effort to the budget and to the statistics of the indexes.
-    fn report(&self) {
+    /// Adds the effort to the budget, and a successful scan to the statistics of the indexes.
+    fn report(&self, has_succeeded: bool) {
         let indexes = &self.collection.indexes;
         for at in self.plan.access.branches().iter().filter_map(Access::index) {
-            indexes[at].noted.uses.fetch_add(1, Ordering::Relaxed);
+            indexes[at]
+                .noted
+                .uses
+                .fetch_add(has_succeeded.into(), Ordering::Relaxed);
         }
         self.budget.note(Examined {
             keys: self.effort.keys_examined,
@@ -292,7 +298,10 @@ impl<'a> Scan<'a> {
             let limit = format!("the limit of {examined_max} documents examined");
             return Err(exceeded(&limit, "add an index or narrow the filter"));
         }
-        self.budget.check_time(self.effort.documents_examined)?;
+        match document.len() < LARGE_DOCUMENT_BYTES {
+            true => self.budget.check_time(self.effort.documents_examined)?,
+            false => self.budget.check_time_now()?,
+        }
         let document = RawDocument::from_bytes(document).map_err(malformed)?;
         let matches = self.plan.exact || filter.matches(document)?;
         self.effort.documents_matched += u64::from(matches);
