@@ -9,11 +9,12 @@ use serde::{Deserialize, Serialize};
 use yunbase_base::call::{EndUser, Failure, TokenVerifier, login_type_of};
 use yunbase_base::cluster::map::SharedMap;
 
+use crate::Auth;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
 use crate::records::{SessionRecord, UserRecord};
 use crate::store::Scope;
-use crate::{Auth, jws};
+use crate::verified_tokens::VerifiedTokens;
 
 /// Who gives out the tokens.
 const ISSUER: &str = "yunbase";
@@ -79,6 +80,7 @@ impl Auth {
         AccessTokens {
             map: self.map.clone(),
             limits: self.limits.clone(),
+            verified: self.verified_tokens.clone(),
         }
     }
 }
@@ -88,12 +90,17 @@ impl Auth {
 pub struct AccessTokens {
     map: SharedMap,
     limits: AuthLimits,
+    verified: VerifiedTokens,
 }
 
 impl AccessTokens {
     /// Checks by the keys in `map`.
     pub fn new(map: SharedMap, limits: AuthLimits) -> Self {
-        Self { map, limits }
+        Self {
+            map,
+            limits,
+            verified: VerifiedTokens::default(),
+        }
     }
 
     /// The claims of a token that this environment has signed, however long ago.
@@ -101,14 +108,9 @@ impl AccessTokens {
         if token.len() > self.limits.access_token_bytes_max {
             return Err(refused());
         }
-        let kid = jws::claimed_kid(token).map_err(|_| refused())?;
         let map = self.map.get();
-        let key = map
-            .signing_keys
-            .get(env)
-            .and_then(|keys| keys.iter().find(|key| key.kid == kid))
-            .ok_or_else(refused)?;
-        let claims: Claims = jws::verify_es256(token, &key.public_key).map_err(|_| refused())?;
+        let keys = map.signing_keys.get(env).ok_or_else(refused)?;
+        let claims = self.verified.claims(token, keys).ok_or_else(refused)?;
         if claims.iss != ISSUER || claims.aud != env {
             return Err(refused());
         }

@@ -36,6 +36,7 @@ pub mod sweep;
 mod throttle;
 mod tickets;
 mod users;
+mod verified_tokens;
 mod web_actions;
 pub(crate) mod wechat;
 mod wechat_apps;
@@ -77,6 +78,7 @@ pub struct Auth {
     clock: Arc<dyn Clock>,
     random: Arc<dyn Random>,
     limits: AuthLimits,
+    verified_tokens: verified_tokens::VerifiedTokens,
     passwords: Passwords,
     signing: SigningKeys,
     wechat: WechatClient,
@@ -106,6 +108,7 @@ impl Auth {
             secrets: Cache::new(limits.cache_entries_max),
             random,
             limits,
+            verified_tokens: verified_tokens::VerifiedTokens::default(),
         })
     }
 

@@ -15,7 +15,7 @@ use std::time::Instant;
 
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
-use yunbase_base::ejson::{self, Dialect, write_json_string};
+use yunbase_base::ejson::{self, Dialect};
 use yunbase_base::transact::{Step, Transact};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_net::large::LARGE_BODY_BYTES;
@@ -265,23 +265,15 @@ pub(super) fn write_id(out: &mut String, wrapped: &RawDocument) -> Result<(), Fa
 /// Appends a document as `family` spells it.
 pub(super) fn write_found(
     out: &mut String,
-    scratch: &mut String,
     document: &RawDocument,
     family: Family,
 ) -> Result<(), Failure> {
-    let write = |out: &mut String, dialect| {
-        ejson::write_document(out, document, dialect).map_err(|error| unreadable(&error))
+    let written = match family {
+        Family::Json => ejson::write_document(out, document, Dialect::Json),
+        Family::Rest => ejson::write_document(out, document, Dialect::Canonical),
+        Family::Ejson => ejson::write_document_as_string(out, document, Dialect::Canonical),
     };
-    match family {
-        Family::Json => write(out, Dialect::Json),
-        Family::Rest => write(out, Dialect::Canonical),
-        Family::Ejson => {
-            scratch.clear();
-            write(scratch, Dialect::Canonical)?;
-            write_json_string(out, scratch);
-            Ok(())
-        }
-    }
+    written.map_err(|error| unreadable(&error))
 }
 
 /// The query for documents whose `_id` is one of `ids`.

@@ -32,6 +32,9 @@ fn canonical(document: &Document) -> String {
         Dialect::Canonical,
     )
     .unwrap();
+    let (raw, mut nested) = (RawDocumentBuf::try_from(document).unwrap(), String::new());
+    super::write_document_as_string(&mut nested, &raw, Dialect::Canonical).unwrap();
+    assert_eq!(serde_json::from_str::<String>(&nested).unwrap(), out);
     out
 }
 

@@ -54,13 +54,15 @@ fn write_list(
     spelling: Family,
     bytes_max: usize,
 ) -> Result<String, Failure> {
-    let mut list = String::from("[");
-    let mut scratch = String::new();
+    let bytes: usize = documents.iter().map(|one| one.as_bytes().len()).sum();
+    // JSON is seldom more than twice as long as BSON.
+    let mut list = String::with_capacity((2 * bytes).min(bytes_max));
+    list.push('[');
     for (index, document) in documents.iter().enumerate() {
         if index > 0 {
             list.push(',');
         }
-        write_found(&mut list, &mut scratch, document, spelling)?;
+        write_found(&mut list, document, spelling)?;
         if list.len() > bytes_max {
             return Err(too_large(format!(
                 "the result is larger than {bytes_max} bytes"

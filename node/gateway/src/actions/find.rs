@@ -78,7 +78,7 @@ pub(super) async fn one(action: &Action<'_>, ids: &[Bson]) -> Result<Answer, Fai
         Failure::new(ErrorCode::DocumentNotFound, message, Retry::Never)
     })?;
     let mut data = String::new();
-    write_found(&mut data, &mut String::new(), document, action.family)?;
+    write_found(&mut data, document, action.family)?;
     Ok(Answer::of(data))
 }
 

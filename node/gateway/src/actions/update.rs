@@ -103,7 +103,7 @@ pub(super) async fn modify_and_return(action: &Action<'_>) -> Result<Answer, Fai
     };
     let mut data = format!("{{\"updated\":{modified},\"doc\":");
     match document {
-        Some(document) => write_found(&mut data, &mut String::new(), &document, action.family)?,
+        Some(document) => write_found(&mut data, &document, action.family)?,
         None => data.push_str("null"),
     }
     data.push('}');
@@ -136,7 +136,7 @@ pub(super) async fn one(action: &Action<'_>, ids: &[Bson]) -> Result<Answer, Fai
         data.push_str(",\"doc\":");
         match document {
             Some(document) => {
-                write_found(&mut data, &mut String::new(), &document, action.family)?;
+                write_found(&mut data, &document, action.family)?;
             }
             None => data.push_str("null"),
         }

@@ -264,12 +264,11 @@ async fn carry_out(
                     Retry::Never,
                 ));
             }
-            let mut scratch = String::new();
             for (index, document) in documents.iter().enumerate() {
                 if index > 0 {
                     out.push(',');
                 }
-                actions::write_found(out, &mut scratch, document, Family::Rest)?;
+                actions::write_found(out, document, Family::Rest)?;
             }
         }
         Command::Count(op) => match context.run(op).await? {
