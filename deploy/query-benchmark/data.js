@@ -84,4 +84,4 @@ function writeDump(folder, orders, endUser) {
   writeBson(`${folder}/shops.bson`, SHOPS, (n) => ({ _id: n, name: `shop ${n}` }));
 }
 
-module.exports = { INDEXES, day, orderNo, writeDump };
+module.exports = { INDEXES, day, orderNo, writeBson, writeDump };

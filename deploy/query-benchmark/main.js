@@ -2,10 +2,10 @@
 'use strict';
 
 const fs = require('node:fs');
-const { setTimeout: sleep } = require('node:timers/promises');
 const { isDeepStrictEqual, parseArgs } = require('node:util');
 const { writeDump } = require('./data');
 const { BSON } = require('./driver');
+const { awaitIdle } = require('./load');
 const { MongoDb } = require('./mongodb');
 const { shapes } = require('./shapes');
 const { Yunbase } = require('./yunbase');
@@ -18,28 +18,11 @@ const ROUNDS_MAX = 51;
 const SHAPE_MS = 3000;
 /** Requests that let Node.js compile both clients before anything is measured. */
 const WARM_UP_REQUESTS = 500;
-const IDLE_WAIT_SECONDS_MAX = 120;
 
 /** @param {number[]} values */
 function median(values) {
   const sorted = [...values].sort((a, b) => a - b);
   return (sorted[(sorted.length - 1) >> 1] + sorted[sorted.length >> 1]) / 2;
-}
-
-/**
- * Waits until the processes use less than a tenth of a core, so that compaction after loading is not measured.
- * @param {(number | string)[]} pids
- */
-async function awaitIdle(pids) {
-  const ticks = () => pids
-    .flatMap((pid) => fs.readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ').slice(11, 13))
-    .reduce((sum, field) => sum + Number(field), 0);
-  for (let second = 0; second < IDLE_WAIT_SECONDS_MAX; second++) {
-    const before = ticks();
-    await sleep(1000);
-    if (ticks() - before < 10) return;
-  }
-  console.error(`warning: the databases are still busy after ${IDLE_WAIT_SECONDS_MAX} s`);
 }
 
 /**
@@ -120,7 +103,7 @@ async function main() {
     await Promise.all([yunbase.load(options.yunbase, dump), mongodb.load(options.mongorestore, dump)]);
     fs.rmSync(dump, { recursive: true });
     console.error(`loaded in ${Math.round(process.uptime())} s`);
-    await awaitIdle([yunbase.dev.nodes[0].pid, options['mongod-pid']]);
+    await awaitIdle([...yunbase.pids, options['mongod-pid']]);
     for (let request = 0; request < WARM_UP_REQUESTS; request++) {
       for (const side of [yunbase, mongodb]) await side.run({ op: 'find', filter: {}, limit: 5 });
     }

@@ -14,10 +14,16 @@ const { BSON } = require('./driver');
 const ORDERS_ROUTE = '/v1/database/instances/(default)/databases/(default)/collections/orders/documents';
 
 class Yunbase {
-  /** @param {string} folder The folder of a development cluster. */
-  constructor(folder) {
+  /**
+   * @param {string} folder The folder of a development cluster.
+   * @param {number} node The position of the node that receives the requests.
+   */
+  constructor(folder, node = 0) {
     this.folder = folder;
     this.dev = JSON.parse(fs.readFileSync(`${folder}/dev.json`, 'utf8'));
+    this.url = this.dev.http[node];
+    /** @type {number[]} */
+    this.pids = this.dev.nodes.map((/** @type {{pid: number}} */ { pid }) => pid);
     this.agent = new http.Agent({ keepAlive: true });
     this.endUser = { token: '', openid: '' };
   }
@@ -33,7 +39,7 @@ class Yunbase {
     const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
     const options = { method: body ? 'POST' : 'GET', agent: this.agent, headers };
     const text = await new Promise((resolve, reject) => {
-      const request = http.request(this.dev.http[0] + route, options, (response) => {
+      const request = http.request(this.url + route, options, (response) => {
         /** @type {Buffer[]} */
         const chunks = [];
         response.on('data', (chunk) => chunks.push(chunk)).on('error', reject);

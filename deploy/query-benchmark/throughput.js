@@ -1,0 +1,171 @@
+// Loads the two clusters that `deploy/bench-http` has started, runs each operation on them in turn, and prints the tables.
+'use strict';
+
+const { execFileSync } = require('node:child_process');
+const { parseArgs } = require('node:util');
+const { writeBson } = require('./data');
+const { BSON, MongoClient } = require('./driver');
+const { HTTP, MONGODB, awaitIdle, load } = require('./load');
+const { Yunbase } = require('./yunbase');
+
+/**
+ * @typedef {import('./load').Exchange} Exchange
+ * @typedef {import('./load').Figures} Figures
+ * @typedef {[import('./load').Servers, () => Exchange]} Side
+ * @typedef {{ours: (position: number) => Exchange, theirs: (position: number) => Exchange}} Operation
+ */
+
+const ORDERS_PER_USER = 50;
+const PAGE = 20;
+const ROUNDS = 2;
+
+/** @param {number} position */
+const id = (position) => position.toString(16).padStart(32, '0');
+/** @param {number} limit */
+const random = (limit) => Math.floor(Math.random() * limit);
+/** @type {(field: object) => Buffer} The bytes of one BSON field. */
+const bsonField = (field) => BSON.serialize(field).subarray(4, -1);
+
+/**
+ * An order without `_id` and `_openid`; about 450 bytes with them.
+ * @param {number} n
+ */
+const order = (n) => ({
+  createdAt: n,
+  status: ['paid', 'sent', 'done'][n % 3],
+  amount: n % 9973,
+  address: { city: `city ${n % 300}`, street: `${n % 977} Long Street, Building ${n % 31}`, phone: String(13_800_000_000 + n) },
+  items: [1, 2, 3].map((k) => ({ sku: (n * k) % 20_011, name: `product ${(n * k) % 20_011}`, count: k, price: (n * k) % 499 })),
+});
+
+/**
+ * @param {number} users
+ * @param {(position: number) => string} owner
+ * @returns {Record<string, Operation>} Reads come first, because they depend on the loaded data.
+ */
+function operations(users, owner) {
+  const read = { $db: 'shop', readConcern: { level: 'majority' }, singleBatch: true };
+  const write = { $db: 'shop', writeConcern: { w: 'majority', j: true } };
+  const lastOfPage = (/** @type {number} */ n) => id((n % users) + (ORDERS_PER_USER - PAGE) * users);
+  const [increment, modified, inserted] = [{ $inc: { amount: 1 } }, bsonField({ nModified: 1 }), bsonField({ n: 1 })];
+  const newest = [{ field: 'createdAt', direction: 'desc' }];
+  return {
+    'Get by id': {
+      ours: (n) => ({ request: { action: 'database.queryDocument', query: { _id: id(n) }, limit: 1 }, marker: id(n) }),
+      theirs: (n) => ({ request: { find: 'orders', filter: { _id: id(n) }, limit: 1, ...read }, marker: id(n) }),
+    },
+    "A user's newest 20": {
+      ours: (n) => ({ request: { action: 'database.queryDocument', query: { _openid: owner(n) }, order: newest, limit: PAGE }, marker: lastOfPage(n) }),
+      theirs: (n) => ({ request: { find: 'orders', filter: { _openid: owner(n) }, sort: { createdAt: -1 }, limit: PAGE, ...read }, marker: lastOfPage(n) }),
+    },
+    'Update one': {
+      ours: (n) => ({ request: { action: 'database.updateDocument', query: { _id: id(n) }, data: increment }, marker: '"updated":1' }),
+      theirs: (n) => ({ request: { update: 'orders', updates: [{ q: { _id: id(n) }, u: increment }], ...write }, marker: modified }),
+    },
+    'Insert one': {
+      ours: (n) => ({ request: { action: 'database.addDocument', data: { _openid: owner(n), ...order(n) } }, marker: '"_id"' }),
+      theirs: (n) => ({ request: { insert: 'orders', documents: [{ _openid: owner(n), ...order(n) }], ...write }, marker: inserted }),
+    },
+  };
+}
+
+/**
+ * Runs the sides in turn, after a round that fills the caches.
+ * @param {Side[]} sides
+ * @param {number} seconds
+ * @returns {Promise<Figures[][]>} The rounds of each side.
+ */
+async function alternate(sides, seconds) {
+  const rounds = sides.map(() => /** @type {Figures[]} */ ([]));
+  for (let round = 0; round <= ROUNDS; round++) {
+    for (const [at, [servers, next]] of sides.entries()) rounds[at].push(await load(servers, next, seconds));
+  }
+  return rounds.map((all) => all.slice(1));
+}
+
+/** @type {(rounds: Figures[], name: keyof Figures) => number} */
+const mean = (rounds, name) => rounds.reduce((sum, round) => sum + round[name], 0) / rounds.length;
+
+/**
+ * @param {string} name
+ * @param {Figures[][]} sides yunbase, MongoDB, the end user, and the administrator on the end user's documents.
+ */
+function printRow(name, [ours, theirs, user, administrator]) {
+  const both = (/** @type {keyof Figures} */ figure) => [ours, theirs].map((side) => Math.round(mean(side, figure)).toLocaleString('en-US'));
+  const rounds = ours.map((round, at) => (round.rate / theirs[at].rate).toFixed(1)).join(', ');
+  const ratio = `${(mean(ours, 'rate') / mean(theirs, 'rate')).toFixed(1)} (${rounds})`;
+  const underRules = (mean(user, 'cpuUs') / mean(administrator, 'cpuUs')).toFixed(2);
+  console.log(`| ${[name, ...both('rate'), ratio, both('cpuUs').join(' / '), both('p99Ms').join(' / '), underRules].join(' | ')} |`);
+}
+
+/**
+ * Loads the orders of a BSON file into MongoDB and reads them into its cache.
+ * @param {Record<string, string>} options
+ * @param {string} file
+ * @returns {Promise<number>} The port of the primary.
+ */
+async function loadMongoDb({ uri, mongorestore }, file) {
+  execFileSync(mongorestore, ['--quiet', '--uri', uri, '--db', 'shop', '--collection', 'orders', file]);
+  const client = new MongoClient(uri);
+  try {
+    const database = client.db('shop');
+    await database.collection('orders').createIndex({ _openid: 1, createdAt: -1 });
+    await database.collection('orders').countDocuments({ amount: -1 });
+    return Number((await database.command({ hello: 1 })).primary.split(':')[1]);
+  } finally {
+    await client.close();
+  }
+}
+
+/**
+ * Loads the orders of a BSON file into yunbase and reads them into the cache of each node.
+ * @param {Yunbase} yunbase
+ * @param {string} program
+ * @param {string} file
+ */
+async function loadYunbase(yunbase, program, file) {
+  const [collection, fields] = ['orders', [{ path: '_openid' }, { path: 'createdAt', descending: true }]];
+  await yunbase.execute({ createCollection: { collection } });
+  await yunbase.execute({ createIndex: { collection, name: 'newest', fields } });
+  execFileSync(program, ['db', 'import', collection, file, '--target', yunbase.folder], { stdio: 'pipe' });
+  await awaitIdle(yunbase.pids);
+  for (const node of yunbase.pids.keys()) await new Yunbase(yunbase.folder, node).run({ op: 'count', filter: { amount: -1 } });
+}
+
+async function main() {
+  const names = ['orders', 'seconds', 'work', 'yunbase', 'mongorestore', 'uri', 'mongod-pids'];
+  const { values } = parseArgs({ options: Object.fromEntries(names.map((name) => [name, { type: 'string' }])) });
+  const options = /** @type {Record<string, string>} */ (values);
+  const [orders, seconds] = [options.orders, options.seconds].map(Number);
+  const users = orders / ORDERS_PER_USER;
+
+  const yunbase = new Yunbase(`${options.work}/dev`);
+  await yunbase.signIn();
+  const { dev, endUser, pids } = yunbase;
+  const owner = (/** @type {number} */ n) => (n % users === 0 ? endUser.openid : `openid-${String(n % users).padStart(21, '0')}`);
+  const file = `${options.work}/orders.bson`;
+  writeBson(file, orders, (n) => ({ _id: id(n), _openid: owner(n), ...order(n) }));
+  const members = { protocol: MONGODB, ports: [await loadMongoDb(options, file)], pids: options['mongod-pids'].split(' ').map(Number) };
+  await loadYunbase(yunbase, options.yunbase, file);
+  const nodes = { protocol: HTTP, ports: dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)), pids };
+
+  console.log('| Operation | yunbase, /s | MongoDB, /s | Ratio (rounds) | Server CPU, µs | p99, ms | End user ÷ administrator, CPU |');
+  console.log('|---|--:|--:|--:|--:|--:|--:|');
+  const [anyOrder, ownOrder, key] = [() => random(orders), () => random(ORDERS_PER_USER) * users, `${dev.secretId}.${dev.secretKey}`];
+  for (const [name, { ours, theirs }] of Object.entries(operations(users, owner))) {
+    /** @type {(token: string, choose: () => number) => Side} */
+    const as = (token, choose) => [nodes, () => {
+      const exchange = ours(choose());
+      Object.assign(exchange.request, { env: dev.env, collectionName: 'orders', access_token: token });
+      return exchange;
+    }];
+    await awaitIdle([...nodes.pids, ...members.pids]);
+    const compared = await alternate([as(key, anyOrder), [members, () => theirs(anyOrder())]], seconds);
+    printRow(name, [...compared, ...await alternate([as(endUser.token, ownOrder), as(key, ownOrder)], seconds / 3)]);
+  }
+}
+
+main().catch((error) => {
+  console.error(`error: ${error.message}`);
+  process.exitCode = 1;
+});
