@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use bson::Bson;
 
-use super::difference::{Aspect, Difference};
+use super::difference::{Aspect, Difference, compare};
 use super::notation::show;
 use super::server::INVALID_UTF8;
 
@@ -14,7 +14,7 @@ pub(super) const OPTIMIZER: &str =
 
 type Predicate = fn(&Difference) -> bool;
 
-const EXPLAINED: [(&str, Predicate); 20] = [
+const EXPLAINED: [(&str, Predicate); 21] = [
     (
         "MongoDB reports an error in a constant expression even if no document reaches it",
         unreached_constant_error,
@@ -94,6 +94,10 @@ const EXPLAINED: [(&str, Predicate); 20] = [
     (
         "$round of a 32-bit integer past its range gives a 64-bit integer; MongoDB overflows",
         overflow_in_round,
+    ),
+    (
+        "the standard deviation of equal numbers in a window is 0; MongoDB keeps a rounding error from earlier windows",
+        residue_in_window,
     ),
 ];
 
@@ -380,4 +384,24 @@ fn overflow_in_round(difference: &Difference) -> bool {
             }
             _ => false,
         })
+}
+
+fn residue_in_window(difference: &Difference) -> bool {
+    fn cleared(value: &Bson) -> Bson {
+        match value {
+            Bson::Array(values) => Bson::Array(values.iter().map(cleared).collect()),
+            Bson::Document(fields) => {
+                let fields = fields.iter().map(|(name, it)| (name.clone(), cleared(it)));
+                Bson::Document(fields.collect())
+            }
+            Bson::Double(number) if *number > 0.0 && *number < 1e-6 => Bson::Double(0.0),
+            other => other.clone(),
+        }
+    }
+    let (Ok(ours), Ok(theirs)) = (&difference.ours, &difference.theirs) else {
+        return false;
+    };
+    difference.case.uses(&["$setWindowFields"])
+        && difference.case.uses(&["$stdDevPop", "$stdDevSamp"])
+        && compare(ours, &cleared(theirs)) <= Some(Aspect::Rounding)
 }
