@@ -51,6 +51,14 @@ struct Area {
 }
 
 impl Area {
+    /// The status for a failure in the area. Its collections disappear when another restore clears or adopts it.
+    fn failed(&self, failure: Failure) -> Status {
+        match is_missing(&failure) {
+            true => replaced(&self.env),
+            false => failed(failure),
+        }
+    }
+
     /// Writes a document of the marker.
     fn note(&self, id: &str, document: RawDocumentBuf) -> WrittenDocument {
         WrittenDocument {
@@ -166,15 +174,19 @@ impl LocalCluster {
         };
         changes.put(RESTORES, env, &open).map_err(failed)?;
         self.commit(changes).await?;
-        let steps_done = self.open_area(&area).await.map_err(failed)?;
+        let steps_done = self
+            .open_area(&area)
+            .await
+            .map_err(|error| area.failed(error))?;
         Ok(proto::BeginRestoreResponse { steps_done })
     }
 
     /// Clears the area unless it belongs to this restore, and returns the steps that are done.
     async fn open_area(&self, area: &Area) -> Result<u64, Failure> {
         let store = self.documents();
+        // Listed first, so that it cannot include what a concurrent run of this plan creates after the check.
+        let contents = Contents::of(&store, &area.scope.env).await?;
         if self.progress(area).await?.is_none() {
-            let contents = Contents::of(&store, &area.scope.env).await?;
             contents.erase(&store).await?;
             let progress = doc! { "_id": PROGRESS, "steps": 0_i64 };
             store.insert(&area.scope, &area.marker, &progress).await?;
@@ -274,7 +286,7 @@ impl LocalCluster {
                     .map_err(failed)?
                     .ok_or_else(|| replaced(&area.env))?;
             }
-            outcome => drop(outcome.map_err(failed)?),
+            outcome => drop(outcome.map_err(|error| area.failed(error))?),
         }
         Ok(proto::WriteDocumentsResponse {})
     }
@@ -287,7 +299,7 @@ impl LocalCluster {
         self.require_marker(&area).await?;
         let definition = parsed(&request.definition).map_err(failed)?;
         let defined = self.define(&area, &request.collection, &definition);
-        defined.await.map_err(failed)
+        defined.await.map_err(|error| area.failed(error))
     }
 
     /// An index that was still being built at the restored moment may not be buildable. It is reported and left out.
@@ -417,7 +429,9 @@ impl LocalCluster {
         prepared.await.map_err(failed)?;
         match self.progress(&area).await.map_err(failed)? {
             Some(steps) if steps == request.steps => {
-                self.adopt(&area, is_whole).await.map_err(failed)?;
+                self.adopt(&area, is_whole)
+                    .await
+                    .map_err(|error| area.failed(error))?;
             }
             Some(_) => return Err(replaced(env)),
             // An earlier attempt of this call has moved the collections.
