@@ -1,11 +1,9 @@
 // A closed-loop load generator on plain sockets. It shares the cores with the servers, so it does the same small amount
-// of work for both protocols: it finds the end of each response and looks for one marker in it.
+// of work for every protocol: it finds the end of each response and looks for one marker in it.
 'use strict';
 
-const fs = require('node:fs');
 const net = require('node:net');
-const { setTimeout: sleep } = require('node:timers/promises');
-const { BSON } = require('./driver');
+const { cpuUs } = require('./cpu');
 
 /**
  * @typedef {object} Protocol
@@ -14,54 +12,27 @@ const { BSON } = require('./driver');
  *
  * @typedef {{protocol: Protocol, ports: number[], pids: number[]}} Servers
  * @typedef {{request: object, marker: Buffer | string}} Exchange A request, and bytes that only a correct response has.
- * @typedef {{rate: number, cpuUs: number, p99Ms: number}} Figures
  */
 
-const CLIENTS = 64;
-const TICK_US = 10_000;
-const OP_MSG = 2013;
 const RESPONSE_TIMEOUT_MS = 30_000;
-const IDLE_WAIT_SECONDS_MAX = 120;
-
-/** @type {Protocol} The action protocol, as the Mini Program client uses it. */
-const HTTP = {
-  encode(request) {
-    const body = JSON.stringify(request);
-    return `POST /web HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
-  },
-  length(received) {
-    const end = received.indexOf('\r\n\r\n');
-    return end < 0 ? Infinity : end + 4 + Number(/content-length: (\d+)/.exec(received.toString('latin1', 0, end))?.[1]);
-  },
-};
-
-/** @type {Protocol} */
-const MONGODB = {
-  encode(request) {
-    const message = Buffer.concat([Buffer.alloc(21), BSON.serialize(request)]);
-    message.writeInt32LE(message.length, 0);
-    message.writeInt32LE(OP_MSG, 12);
-    return message;
-  },
-  length: (received) => (received.length < 4 ? Infinity : received.readInt32LE(0)),
-};
-
-/** @param {(number | string)[]} pids */
-const cpuUs = (pids) => TICK_US * pids
-  .flatMap((pid) => fs.readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ').slice(11, 13))
-  .reduce((sum, field) => sum + Number(field), 0);
 
 /**
- * Waits until each process uses less than a tenth of a core, so that compaction after loading is not measured.
- * @param {(number | string)[]} pids
+ * @param {string} route
+ * @param {string[]} headers
+ * @returns {Protocol} JSON requests over HTTP/1.1.
  */
-async function awaitIdle(pids) {
-  for (let second = 0; second < IDLE_WAIT_SECONDS_MAX; second++) {
-    const before = pids.map((pid) => cpuUs([pid]));
-    await sleep(1000);
-    if (pids.every((pid, at) => cpuUs([pid]) - before[at] < 100_000)) return;
-  }
-  console.error(`warning: the databases are still busy after ${IDLE_WAIT_SECONDS_MAX} s`);
+function httpPost(route, headers = []) {
+  const head = [`POST ${route} HTTP/1.1`, 'host: localhost', 'content-type: application/json', ...headers].join('\r\n');
+  return {
+    encode(request) {
+      const body = JSON.stringify(request);
+      return `${head}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
+    },
+    length(received) {
+      const end = received.indexOf('\r\n\r\n');
+      return end < 0 ? Infinity : end + 4 + Number(/content-length: (\d+)/i.exec(received.toString('latin1', 0, end))?.[1]);
+    },
+  };
 }
 
 /**
@@ -106,17 +77,19 @@ function client(protocol, port, next, until) {
 /**
  * @param {Servers} servers
  * @param {() => Exchange} next
+ * @param {number} connections
  * @param {number} seconds
- * @returns {Promise<Figures>}
+ * @returns {Promise<Record<string, number>>} The fields of `yunbase bench`. Any failed request rejects the promise.
  */
-async function load({ protocol, ports, pids }, next, seconds) {
-  const [began, before] = [performance.now(), cpuUs(pids)];
-  const clients = Array.from({ length: CLIENTS }, (_, n) => client(protocol, ports[n % ports.length], next, began + seconds * 1000));
+async function load({ protocol, ports, pids }, next, connections, seconds) {
+  const [before, began] = [cpuUs(pids), performance.now()];
+  const clients = Array.from({ length: connections }, (_, n) => client(protocol, ports[n % ports.length], next, began + seconds * 1000));
   const results = await Promise.all(clients);
   const [tookMs, usedUs] = [performance.now() - began, cpuUs(pids) - before];
   const latencies = Float64Array.from(results.flat()).sort();
   const count = latencies.length;
-  return { rate: (count * 1000) / tookMs, cpuUs: usedUs / count, p99Ms: latencies[Math.floor(count * 0.99)] };
+  const [p50_us, p99_us] = [0.5, 0.99].map((share) => 1000 * latencies[Math.floor(count * share)]);
+  return { ops_per_s: (count * 1000) / tookMs, server_cpu_us_per_op: usedUs / count, p50_us, p99_us, errors: 0 };
 }
 
-module.exports = { HTTP, MONGODB, awaitIdle, load };
+module.exports = { httpPost, load };

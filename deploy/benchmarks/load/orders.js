@@ -1,23 +1,36 @@
-// Loads the two clusters that `deploy/bench-http` has started, runs each operation on them in turn, and prints the tables.
+// Loads the same orders into yunbase and MongoDB, and runs each operation on them in turn.
 'use strict';
 
 const { execFileSync } = require('node:child_process');
-const { parseArgs } = require('node:util');
-const { writeBson } = require('./data');
-const { BSON, MongoClient } = require('./driver');
-const { HTTP, MONGODB, awaitIdle, load } = require('./load');
-const { Yunbase } = require('./yunbase');
+const fs = require('node:fs');
+const { writeBson } = require('../../query-benchmark/data');
+const { BSON, MongoClient } = require('../../query-benchmark/driver');
+const { Yunbase } = require('../../query-benchmark/yunbase');
+const { compare, parseOptions } = require('./compare');
+const { awaitIdle } = require('./cpu');
+const { httpPost } = require('./generator');
 
 /**
- * @typedef {import('./load').Exchange} Exchange
- * @typedef {import('./load').Figures} Figures
- * @typedef {[import('./load').Servers, () => Exchange]} Side
+ * @typedef {import('./generator').Exchange} Exchange
+ * @typedef {import('./compare').Side} Side
  * @typedef {{ours: (position: number) => Exchange, theirs: (position: number) => Exchange}} Operation
  */
 
 const ORDERS_PER_USER = 50;
 const PAGE = 20;
-const ROUNDS = 2;
+const CLIENTS = 64;
+const OP_MSG = 2013;
+
+/** @type {import('./generator').Protocol} */
+const MONGODB = {
+  encode(request) {
+    const message = Buffer.concat([Buffer.alloc(21), BSON.serialize(request)]);
+    message.writeInt32LE(message.length, 0);
+    message.writeInt32LE(OP_MSG, 12);
+    return message;
+  },
+  length: (received) => (received.length < 4 ? Infinity : received.readInt32LE(0)),
+};
 
 /** @param {number} position */
 const id = (position) => position.toString(16).padStart(32, '0');
@@ -70,35 +83,6 @@ function operations(users, owner) {
 }
 
 /**
- * Runs the sides in turn, after a round that fills the caches.
- * @param {Side[]} sides
- * @param {number} seconds
- * @returns {Promise<Figures[][]>} The rounds of each side.
- */
-async function alternate(sides, seconds) {
-  const rounds = sides.map(() => /** @type {Figures[]} */ ([]));
-  for (let round = 0; round <= ROUNDS; round++) {
-    for (const [at, [servers, next]] of sides.entries()) rounds[at].push(await load(servers, next, seconds));
-  }
-  return rounds.map((all) => all.slice(1));
-}
-
-/** @type {(rounds: Figures[], name: keyof Figures) => number} */
-const mean = (rounds, name) => rounds.reduce((sum, round) => sum + round[name], 0) / rounds.length;
-
-/**
- * @param {string} name
- * @param {Figures[][]} sides yunbase, MongoDB, the end user, and the administrator on the end user's documents.
- */
-function printRow(name, [ours, theirs, user, administrator]) {
-  const both = (/** @type {keyof Figures} */ figure) => [ours, theirs].map((side) => Math.round(mean(side, figure)).toLocaleString('en-US'));
-  const rounds = ours.map((round, at) => (round.rate / theirs[at].rate).toFixed(1)).join(', ');
-  const ratio = `${(mean(ours, 'rate') / mean(theirs, 'rate')).toFixed(1)} (${rounds})`;
-  const underRules = (mean(user, 'cpuUs') / mean(administrator, 'cpuUs')).toFixed(2);
-  console.log(`| ${[name, ...both('rate'), ratio, both('cpuUs').join(' / '), both('p99Ms').join(' / '), underRules].join(' | ')} |`);
-}
-
-/**
  * Loads the orders of a BSON file into MongoDB and reads them into its cache.
  * @param {Record<string, string>} options
  * @param {string} file
@@ -133,26 +117,23 @@ async function loadYunbase(yunbase, program, file) {
 }
 
 async function main() {
-  const names = ['orders', 'seconds', 'work', 'yunbase', 'mongorestore', 'uri', 'mongod-pids'];
-  const { values } = parseArgs({ options: Object.fromEntries(names.map((name) => [name, { type: 'string' }])) });
-  const options = /** @type {Record<string, string>} */ (values);
-  const [orders, seconds] = [options.orders, options.seconds].map(Number);
+  const options = parseOptions(['orders', 'end-user', 'dev', 'file', 'yunbase', 'mongorestore', 'uri', 'mongod-pids']);
+  const orders = Number(options.orders);
   const users = orders / ORDERS_PER_USER;
 
-  const yunbase = new Yunbase(`${options.work}/dev`);
+  const yunbase = new Yunbase(options.dev);
   await yunbase.signIn();
   const { dev, endUser, pids } = yunbase;
   const owner = (/** @type {number} */ n) => (n % users === 0 ? endUser.openid : `openid-${String(n % users).padStart(21, '0')}`);
-  const file = `${options.work}/orders.bson`;
+  const { file } = options;
   writeBson(file, orders, (n) => ({ _id: id(n), _openid: owner(n), ...order(n) }));
   const members = { protocol: MONGODB, ports: [await loadMongoDb(options, file)], pids: options['mongod-pids'].split(' ').map(Number) };
   await loadYunbase(yunbase, options.yunbase, file);
-  const nodes = { protocol: HTTP, ports: dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)), pids };
+  fs.rmSync(file);
+  const nodes = { protocol: httpPost('/web'), ports: dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)), pids };
 
-  console.log('| Operation | yunbase, /s | MongoDB, /s | Ratio (rounds) | Server CPU, µs | p99, ms | End user ÷ administrator, CPU |');
-  console.log('|---|--:|--:|--:|--:|--:|--:|');
   const [anyOrder, ownOrder, key] = [() => random(orders), () => random(ORDERS_PER_USER) * users, `${dev.secretId}.${dev.secretKey}`];
-  for (const [name, { ours, theirs }] of Object.entries(operations(users, owner))) {
+  for (const [workload, { ours, theirs }] of Object.entries(operations(users, owner))) {
     /** @type {(token: string, choose: () => number) => Side} */
     const as = (token, choose) => [nodes, () => {
       const exchange = ours(choose());
@@ -160,8 +141,11 @@ async function main() {
       return exchange;
     }];
     await awaitIdle([...nodes.pids, ...members.pids]);
-    const compared = await alternate([as(key, anyOrder), [members, () => theirs(anyOrder())]], seconds);
-    printRow(name, [...compared, ...await alternate([as(endUser.token, ownOrder), as(key, ownOrder)], seconds / 3)]);
+    const labels = { workload, orders, clients: CLIENTS };
+    await compare({ yunbase: as(key, anyOrder), peer: [members, () => theirs(anyOrder())] }, labels, options);
+    if (options['end-user'] !== 'yes') continue;
+    const shorter = { ...options, seconds: Number(options.seconds) / 3, 'warmup-seconds': 0 };
+    await compare({ user: as(endUser.token, ownOrder), administrator: as(key, ownOrder) }, labels, shorter);
   }
 }
 

@@ -1,0 +1,30 @@
+// Loads several servers in turn, and prints each run as a line of JSON.
+'use strict';
+
+const { parseArgs } = require('node:util');
+const { load } = require('./generator');
+
+/** @typedef {[import('./generator').Servers, () => import('./generator').Exchange]} Side */
+
+/** @param {string[]} names The options other than those that `compare` reads. */
+function parseOptions(names) {
+  const all = ['seconds', 'warmup-seconds', 'rounds', ...names];
+  const { values } = parseArgs({ options: Object.fromEntries(all.map((name) => [name, { type: 'string' }])) });
+  return /** @type {Record<string, string>} */ (values);
+}
+
+/**
+ * @param {Record<string, Side>} sides
+ * @param {{clients: number} & Record<string, string | number>} labels Printed with each run.
+ * @param {Record<string, string | number>} options
+ */
+async function compare(sides, labels, options) {
+  for (const side of Object.values(sides)) await load(...side, labels.clients, Number(options['warmup-seconds']));
+  for (let round = 0; round < Number(options.rounds); round++) {
+    for (const [name, side] of Object.entries(sides)) {
+      console.log(JSON.stringify({ name, ...labels, ...await load(...side, labels.clients, Number(options.seconds)) }));
+    }
+  }
+}
+
+module.exports = { compare, parseOptions };

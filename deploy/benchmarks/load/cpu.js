@@ -1,0 +1,48 @@
+// The CPU time of servers, from /proc.
+'use strict';
+
+const fs = require('node:fs');
+const { setTimeout: sleep } = require('node:timers/promises');
+
+const TICK_US = 10_000;
+const IDLE_WAIT_SECONDS_MAX = 120;
+
+/** @returns {{pid: number, parent: number, ticks: number}[]} The ticks include those of children that have exited. */
+function processes() {
+  return fs.readdirSync('/proc').map(Number).filter(Boolean).flatMap((pid) => {
+    try {
+      const fields = fs.readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ').map(Number);
+      return [{ pid, parent: fields[1], ticks: fields.slice(11, 15).reduce((sum, ticks) => sum + ticks) }];
+    } catch {
+      // The process has exited since the listing.
+      return [];
+    }
+  });
+}
+
+/**
+ * The CPU time of some processes and their descendants, such as function workers.
+ * @param {(number | string)[]} pids
+ */
+function cpuUs(pids) {
+  const all = processes();
+  const tree = all.filter(({ pid }) => pids.map(Number).includes(pid));
+  if (tree.length < pids.length) throw new Error(`one of the server processes ${pids.join(', ')} has exited`);
+  for (const { pid } of tree) tree.push(...all.filter(({ parent }) => parent === pid));
+  return TICK_US * tree.reduce((sum, { ticks }) => sum + ticks, 0);
+}
+
+/**
+ * Waits until each process uses less than a tenth of a core, so that compaction after loading is not measured.
+ * @param {(number | string)[]} pids
+ */
+async function awaitIdle(pids) {
+  for (let second = 0; second < IDLE_WAIT_SECONDS_MAX; second++) {
+    const before = pids.map((pid) => cpuUs([pid]));
+    await sleep(1000);
+    if (pids.every((pid, at) => cpuUs([pid]) - before[at] < 100_000)) return;
+  }
+  console.error(`warning: the databases are still busy after ${IDLE_WAIT_SECONDS_MAX} s`);
+}
+
+module.exports = { awaitIdle, cpuUs };

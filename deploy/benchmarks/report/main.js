@@ -1,0 +1,57 @@
+// Turns measurements into tables. Usage: main.js save FOLDER SUITE <JSON_LINES | summary FOLDER | publish FOLDER DOCS
+'use strict';
+
+const fs = require('node:fs');
+const { chart } = require('./chart');
+const { paragraphs, replaceSection } = require('./markdown');
+const { Results } = require('./results');
+const { summaryTable } = require('./summary');
+
+const SUITES = ['http', 'stream', 'files', 'functions', 'import', 'memory'];
+const CHART_FILE = 'benchmarks.svg';
+
+/** @type {(folder: string, suite: string) => import('./results').Report} */
+const readReport = (folder, suite) =>
+  require(`../suites/${suite}`).report(new Results(JSON.parse(fs.readFileSync(`${folder}/${suite}.json`, 'utf8'))));
+
+/** @param {string} folder */
+function readAll(folder) {
+  const reports = SUITES.filter((suite) => fs.existsSync(`${folder}/${suite}.json`)).map((suite) => readReport(folder, suite));
+  if (!reports.length) throw new Error(`there are no results in ${folder}`);
+  return { rows: reports.flatMap(({ rows }) => rows), sections: reports.flatMap(({ sections }) => Object.entries(sections)) };
+}
+
+/** @type {Record<string, (...parameters: string[]) => void>} */
+const COMMANDS = {
+  save(folder, suite) {
+    const runs = fs.readFileSync(0, 'utf8').trim().split('\n').map((line) => JSON.parse(line));
+    fs.writeFileSync(`${folder}/${suite}.json`, `${JSON.stringify(runs, null, 2)}\n`);
+    console.log(readReport(folder, suite).printed);
+  },
+
+  summary(folder) {
+    const { rows } = readAll(folder);
+    fs.writeFileSync(`${folder}/summary.md`, `${summaryTable(rows)}\n`);
+    fs.writeFileSync(`${folder}/${CHART_FILE}`, chart(rows));
+    if (rows.length) console.log(`\n${summaryTable(rows)}\n`);
+    console.error(`the results are in ${folder}`);
+  },
+
+  publish(folder, docs) {
+    const { rows, sections } = readAll(folder);
+    if (rows.length) sections.push(['summary', paragraphs(`![Bar chart of the ratios in the table below](${CHART_FILE})`, summaryTable(rows))]);
+    const file = `${docs}/benchmarks.md`;
+    let page = fs.readFileSync(file, 'utf8');
+    for (const [name, text] of sections) if (text) page = replaceSection(page, name, text);
+    fs.writeFileSync(file, page);
+    if (rows.length) fs.writeFileSync(`${docs}/${CHART_FILE}`, chart(rows));
+    console.error(`updated ${file}`);
+  },
+};
+
+try {
+  COMMANDS[process.argv[2]](...process.argv.slice(3));
+} catch (error) {
+  console.error(`error: ${/** @type {Error} */ (error).message}`);
+  process.exitCode = 1;
+}

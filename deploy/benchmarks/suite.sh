@@ -1,0 +1,93 @@
+# Sourced by each suite: common options, a temporary folder, the servers' lifetime, and the recording of results.
+# shellcheck shell=bash
+# shellcheck disable=SC2034 # The suites use the variables.
+set -euo pipefail
+# shellcheck source=/dev/null
+source "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
+
+benchmarks=${root:?}/deploy/benchmarks
+seconds=${BENCH_SECONDS:-3}
+warmup_seconds=${BENCH_WARMUP_SECONDS:-1}
+rounds=${BENCH_ROUNDS:-2}
+port=${YUNBASE_BENCH_PORT:-23100}
+yunbase=$YUNBASE_BIN
+work=$(mktemp -d)
+dev=$work/yunbase
+# One JSON object per line: the runs of load generators, and notes.
+results=$work/results
+
+# Starts a new cluster and sets `pids`: start_yunbase <nodes>
+start_yunbase() {
+  stop_yunbase
+  rm -rf "$dev"
+  "$yunbase" dev --nodes "$1" --port "$port" --dir "$dev" --detach >"$work/log" 2>&1 || fail "yunbase did not start: $(tail -n 5 "$work/log")"
+  read -ra pids <<<"$(dev_pids "$dev")"
+}
+
+stop_yunbase() { "$yunbase" dev stop --dir "$dev" >/dev/null 2>&1 || true; }
+
+# Stops the suite's background processes, such as the servers that yunbase is compared with.
+stop_jobs() {
+  local running
+  mapfile -t running < <(jobs -p)
+  ((${#running[@]} == 0)) || { kill -KILL "${running[@]}" || true; wait "${running[@]}" || true; } 2>/dev/null
+}
+
+clean_up() {
+  trap '' INT TERM
+  stop_jobs
+  stop_yunbase
+  [[ ! -s $results ]] || { echo "measurements of the unfinished suite:"; cat "$results"; } >&2
+  rm -rf "$work"
+}
+trap clean_up EXIT
+trap 'exit 130' INT TERM
+
+# Builds an example program and prints its path.
+build_example() {
+  ensure_build_tools
+  build --package yunbase --example "$1" >&2 && echo "$CARGO_TARGET_DIR/release/examples/$1"
+}
+
+# Repeats a command until a starting server accepts it.
+retry() {
+  local began=$SECONDS
+  until "$@" 2>"$work/retry.log"; do
+    ((SECONDS - began < 30)) || { cat "$work"/*.log >&2; fail "$* did not succeed within 30 s"; }
+    sleep 0.2
+  done
+}
+
+bench() { "$yunbase" bench "$@" --target "$dev" -o jsonl; }
+
+# Prints a JavaScript expression of `it`, the JSON value on standard input.
+json() { node -p "const it = JSON.parse(fs.readFileSync(0)); $1"; }
+
+seconds_since() { awk -v from="$1" -v to="$EPOCHREALTIME" 'BEGIN {print to - from}'; }
+
+# Records the run on standard input under a name.
+record() { sed "s/^{/{\"name\":\"$1\",/" >>"$results"; }
+
+# note <name> <JSON value>
+note() { record "$1" <<<"{\"value\":${2:?no value for $1}}"; }
+
+# Writes three files at once, as three nodes do, and prints the mean seconds of one: time_writes <operand of dd ...>
+time_writes() {
+  local k writers=()
+  for k in 1 2 3; do
+    LC_ALL=C dd "$@" of="$work/plain$k" 2>"$work/plain$k.out" &
+    writers+=($!)
+  done
+  wait "${writers[@]}"
+  sed -nE 's/.* copied, ([0-9.e-]+) s.*/\1/p' "$work"/plain?.out | awk '{sum += $1} END {print sum / NR}'
+  rm "$work"/plain?
+}
+
+# Saves the result and prints the suite's tables.
+finish() {
+  note version "\"$("$yunbase" --version)\""
+  note seconds "$(node -p "$seconds")"
+  node "$benchmarks/report/main.js" save "${BENCH_OUT:-$work}" "$(basename "$0" .sh)" <"$results"
+  rm "$results"
+  printf 'load average at the end: %s\n' "$(cut -d' ' -f1-3 /proc/loadavg)"
+}
