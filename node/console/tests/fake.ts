@@ -1,6 +1,7 @@
 // Answers of a cluster that is not there, for tests of single parts and for looking at pages while one writes them.
 import type { Page, Route } from '@playwright/test';
 import type { Methods, SignInResponse, StatusResponse, StreamMethods } from '../src/api/types.ts';
+import { balanced } from './balance.ts';
 import { series } from './figures.ts';
 import { upgrade } from './lifecycle.ts';
 import { policy } from './policy.ts';
@@ -58,6 +59,8 @@ const defaults: Answers = {
   'Deletions/ListDeletedEnvironments': () => ({ environments: [] }),
   'Deletions/ListDroppedCollections': () => ({ collections: [] }),
   'Upgrades/GetUpgradeStatus': () => upgrade(1, [1, 1, 1]),
+  'Placement/GetBalance': () => balanced,
+  'Placement/ListMoves': () => ({ moves: [] }),
   'Doctor/Diagnose': () => ({ findings: [] }),
   'JoinTokens/ListJoinTokens': () => ({ tokens: [{ id: 'permanent', createdAtMs: 0, expiresAtMs: 0 }] }),
   'Policies/GetPolicy': () => policy('open'),

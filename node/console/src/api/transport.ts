@@ -40,6 +40,7 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Operators/WhoAmI',
   // Answered once more for some seconds, because the answer may have been lost.
   'Operators/Refresh',
+  'Placement/GetBalance',
   'Policies/GetPolicy',
   'Rules/Try',
   'Storage/Link',

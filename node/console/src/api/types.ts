@@ -132,6 +132,27 @@ export interface BackupState {
   error: string;
 }
 
+export interface Balance {
+  /** Whether the cluster runs the steps by itself. */
+  automatic: boolean;
+  /** Groups 1 to this number take environments. */
+  groupCount: number;
+  groups: GroupLoad[];
+  /** In order. Empty if the cluster is balanced. */
+  steps: BalanceStep[];
+  /** Why no step can begin now: "unreachable_node", "leaving_node", "replicas_changing", or empty. */
+  waitingFor: string;
+}
+
+export interface BalanceStep {
+  /** "environment" moves `env` between groups. "replica" and "leader" move that part of `group` between nodes. */
+  kind: string;
+  env: string;
+  group: number;
+  from: number;
+  to: number;
+}
+
 export interface BeginBackupRequest {
   env?: string | undefined;
 }
@@ -673,6 +694,20 @@ export interface Environment {
   group: number;
 }
 
+export interface EnvironmentMove {
+  env: string;
+  fromGroup: number;
+  toGroup: number;
+  /** "moving", "done" or "failed". After a failure, the environment is still served by `from_group`. */
+  state: string;
+  /** Why the last attempt failed. */
+  error: string;
+  /** Milliseconds since 1970. */
+  beganAtMs: number;
+  /** How long requests were held at the end of the move; 0 if not known. */
+  pausedMs: number;
+}
+
 export interface ErrorAnswer {
   code: 'canceled' | 'unknown' | 'invalid_argument' | 'deadline_exceeded' | 'not_found' | 'already_exists' | 'permission_denied' | 'resource_exhausted' | 'failed_precondition' | 'aborted' | 'out_of_range' | 'unimplemented' | 'internal' | 'unavailable' | 'data_loss' | 'unauthenticated';
   /** A description of the error and how to fix it. */
@@ -991,6 +1026,8 @@ export interface GetBackupScheduleResponse {
   states: BackupState[];
 }
 
+export type GetBalanceRequest = Record<string, never>;
+
 export interface GetFileRequest {
   env?: string | undefined;
   path?: string | undefined;
@@ -1012,6 +1049,17 @@ export interface GetPolicyRequest {
 }
 
 export type GetUpgradeStatusRequest = Record<string, never>;
+
+export interface GroupLoad {
+  group: number;
+  /** The nodes that should hold it, the preferred leader first. */
+  nodes: number[];
+  environments: number;
+  /** Size of its documents. */
+  bytes: number;
+  /** Database operations, averaged over the last one to two minutes. */
+  operationsPerSecond: number | null;
+}
 
 export interface GroupStatus {
   id: number;
@@ -1197,6 +1245,15 @@ export interface ListKeysResponse {
   keys: Key[];
 }
 
+export interface ListMovesRequest {
+  /** Only this environment, if not empty. */
+  env?: string | undefined;
+}
+
+export interface ListMovesResponse {
+  moves: EnvironmentMove[];
+}
+
 export interface ListOpenApiMethodsRequest {
   env?: string | undefined;
 }
@@ -1313,6 +1370,13 @@ export interface MissingChunksResponse {
   missing: boolean[];
   /** 16 bytes for each chunk that is not missing, in order: a ticket to commit that chunk, valid only for this upload. */
   tickets: string;
+}
+
+export interface MoveEnvironmentRequest {
+  env?: string | undefined;
+  group?: number | undefined;
+  /** Only checks the request. */
+  dryRun?: boolean | undefined;
 }
 
 /** A file to create. */
@@ -2005,6 +2069,23 @@ export interface SetBackupScheduleRequest {
 }
 
 export type SetBackupScheduleResponse = Record<string, never>;
+
+export interface SetBalancingRequest {
+  automatic?: boolean | undefined;
+}
+
+export type SetBalancingResponse = Record<string, never>;
+
+export interface SetGroupCountRequest {
+  count?: number | undefined;
+  /** Only checks the request. */
+  dryRun?: boolean | undefined;
+}
+
+export interface SetGroupCountResponse {
+  /** Groups that did not exist before. */
+  created: number;
+}
 
 export interface SetOpenApiMethodRequest {
   env?: string | undefined;
@@ -2738,6 +2819,16 @@ export interface Methods {
   'Operators/ListOperatorSessions': { request: ListOperatorSessionsRequest; answer: ListOperatorSessionsResponse };
   /** Revokes one or all of an operator's sessions. */
   'Operators/RevokeOperatorSessions': { request: RevokeOperatorSessionsRequest; answer: RevokeOperatorSessionsResponse };
+  /** Returns the load of each group, and the steps that would balance the cluster. */
+  'Placement/GetBalance': { request: GetBalanceRequest; answer: Balance };
+  /** Starts or stops automatic balancing. Steps that have begun are completed. */
+  'Placement/SetBalancing': { request: SetBalancingRequest; answer: SetBalancingResponse };
+  /** Sets the number of data groups that take environments. Missing groups are created; balancing empties surplus ones. */
+  'Placement/SetGroupCount': { request: SetGroupCountRequest; answer: SetGroupCountResponse };
+  /** Starts to move an environment to another group while it keeps serving. Repeating the request is harmless. */
+  'Placement/MoveEnvironment': { request: MoveEnvironmentRequest; answer: EnvironmentMove };
+  /** Lists the last move of each environment, newest first, up to 100. */
+  'Placement/ListMoves': { request: ListMovesRequest; answer: ListMovesResponse };
   /** Returns the policy of an environment. */
   'Policies/GetPolicy': { request: GetPolicyRequest; answer: Policy };
   /** Changes the policy atomically, and returns the result. An invalid setting changes nothing. */

@@ -8,6 +8,7 @@ declare module 'i18next' {
     resources: {
       access: typeof import('./en/access.json');
       backups: typeof import('./en/backups.json');
+      balance: typeof import('./en/balance.json');
       cluster: typeof import('./en/cluster.json');
       common: typeof import('./en/common.json');
       data: typeof import('./en/data.json');

@@ -1,11 +1,11 @@
-import { Plus } from 'lucide-react';
-import { useState } from 'react';
+import { Plus, Scale } from 'lucide-react';
+import { lazy, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
 import type { StatusResponse } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { Page, Section } from '@/app/Page';
-import { usePlace } from '@/app/place';
+import { go, usePlace } from '@/app/place';
 import { Button } from '@/ui/Button';
 import { CopyAs } from '@/ui/Copy';
 import { ErrorNote } from '@/ui/notes';
@@ -21,17 +21,23 @@ import { SandboxTable } from './Sandbox';
 import { TransferDialog } from './TransferDialog';
 import { Upgrade } from './Upgrade';
 
+const BalancePage = lazy(() => import('./balance'));
+
 /** Often enough to see the leadership move. */
 const EVERY_MS = 1_500;
 /** A node that takes longer is as good as gone. */
 const PATIENCE_MS = 6_000;
 
-/** `/cluster/<node>` has that node open. */
+/** `/cluster/<node>` has that node open; `/cluster/balance` is the Balance view. */
 export default function ClusterPage() {
-  const { t } = useTranslation('cluster');
   const {
-    rest: [openId],
+    rest: [segment],
   } = usePlace();
+  return segment === 'balance' ? <BalancePage /> : <StatusPage openId={segment} />;
+}
+
+function StatusPage({ openId }: { openId: string | undefined }) {
+  const { t } = useTranslation('cluster');
   const { whyNot } = useAccess();
   const [isAdding, setAdding] = useState(false);
   const { data: status, error, refetch } = useCall('Cluster/Status', {}, { everyMs: EVERY_MS, timeoutMs: PATIENCE_MS });
@@ -41,6 +47,9 @@ export default function ClusterPage() {
       actions={
         <>
           <CopyAs of={{ method: 'Cluster/Status', request: {} }} />
+          <Button small icon={Scale} onPress={() => go(['cluster', 'balance'])}>
+            {t('balance')}
+          </Button>
           <Button small kind="primary" icon={Plus} whyNot={whyNot('cluster.change')} onPress={() => setAdding(true)}>
             {t('add.open')}
           </Button>

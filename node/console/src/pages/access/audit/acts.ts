@@ -7,8 +7,18 @@ import type { AuditEntry } from '@/api/types';
 export const CLUSTER_ACTS = {
   operator: ['add', 'role', 'password', 'remove', 'sign_in', 'sign_out', 'session_end', 'scan_confirm', 'scan_refuse', 'refused'],
   key: ['create', 'delete'],
-  env: ['create', 'delete', 'restore', 'purge'],
-  cluster: ['join_token', 'revoke_join_token', 'join', 'remove', 'transfer_leader', 'recover', 'finalize_upgrade'],
+  env: ['create', 'delete', 'restore', 'purge', 'move'],
+  cluster: [
+    'join_token',
+    'revoke_join_token',
+    'join',
+    'remove',
+    'transfer_leader',
+    'recover',
+    'finalize_upgrade',
+    'set_balancing',
+    'set_groups',
+  ],
   backup: ['schedule', 'unschedule', 'read', 'restore'],
 } as const;
 

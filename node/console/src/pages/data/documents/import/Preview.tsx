@@ -37,7 +37,7 @@ export function Preview({ previewed, ...typing }: { previewed: Previewed } & Typ
     findings?.timezone,
   ];
   return (
-    <>
+    <div className={styles.previewParts}>
       <p className={styles.fileName}>
         <Text>{of.file.name}</Text>
         <span>
@@ -65,7 +65,7 @@ export function Preview({ previewed, ...typing }: { previewed: Previewed } & Typ
           <ValueTree value={{ type: 'object', fields: documents.slice(0, SHOWN) }} depth={2} />
         </div>
       )}
-    </>
+    </div>
   );
 }
 
