@@ -136,7 +136,7 @@ impl Client {
             if !pause.is_zero() {
                 tokio::time::sleep(pause).await;
             }
-            let endpoint = endpoints.pick();
+            let endpoint = endpoints.pick_responsive().await;
             let request = self.signed(call, message.clone())?;
             progress.sent_to = Some(endpoint);
             let sending = send(endpoints.get(endpoint).files(), request);

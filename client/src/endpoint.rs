@@ -3,17 +3,19 @@
 //! Choosing is a pure function of what is known about the endpoints; connecting happens when the first
 //! request needs it, by one caller for all.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use tonic::codegen::{Service as _, http};
 use tonic::transport::{Channel, Endpoint as TonicEndpoint};
 
 use crate::auth::Credentials;
 use crate::error::{Error, Result};
 use crate::limits::{
     FILE_CONNECTION_WINDOW_BYTES, FILE_KEEP_ALIVE_INTERVAL, FILE_KEEP_ALIVE_TIMEOUT,
-    FILE_STREAM_WINDOW_BYTES, Options, RECONNECT_MAX, RECONNECT_MIN, WINDOW_BYTES,
+    FILE_STREAM_WINDOW_BYTES, NEXT_ENDPOINT_DELAY, Options, RECONNECT_MAX, RECONNECT_MIN,
+    WINDOW_BYTES,
 };
 use crate::link::{Link, LinkError};
 use crate::tls::{self, causes};
@@ -29,6 +31,8 @@ pub(crate) struct Endpoint {
     connecting: tokio::sync::Mutex<()>,
     /// The connection for files.
     files: OnceLock<Channel>,
+    /// Whether the node has responded on that connection since its last failure.
+    has_responded: AtomicBool,
 }
 
 #[derive(Default)]
@@ -79,6 +83,7 @@ impl Endpoint {
             state: Mutex::new(State::default()),
             connecting: tokio::sync::Mutex::new(()),
             files: OnceLock::new(),
+            has_responded: AtomicBool::new(false),
         })
     }
 
@@ -112,6 +117,19 @@ impl Endpoint {
                 .connect_lazy()
         };
         self.files.get_or_init(connect).clone()
+    }
+
+    /// Whether the node responds on the connection for files. The kernel accepts connections even for a stopped process.
+    async fn responds(&self) -> bool {
+        let (mut channel, mut request) =
+            (self.files(), http::Request::new(tonic::body::Body::empty()));
+        *request.uri_mut() = http::Uri::from_static("/healthz");
+        let is_ready = std::future::poll_fn(|context| channel.poll_ready(context))
+            .await
+            .is_ok();
+        let responds = is_ready && channel.call(request).await.is_ok();
+        self.has_responded.store(responds, Ordering::Relaxed);
+        responds
     }
 
     /// The live connection, made now if there is none.
@@ -204,8 +222,36 @@ impl Endpoints {
         pick(preferred, &rests, Instant::now())
     }
 
+    /// Like [`Self::pick`], but prefers another endpoint if that one stays silent on first use. A request that has been
+    /// sent to a silent node can only wait, and may end with an unknown outcome.
+    pub(crate) async fn pick_responsive(&self) -> usize {
+        let first = self.pick();
+        if self.len() == 1 || self.list[first].has_responded.load(Ordering::Relaxed) {
+            return first;
+        }
+        let candidates = (0..self.len()).map(|offset| {
+            Box::pin(async move {
+                let index = (first + offset) % self.len();
+                tokio::time::sleep(NEXT_ENDPOINT_DELAY * offset as u32).await;
+                // If the first one fails, the request itself reports why.
+                if !self.list[index].responds().await && index != first {
+                    std::future::pending::<()>().await;
+                }
+                index
+            })
+        });
+        let (index, ..) = futures::future::select_all(candidates).await;
+        if index != first {
+            self.preferred.store(index, Ordering::Relaxed);
+        }
+        index
+    }
+
     /// Moves on from an endpoint that failed, unless another caller has done so already.
     pub(crate) fn leave(&self, failed: usize) {
+        self.list[failed]
+            .has_responded
+            .store(false, Ordering::Relaxed);
         let next = (failed + 1) % self.list.len();
         let _ = self
             .preferred

@@ -37,6 +37,9 @@ pub(crate) const RECONNECT_MIN: Duration = Duration::from_millis(50);
 /// See [`RECONNECT_MIN`].
 pub(crate) const RECONNECT_MAX: Duration = Duration::from_secs(2);
 
+/// How long a silent endpoint is tried alone, as in RFC 8305.
+pub(crate) const NEXT_ENDPOINT_DELAY: Duration = Duration::from_millis(250);
+
 /// A session unused for this long is replaced instead of used: the cluster may have dropped it, and
 /// a new one costs a round trip while an expired one costs the caller an error.
 pub(crate) const SESSION_IDLE_MAX: Duration = Duration::from_secs(300);

@@ -213,3 +213,19 @@ async fn checks_report_to_their_end() {
         (2, false, 2)
     );
 }
+
+#[tokio::test]
+async fn nothing_is_sent_to_a_node_that_accepts_connections_but_stays_silent() {
+    let fake = Fake::start(1).await;
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let builder = fake
+        .builder()
+        .endpoint(format!("http://{}", silent.local_addr().unwrap()));
+    let storage = builder
+        .first_endpoint(1)
+        .connect_lazily()
+        .unwrap()
+        .storage();
+    // A delete is never sent twice.
+    assert!(!storage.delete("a", Condition::None).await.unwrap());
+}
