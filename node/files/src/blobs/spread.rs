@@ -12,6 +12,7 @@ use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use yunbase_base::mutant;
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
+use yunbase_net::peer_proto::ChunkState;
 
 use super::peers::HolderError;
 use super::{Blobs, local};
@@ -25,7 +26,27 @@ const UNASKED_BYTES_MAX: usize = 64 << 10;
 impl Blobs {
     /// Makes chunks durable on as many nodes as a put promises, kept for `upload`.
     pub async fn put(&self, upload: UploadId, chunks: Vec<Chunk>) -> StorageResult<()> {
-        self.spread(upload, chunks, false).await
+        let are_missing = self.look_new(&chunks).await;
+        self.spread(upload, chunks, are_missing).await
+    }
+
+    /// Whether this node should hold some chunks of a large batch and has none of them. Asking the other holders what they
+    /// have would then almost always waste a call to each.
+    async fn look_new(&self, chunks: &[Chunk]) -> bool {
+        if chunks
+            .iter()
+            .map(|chunk| chunk.bytes().len())
+            .sum::<usize>()
+            <= UNASKED_BYTES_MAX
+        {
+            return false;
+        }
+        let layout = self.inner.layout.get();
+        let is_own =
+            |hash: &ChunkHash| layout.holders(hash).any(|holder| holder == self.inner.node);
+        let own = chunks.iter().map(Chunk::hash).filter(is_own).collect();
+        let states = local::have(&self.inner.store, own, false).await;
+        !states.is_empty() && states.iter().all(|state| *state == ChunkState::Absent)
     }
 
     /// The same for chunks that were looked for a moment ago and were missing: no holder is asked once more.
