@@ -81,7 +81,8 @@ impl Calls {
             return self.run(&call, &runnable).await;
         }
         let run = || self.run(&call, &runnable);
-        self.0.runs.once(&scope, &call, run).await
+        // The rare paths are boxed, so that each call allocates and copies a smaller task.
+        Box::pin(self.0.runs.once(&scope, &call, run)).await
     }
 
     async fn run(
@@ -91,7 +92,7 @@ impl Calls {
     ) -> Result<FunctionAnswer, Failure> {
         match self.run_here(call, runnable).await {
             Ran::Answered(outcome) => outcome,
-            Ran::Unable(why) => self.0.others.run(call, &why).await,
+            Ran::Unable(why) => Box::pin(self.0.others.run(call, &why)).await,
         }
     }
 

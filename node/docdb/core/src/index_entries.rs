@@ -17,7 +17,7 @@ use crate::limits::{
 };
 use crate::text;
 use crate::value::key::encoded;
-use crate::value::{IndexValues, Path, encode_value, index_values, skip_value, type_name};
+use crate::value::{IndexValues, Path, encode_value, field, index_values, skip_value, type_name};
 
 /// The key encoding of an index that pairs the fields of an array element by element. Values are encoded as in version 1.
 pub(crate) const PAIRED_KEY_ENCODING: u8 = 2;
@@ -50,6 +50,14 @@ pub(crate) fn of_document(
         let keys = text::index_keys(index, paths, document, id)?;
         let multikey = if keys.len() > 1 { vec![0] } else { Vec::new() };
         return Ok(Entries { keys, multikey });
+    }
+    // Every collection has a sparse index on `_openid`, which most imported documents lack.
+    if index.options.sparse
+        && let [path] = paths
+        && let [part] = path.parts()
+        && field::get(document, &part.name)?.is_none()
+    {
+        return Ok(Entries::default());
     }
     let paired = match index.is_paired() {
         true => paired::of_document(index, paths, document, id)?,
