@@ -24,6 +24,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "proto/yunbase/v1/security.proto",
         "proto/yunbase/v1/backups.proto",
         "proto/yunbase/v1/lifecycle.proto",
+        "proto/yunbase/v1/placement.proto",
     ])?;
     // Encoded by the compiler: the types of `prost` do not know the options of our fields and lose them.
     let descriptors = PathBuf::from(std::env::var("OUT_DIR")?).join("yunbase.v1.bin");

@@ -67,6 +67,8 @@ pub(crate) async fn run(host: Weak<HostInner>, options: CompactionOptions) {
         let Some(groups) = host.upgrade().map(|host| host.groups()) else {
             return;
         };
+        // A group that is opened again counts its bytes from zero.
+        marks.retain(|id, _| groups.iter().any(|group| group.id() == *id));
         let mut joint_now = BTreeSet::new();
         for group in groups {
             if let Err(error) =

@@ -13,6 +13,7 @@ mod kill;
 mod leadership;
 mod membership;
 mod memory;
+mod moves;
 mod needs;
 mod packets;
 mod partition;
@@ -187,6 +188,7 @@ pub fn all() -> Vec<Box<dyn Nemesis>> {
     all.extend(replacement::all());
     all.extend(memory::all());
     all.extend(upgrade::all());
+    all.extend(moves::all());
     all
 }
 

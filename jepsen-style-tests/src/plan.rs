@@ -29,6 +29,8 @@ const fn pair(
     }
 }
 
+const MOVES: &[&str] = &["move-environment", "move-kill-leader"];
+
 /// The short suite: each kind of fault that a machine room has every week, under the workload that it would show in.
 pub const SUITE: &[Pair] = &[
     pair("list-append", &["kill-leader", "partition-leader"], 3, 40),
@@ -42,6 +44,11 @@ pub const SUITE: &[Pair] = &[
     pair("timers", &["kill-leader", "clock-at-boot"], 3, 25),
     pair("triggers", &["kill-leader", "pause"], 3, 25),
     pair("backup", &["kill-leader", "rolling-upgrade"], 3, 25),
+    pair("list-append", MOVES, 3, 25),
+    pair("dedup", MOVES, 3, 25),
+    pair("watch", MOVES, 3, 25),
+    pair("triggers", MOVES, 3, 25),
+    pair("files", MOVES, 3, 25),
 ];
 
 /// A deliberate bug and what catches it.
@@ -260,7 +267,7 @@ mod tests {
         // What a run takes beside its time: a cluster to start, and one to look through.
         let around = Duration::from_secs(8);
         let suite: Duration = SUITE.iter().map(|pair| pair.time + around).sum();
-        assert!(suite < Duration::from_secs(8 * 60), "{suite:?}");
+        assert!(suite < Duration::from_secs(10 * 60), "{suite:?}");
     }
 
     #[test]

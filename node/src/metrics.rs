@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use tokio::sync::watch;
 use yunbase_api::backups::Age;
+use yunbase_consensus::GroupId;
 
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
@@ -40,6 +41,7 @@ pub struct NodeHealth {
     pub(crate) backup_ages: watch::Receiver<Vec<Age>>,
     pub(crate) key_is_settled: Arc<AtomicBool>,
     pub(crate) wanted: Wanted,
+    pub(crate) was_ready: AtomicBool,
 }
 
 /// What the configuration asks the cluster to have.
@@ -88,19 +90,27 @@ impl Health for NodeHealth {
                 "the access key from the configuration has not been created yet".to_owned(),
             );
         }
-        for group in self.router.groups() {
-            let id = group.id();
-            let Some(placement) = map.placement(id).filter(|_| map.belongs(id, self.node_id))
-            else {
-                // Of groups that live elsewhere this node needs nothing.
+        let was_ready = self.was_ready.load(Ordering::Relaxed);
+        for (id, placement) in (0..).map(GroupId).zip(&map.placements) {
+            let group = self.router.group(id);
+            // A node that is in service forwards the requests of groups that are only now being created or copied here.
+            let is_arriving = was_ready
+                && !group.as_ref().is_some_and(|group| {
+                    group.group().is_member() && group.status().applied > Some(0)
+                });
+            if is_arriving || !map.belongs(id, self.node_id) {
                 continue;
-            };
+            }
+            let group = group.ok_or_else(|| format!("group {id} has not been opened yet"))?;
             if group.leader().is_none() {
                 return Err(format!("group {id} has no leader"));
             }
             let contact = self.router.contact(id);
             if contact.is_some_and(|contact| contact.is_lost()) {
                 return Err(format!("this node cannot reach a majority of group {id}"));
+            }
+            if was_ready {
+                continue;
             }
             let members = group.status().members;
             if placement.voters.contains(&self.node_id) && !members.voters.contains(&self.node_id) {
@@ -110,6 +120,7 @@ impl Health for NodeHealth {
                 return Err(format!("group {id} has a membership change in progress"));
             }
         }
+        self.was_ready.store(true, Ordering::Relaxed);
         Ok(())
     }
 

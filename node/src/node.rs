@@ -7,6 +7,7 @@ pub(crate) mod bootstrap;
 mod certificate;
 mod chunks;
 pub(crate) mod functions;
+mod groups;
 pub(crate) mod membership;
 mod opened;
 mod ports;
@@ -30,7 +31,7 @@ pub use yunbase_base::clock::now_ms;
 use yunbase_base::data_format;
 use yunbase_base::identity::DataDir;
 
-use self::bootstrap::{found_groups, open_groups};
+use self::groups::Groups;
 use self::opened::Opened;
 use self::ports::Ports;
 use self::replication::Replication;
@@ -100,11 +101,14 @@ impl Node {
         let services = Services::new(&node, opened, files, checked.connections_max)?;
         // Before the groups open: they may need their peers to elect a leader.
         tasks::serve_peers(&node, &services, peer_port, opened)?;
-        open_groups(&node, opened).await?;
+        let groups = Groups::open(&node, opened).await?;
+        opened.tasks.push(tokio::spawn(
+            groups.run(services.peers.clone(), node.stopping.clone()),
+        ));
         let Replication {
             config, identity, ..
         } = &node;
-        found_groups(config, &node.data, identity, &node.router).await?;
+
         let (failed, failure) = watch::channel(None);
         opened.tasks.extend(tasks::start(
             &node,

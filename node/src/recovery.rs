@@ -19,7 +19,8 @@ use yunbase_base::clock::{SystemClock, now_ms};
 use yunbase_base::cluster::lifecycle::RECOVERIES;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{
-    CLUSTER_ENV, ENVIRONMENTS, EnvRecord, NODES, NodeRecord, REMOVED_NODES, RemovedNode,
+    CLUSTER_ENV, ENVIRONMENTS, EnvRecord, NODES, NodeRecord, REMOVED_NODES, RemovedNode, SETTINGS,
+    SettingsRecord,
 };
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::identity::{DataDir, DirLock, Identity, random_id};
@@ -87,7 +88,9 @@ struct Offline {
     data: DataDir,
     identity: Identity,
     host: Host,
-    databases: Vec<Arc<Database>>,
+    /// The state of group 0.
+    cluster: Arc<Database>,
+    shared: RocksShared,
     _lock: DirLock,
 }
 
@@ -111,15 +114,14 @@ impl Offline {
             HostOptions::new(node, cluster, network, data.snapshots()),
             log,
         )?;
-        let (shared, mut databases) = (RocksShared::new(CACHE_BYTES, CACHE_BYTES), Vec::new());
-        for group in 0..identity.groups {
-            databases.push(open_database(&data, group, &shared).await?);
-        }
+        let shared = RocksShared::new(CACHE_BYTES, CACHE_BYTES);
+        let cluster = open_database(&data, 0, &shared).await?;
         Ok(Self {
             data,
             identity,
             host,
-            databases,
+            cluster,
+            shared,
             _lock: lock,
         })
     }
@@ -128,7 +130,7 @@ impl Offline {
     async fn open_cluster_group(&self) -> anyhow::Result<Arc<dyn Execute>> {
         let pool = ForwardPool::new(Arc::new(|_| Err(OFFLINE.to_owned())));
         let router = Router::new(self.identity.node_id, SharedMap::default(), pool, TIMEOUT);
-        let database = self.databases[0].clone();
+        let database = self.cluster.clone();
         let state = Arc::new(DatabaseState::new(database.clone()));
         let applied = state.watch_applied();
         let group = self.host.open_group(GroupId(0), state).await?;
@@ -168,6 +170,14 @@ async fn records<T: DeserializeOwned>(
     }
 }
 
+/// The highest data group, including those that were added.
+async fn last_group(execute: &Arc<dyn Execute>, level: ReadLevel) -> anyhow::Result<u32> {
+    let settings = records::<SettingsRecord>(execute, SETTINGS, level)
+        .await?
+        .pop();
+    Ok(settings.ok_or(Refused::NoMember)?.groups.try_into()?)
+}
+
 fn last_change_ms(database: &Database) -> Option<i64> {
     let last = database.last_change().ok()?;
     let before = Position {
@@ -203,7 +213,11 @@ impl Survivor {
             by_group.entry(env.group).or_default().push(env.name);
         }
         let mut replicas = Vec::new();
-        for (group, database) in (0..).zip(&offline.databases) {
+        for group in 0..=last_group(&execute, ReadLevel::Stale).await? {
+            let database = &match group {
+                0 => offline.cluster.clone(),
+                _ => open_database(&offline.data, group, &offline.shared).await?,
+            };
             let (id, state) = (
                 GroupId(group),
                 Arc::new(DatabaseState::new(database.clone())),
@@ -232,20 +246,17 @@ impl Survivor {
 
     /// Makes the node the only member. It can be run again after an interruption.
     pub(crate) async fn recover(&self) -> anyhow::Result<()> {
-        let Offline {
-            data,
-            host,
-            identity,
-            ..
-        } = &self.offline;
+        let Offline { data, host, .. } = &self.offline;
         let marker = data.path().join(MARKER);
         durable_file::write(&marker, "marker", 1, &true)?;
-        for group in 0..identity.groups {
-            let address = self.own.peer_address.clone();
-            host.force_single_member(GroupId(group), Peer { address })
-                .await?;
-        }
+        let own = || Peer {
+            address: self.own.peer_address.clone(),
+        };
+        host.force_single_member(GroupId(0), own()).await?;
         let execute = self.offline.open_cluster_group().await?;
+        for group in 1..=last_group(&execute, ReadLevel::Linearizable).await? {
+            host.force_single_member(GroupId(group), own()).await?;
+        }
         // Read again: the end of the log has only now been committed, and may have added a node.
         let nodes: Vec<NodeRecord> = records(&execute, NODES, ReadLevel::Linearizable).await?;
         let (mut changes, id) = (Changes::default(), random_id());

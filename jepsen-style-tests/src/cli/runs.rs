@@ -325,7 +325,10 @@ mod tests {
     #[test]
     fn a_selected_suite_run_keeps_its_index() {
         assert_eq!(suite_runs(&[]).unwrap().len(), SUITE.len());
-        assert_eq!(suite_runs(&["files".to_owned()]).unwrap(), [(7, &SUITE[7])]);
+        assert_eq!(
+            suite_runs(&["files".to_owned()]).unwrap(),
+            [(7, &SUITE[7]), (15, &SUITE[15])]
+        );
         assert!(suite_runs(&["file".to_owned()]).is_err());
     }
 }

@@ -4,6 +4,7 @@
 
 pub mod purge;
 
+use crate::cluster::moves;
 use std::time::Duration;
 
 use tonic::{Request, Response, Status};
@@ -240,6 +241,7 @@ impl Deletions for DeletionService {
         let kept = kept.map_err(failed(&origin))?.ok_or_else(missing)?;
         let mut changes = Changes::default();
         changes.expect_id(ENVIRONMENTS, name, &kept);
+        moves::exclude(&self.store, name, &mut changes).await?;
         changes.remove(ENVIRONMENTS, name);
         let deleted = DeletedEnv {
             name: name.clone(),

@@ -1,7 +1,9 @@
 //! The servers on the peer port. Both are behind mutual TLS, and all services but joining require a member's certificate.
 
+use crate::cluster::balancer::LoadService;
 use crate::cluster::divergence::CheckService;
 use std::time::Duration;
+use yunbase_net::peer_proto::loads_server::LoadsServer;
 use yunbase_net::peer_proto::replica_checks_server::ReplicaChecksServer;
 
 use futures::future::BoxFuture;
@@ -64,7 +66,9 @@ impl PeerPort {
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
         let checks = CheckService(membership.peers.router().clone());
+        let loads = LoadService(membership.peers.router().clone());
         let routes = Routes::new(self.for_members(raft))
+            .add_service(self.for_members(LoadsServer::new(loads)))
             .add_service(self.for_members(forward))
             .add_service(self.for_members(ReplicaChecksServer::new(checks)))
             .add_service(membership_server::MembershipServer::new(membership));

@@ -1,6 +1,7 @@
 //! The routes of the public gRPC services and of their JSON mapping.
 
 use crate::backups::{BackupDataService, BackupService};
+use crate::cluster::placement_service::PlacementService;
 use crate::cluster::upgrade::UpgradeService;
 use crate::deletions::DeletionService;
 use tonic::service::Routes;
@@ -38,6 +39,7 @@ pub struct GrpcServices {
     pub backup_data: BackupDataService,
     pub deletions: DeletionService,
     pub upgrades: UpgradeService,
+    pub placement: PlacementService,
 }
 
 impl GrpcServices {
@@ -59,6 +61,7 @@ impl GrpcServices {
             .add_service(self.backup_data.into_server())
             .add_service(self.deletions.into_server())
             .add_service(self.upgrades.into_server())
+            .add_service(self.placement.into_server())
             .into_axum_router()
             // An unknown path gets a plain 404, which gRPC clients understand as well.
             .reset_fallback()

@@ -167,6 +167,13 @@ impl Failure {
     }
 }
 
+impl Failure {
+    /// Whether a group refused the request because its environment is moving or has moved. The node retries such requests.
+    pub fn is_moved(&self) -> bool {
+        self.code == ErrorCode::InvalidEnv && self.retry == Retry::Safe
+    }
+}
+
 impl From<yunbase_docdb_core::Error> for Failure {
     fn from(error: yunbase_docdb_core::Error) -> Self {
         let retry = match error.code {
@@ -175,6 +182,8 @@ impl From<yunbase_docdb_core::Error> for Failure {
             yunbase_docdb_core::ErrorCode::SessionExpired => Retry::Safe,
             // Nothing happened; the router compiles the rules again and tries again.
             yunbase_docdb_core::ErrorCode::AccessChanged => Retry::Safe,
+            // Nothing happened; the environment is in another group.
+            yunbase_docdb_core::ErrorCode::InvalidEnv => Retry::Safe,
             _ => Retry::Never,
         };
         Self::new(error.code.as_str(), error.message, retry)

@@ -1,6 +1,8 @@
 //! The cluster map and the documents that it is built from.
 
 pub mod aliases;
+pub mod balance;
+pub mod layout;
 pub mod lifecycle;
 pub mod map;
 pub mod placement;

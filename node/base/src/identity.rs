@@ -3,6 +3,7 @@
 //! A node id is never reused and never tied to an address. The cluster id, node id and disk marker must match at startup. A
 //! wiped disk is a new node, and a copied disk is rejected, because two nodes with the same id can split a Raft group.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -166,6 +167,20 @@ impl DataDir {
     /// Folder of the state of one group.
     pub fn state(&self, group: u32) -> PathBuf {
         self.0.join("state").join(group.to_string())
+    }
+
+    /// The groups that have a state folder.
+    pub fn stored_groups(&self) -> io::Result<BTreeSet<u32>> {
+        let entries = match fs::read_dir(self.0.join("state")) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return Ok(BTreeSet::new());
+            }
+            entries => entries?.collect::<Result<Vec<_>, _>>()?,
+        };
+        Ok(entries
+            .iter()
+            .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+            .collect())
     }
 
     /// Folder of the groups' snapshots; on the file system of the states, so that files can be linked.

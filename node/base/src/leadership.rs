@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 use yunbase_consensus_types::GroupId;
-use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
+use yunbase_docdb_core::{Database, Position};
 
 /// Reports the groups that this node leads. Two nodes may briefly both report that they lead a group.
 pub trait Lead: Send + Sync + 'static {
@@ -15,6 +15,11 @@ pub trait Lead: Send + Sync + 'static {
     fn led(&self) -> Vec<Led>;
     /// Whether this node leads the group of `env`.
     fn leads(&self, env: &str) -> bool;
+    /// Whether this node still leads an environment, in the same group.
+    fn still_leads(&self, led: &Led) -> bool {
+        self.leads(&led.env)
+    }
+
     /// Whether this node leads `group`.
     fn leads_group(&self, group: GroupId) -> bool;
     /// Whether this node has an up-to-date replica of the group of `env`.
@@ -38,6 +43,10 @@ impl Lead for Unpaused {
 
     fn leads(&self, env: &str) -> bool {
         self.lead.leads(env) && self.map.allows(env, TRIGGERS)
+    }
+
+    fn still_leads(&self, led: &Led) -> bool {
+        self.lead.still_leads(led) && self.leads(&led.env)
     }
 
     fn leads_group(&self, group: GroupId) -> bool {
@@ -71,4 +80,7 @@ pub trait GroupLog: Send + Sync + 'static {
         count_max: usize,
         bytes_max: usize,
     ) -> Result<Changes, ChangesError>;
+
+    /// The replica, for reading the changes of an environment across a move.
+    fn database(&self) -> &Database;
 }

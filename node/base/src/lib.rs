@@ -30,6 +30,7 @@ pub mod priority;
 pub mod roles;
 pub mod scan_threads;
 pub mod secret_box;
+pub mod shared_barrier;
 pub mod signed_token;
 pub mod spill;
 pub mod system_store;

@@ -1,5 +1,6 @@
 //! `yunbase cluster`: adding and removing nodes, leadership, and replica consistency checks.
 
+mod balance;
 mod token;
 mod upgrade;
 
@@ -62,6 +63,8 @@ enum Verb {
         /// Node id
         node: u64,
     },
+    #[command(flatten)]
+    Balance(balance::Verb),
     /// Show or finalize a rolling upgrade
     #[command(subcommand)]
     Upgrade(upgrade::Verb),
@@ -95,6 +98,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
     match verb {
         Verb::Token(token) => token.carry_out(management).await,
         Verb::CanStop { node } => upgrade::can_stop(management, node).await,
+        Verb::Balance(verb) => verb.run(management).await,
         Verb::Upgrade(verb) => verb.run(management).await,
         Verb::Transfer {
             group,

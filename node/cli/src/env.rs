@@ -2,6 +2,7 @@
 
 mod alias;
 mod deletion;
+mod moves;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -37,6 +38,8 @@ enum Verb {
     Alias(alias::AliasArgs),
     #[command(flatten)]
     Deletion(deletion::Verb),
+    #[command(flatten)]
+    Moves(moves::Verb),
 }
 
 impl EnvCommand {
@@ -76,6 +79,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
         }
         Verb::Alias(alias) => alias.carry_out(management).await,
         Verb::Deletion(verb) => verb.run(management).await,
+        Verb::Moves(verb) => verb.run(management).await,
         Verb::List => {
             let rows = environments(management).await?.into_iter();
             Ok(Printed::Rows(

@@ -111,6 +111,10 @@ impl Clock for Fixture {
 }
 
 impl GroupLog for Fixture {
+    fn database(&self) -> &yunbase_docdb_core::Database {
+        self.documents.database()
+    }
+
     fn news(&self) -> watch::Receiver<u64> {
         self.news.subscribe()
     }

@@ -10,13 +10,14 @@ use std::time::Instant;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderValue, Response, header};
+use axum::http::{HeaderValue, Method, Response, header};
 use bytes::Bytes;
 use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::shared_barrier;
 use yunbase_insight::Recorder;
 use yunbase_net::body::{self, HeldBody};
 use yunbase_net::head;
@@ -260,17 +261,41 @@ impl Gateway {
         trace: &mut Trace,
     ) -> Result<Reply, Failure> {
         let (state, parts, id) = (&self.state, &head.parts, head.request_id.as_str());
+        if matches!(head.protocol, Protocol::Rest) && parts.method == Method::GET {
+            shared_barrier::declare_read_only();
+        }
+        // Boxed, so that a request allocates and copies only the state of its own protocol.
         let answer = match head.protocol {
             Protocol::Admin => {
-                return admin::answer(state, parts, body, id, head.deadline, trace).await;
+                return Box::pin(admin::answer(state, parts, body, id, head.deadline, trace)).await;
             }
-            Protocol::Web => web::answer(state, parts, body, id, head.deadline, trace).await,
-            Protocol::Rest => rest::answer(state, parts, body, id, head.deadline, trace).await,
+            Protocol::Web => {
+                Box::pin(web::answer(state, parts, body, id, head.deadline, trace)).await
+            }
+            Protocol::Rest => {
+                Box::pin(rest::answer(state, parts, body, id, head.deadline, trace)).await
+            }
             Protocol::Storages => {
-                storage::answer(state, parts, body, id, head.deadline, trace).await
+                Box::pin(storage::answer(
+                    state,
+                    parts,
+                    body,
+                    id,
+                    head.deadline,
+                    trace,
+                ))
+                .await
             }
             Protocol::Functions => {
-                functions::answer(state, parts, body, id, head.deadline, trace).await
+                Box::pin(functions::answer(
+                    state,
+                    parts,
+                    body,
+                    id,
+                    head.deadline,
+                    trace,
+                ))
+                .await
             }
         };
         answer.map(Reply::Json)
@@ -294,7 +319,7 @@ impl Gateway {
                 outcome => outcome,
             }
         };
-        let work = Box::pin(work);
+        let work = shared_barrier::scope(Box::pin(work));
         let patience = head.parts.extensions.get::<DeadlineExtension>();
         let patience = patience.cloned().unwrap_or_default();
         self.bounded(&head.request_id, head.deadline, &patience, work)

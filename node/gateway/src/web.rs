@@ -12,6 +12,7 @@ use yunbase_auth::{Auth, Scope, is_login_action, web_login_action};
 use yunbase_base::call::{Caller, EndUser, Failure, Retry};
 use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::shared_barrier;
 use yunbase_net::body::Members;
 use yunbase_net::client_address::ClientAddress;
 use yunbase_net::head;
@@ -22,6 +23,14 @@ use crate::environment::Named;
 use crate::handler::Trace;
 use crate::params::Params;
 use crate::{GatewayState, bearer, functions, operator, storage, ws_sign};
+
+/// Actions that never write.
+const QUERIES: [&str; 4] = [
+    "database.getDocument",
+    "database.queryDocument",
+    "database.calculateDocument",
+    "database.countDocument",
+];
 
 /// Finds out who asks, and carries out the action.
 pub(super) async fn answer(
@@ -38,6 +47,9 @@ pub(super) async fn answer(
     let params = Params::new(&members, &state.limits, now_unix_ms);
     let action = params.action()?;
     trace.name_action(&action);
+    if QUERIES.contains(&&*action) {
+        shared_barrier::declare_read_only();
+    }
     let named = Named::of(state, parts, params.text("env")?);
     let token = params
         .text("access_token")?
@@ -46,7 +58,7 @@ pub(super) async fn answer(
         let env = named.settle(state, None)?;
         trace.env.clone_from(&env);
         let scope = scope(auth, &env, parts, request_id, deadline)?;
-        return login(auth, &scope, &action, body, None).await;
+        return Box::pin(login(auth, &scope, &action, body, None)).await;
     }
     let token = token.ok_or_else(|| {
         let message = "the request has no access token; sign in first";
@@ -64,7 +76,7 @@ pub(super) async fn answer(
             Caller::User(user) => Some(&**user),
             Caller::Administrator { .. } | Caller::System => None,
         };
-        return login(auth, &scope, &action, body, user).await;
+        return Box::pin(login(auth, &scope, &action, body, user)).await;
     }
     if action == ws_sign::ACTION {
         return ws_sign::answer(state, parts, &identity, now_unix_ms);
@@ -83,10 +95,16 @@ pub(super) async fn answer(
         request_id,
     };
     if functions::is_action(&action) {
-        return functions::dispatch(state, parts, gate, &action, &params, &context).await;
+        return Box::pin(functions::dispatch(
+            state, parts, gate, &action, &params, &context,
+        ))
+        .await;
     }
     if storage::is_action(&action) {
-        return storage::dispatch(state, parts, gate, &action, &params, &context).await;
+        return Box::pin(storage::dispatch(
+            state, parts, gate, &action, &params, &context,
+        ))
+        .await;
     }
     actions::dispatch(&action, params, &context).await
 }

@@ -11,6 +11,7 @@ use yunbase_base::call::{EndUser, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangeKind, ChangesError};
+use yunbase_docdb_core::moving::MOVES;
 
 use crate::ending::Ending;
 use crate::evaluation::{Evaluation, Outcome};
@@ -112,6 +113,7 @@ impl Follower {
                 _ => return,
             },
             Ok(None) => return,
+            Err(failure) if failure.is_moved() => return,
             Err(failure) => return subscriber.fail(&failure.code, &failure.message),
         }
         if let Some(number) = present
@@ -152,6 +154,9 @@ impl Follower {
                     return Ok(Some(events));
                 }
                 let query = &evaluation.query.query;
+                if is_move(&change, position, evaluation) {
+                    return Ok(None);
+                }
                 if let Some(user) = user
                     && let Some(ending) = Ending::of(&change)
                     && let Some(failure) = ending.ends(query, user)
@@ -214,6 +219,17 @@ impl Follower {
     }
 
     fn change(&mut self, position: Position, change: Change, touched: &mut Vec<u64>) {
+        if change.collection == MOVES {
+            // Their subscribers drop, and resume in the other group.
+            let moved = self
+                .registry
+                .values_mut()
+                .filter(|(_, shared)| is_move(&change, position, &shared.evaluation));
+            for number in moved.map(|(number, _)| number).collect::<Vec<_>>() {
+                self.remove(number);
+            }
+            return;
+        }
         let concerned = match self.registry.concerned(&change) {
             Ok(concerned) => concerned,
             Err(error) => {
@@ -240,6 +256,7 @@ impl Follower {
             match followed {
                 Ok(()) if shared.untold.is_empty() => {}
                 Ok(()) => touched.push(number),
+                Err(failure) if failure.is_moved() => drop(self.remove(number)),
                 Err(failure) => {
                     self.tell(number);
                     if let Some(shared) = self.remove(number) {
@@ -302,6 +319,13 @@ impl Follower {
         }
         Some(shared)
     }
+}
+
+/// Whether `change` says that the environment of a query has changed groups since the query's position.
+pub(crate) fn is_move(change: &Change, position: Position, evaluation: &Evaluation) -> bool {
+    change.collection == MOVES
+        && change.env == evaluation.query.query.env
+        && position > evaluation.position
 }
 
 fn why_ended(endings: &[Ending], query: &WatchQuery, user: &EndUser) -> Option<Failure> {

@@ -67,6 +67,8 @@ pub(crate) struct Opening {
 }
 
 pub(super) struct FirstResult<T> {
+    pub(super) group: u32,
+    pub(super) source: Arc<dyn ChangeSource>,
     pub(super) evaluation: Evaluation,
     began: Position,
     count: usize,
@@ -121,13 +123,12 @@ impl Hub {
             limit: message::limit(asked.limit.as_ref(), &self.limits)?,
             now_ms,
         };
-        let (group, source) = self.sources.of_env(&query.env)?;
         let mut grant = self.admit(&opening, &query).await?;
         let mut admissions = 1;
         let first = loop {
             query.restriction.clone_from(&grant.restriction);
             let first = self
-                .first_result(&source, query.clone(), opening.deadline, |documents| {
+                .first_result(query.clone(), opening.deadline, |documents| {
                     event_list(documents, 0)
                 })
                 .await?;
@@ -150,8 +151,14 @@ impl Hub {
             FIRST_NUMBER,
             &first.told,
         ));
-        self.follow(group, &source, first.evaluation, &watch, opening)
-            .await;
+        self.follow(
+            first.group,
+            &first.source,
+            first.evaluation,
+            &watch,
+            opening,
+        )
+        .await;
         Ok(watch)
     }
 
@@ -189,26 +196,32 @@ impl Hub {
         }
         query.restriction.clone_from(&grant.restriction);
         self.counters.resumed();
-        let (group, source) = self.sources.of_env(&query.env)?;
-        source.barrier(opening.deadline).await?;
         let query_id: Arc<str> = asked.query_id.as_str().into();
-        let tasks = self.tasks(group, &source);
-        let replayed = if query.limit.is_some() {
-            Replayed::TooOld
-        } else {
+        let (group, source, replayed) = loop {
+            self.sources.locate(&query.env, opening.deadline).await?;
+            let (group, source) = self.sources.of_env(&query.env)?;
+            if query.limit.is_some() {
+                break (group, source, Replayed::TooOld);
+            }
+            source.barrier(opening.deadline).await?;
             let compiled = Arc::new(Compiled::new(query.clone())?);
             let evaluation = Evaluation::resumed(compiled, id.began, id.count, &self.limits);
             let (answer, answered) = oneshot::channel();
-            tasks.replay(Replay {
+            self.tasks(group, &source).replay(Replay {
                 evaluation,
                 began_with: FIRST_NUMBER,
                 has: asked.event_id,
                 answer,
             })?;
-            answered.await.map_err(|_| {
+            let replayed = answered.await.map_err(|_| {
                 let message = "resuming the watch was interrupted; try again";
                 Failure::new(ErrorCode::SysErr, message, Retry::Safe)
-            })??
+            })??;
+            // A group that the environment has left in the meantime returns only a part of its changes.
+            self.sources.locate(&query.env, opening.deadline).await?;
+            if self.sources.of_env(&query.env)?.0 == group {
+                break (group, source, replayed);
+            }
         };
         if self.changed(&opening, &query, &grant).await?.is_some() {
             return Err(resync(
@@ -245,7 +258,7 @@ impl Hub {
             Replayed::TooOld => {
                 let last = asked.event_id.saturating_add(1);
                 let first = self
-                    .first_result(&source, query.clone(), opening.deadline, move |documents| {
+                    .first_result(query.clone(), opening.deadline, move |documents| {
                         event_list(documents, last)
                     })
                     .await?;
@@ -266,8 +279,14 @@ impl Hub {
                 };
                 let watch = Watch::new(opening.watch_id.clone(), query_id, last);
                 answer(&watch, last, &list);
-                self.follow(group, &source, first.evaluation, &watch, opening)
-                    .await;
+                self.follow(
+                    first.group,
+                    &first.source,
+                    first.evaluation,
+                    &watch,
+                    opening,
+                )
+                .await;
                 watch
             }
         };
@@ -340,13 +359,12 @@ impl Hub {
     /// Reads the result of a query as of now; `tell` converts its documents to the form that is sent to the client.
     pub(super) async fn first_result<T: Send + 'static>(
         &self,
-        source: &Arc<dyn ChangeSource>,
         query: WatchQuery,
         deadline: Instant,
-        tell: impl FnOnce(&[RawDocumentBuf]) -> Result<T, Failure> + Send + 'static,
+        tell: impl FnOnce(&[RawDocumentBuf]) -> Result<T, Failure> + Copy + Send + 'static,
     ) -> Result<FirstResult<T>, Failure> {
         let compiled = Arc::new(Compiled::new(query)?);
-        let permit = tokio::time::timeout_at(deadline.into(), self.first_results.acquire())
+        let _permit = tokio::time::timeout_at(deadline.into(), self.first_results.acquire())
             .await
             .map_err(|_| {
                 let message = "too many watches are being opened at once; retry later";
@@ -356,19 +374,23 @@ impl Hub {
                     Retry::Safe,
                 )
             })?;
-        source.barrier(deadline).await?;
-        let (source, limits) = (source.clone(), self.limits.clone());
-        let read = self
-            .scan_threads
-            .run(move || read_first(&*source, &compiled, &limits, deadline, tell));
-        let first = read.await;
-        drop(permit);
-        first?
+        loop {
+            let (group, source) = self.sources.of_env(&compiled.query.env)?;
+            source.barrier(deadline).await?;
+            let (query, limits) = (compiled.clone(), self.limits.clone());
+            let read = move || read_first((group, source), &query, &limits, deadline, tell);
+            match self.scan_threads.run(read).await? {
+                Err(failure) if failure.is_moved() => {
+                    self.sources.locate(&compiled.query.env, deadline).await?;
+                }
+                first => return first,
+            }
+        }
     }
 }
 
 fn read_first<T>(
-    source: &dyn ChangeSource,
+    (group, source): (u32, Arc<dyn ChangeSource>),
     compiled: &Arc<Compiled>,
     limits: &Limits,
     deadline: Instant,
@@ -382,6 +404,8 @@ fn read_first<T>(
     let told = tell(&documents[..shown])?;
     let evaluation = Evaluation::new(compiled.clone(), began, documents, limits)?;
     Ok(FirstResult {
+        group,
+        source,
         evaluation,
         began,
         count,

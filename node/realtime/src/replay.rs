@@ -3,6 +3,7 @@
 //! Requests that arrive during a pass are served by the next one, so a thousand watches from a failed node cost one or
 //! two passes over the log instead of a thousand.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,10 +12,11 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangesError};
+use yunbase_docdb_core::moving::MOVES;
 
 use crate::evaluation::Evaluation;
 use crate::event::{Event, Images};
-use crate::follow::{follow, texts};
+use crate::follow::{follow, is_move, texts};
 use crate::limits::Limits;
 use crate::outbox::Texts;
 use crate::registry::Registry;
@@ -58,8 +60,23 @@ struct Replaying {
     answer: oneshot::Sender<Result<Replayed, Failure>>,
 }
 
-/// One pass over the log for all of `replays`.
+/// One pass over the group's log, and one for each environment whose watches began in another group.
 pub(crate) fn pass(source: &dyn ChangeSource, limits: &Limits, replays: Vec<Replay>) {
+    let mut passes: BTreeMap<Option<String>, Vec<Replay>> = BTreeMap::new();
+    for replay in replays {
+        let (env, began) = (
+            &replay.evaluation.query.query.env,
+            replay.evaluation.position,
+        );
+        let own = (!source.has_log_of(env, began)).then(|| env.clone());
+        passes.entry(own).or_default().push(replay);
+    }
+    for (env, replays) in passes {
+        pass_over(source, env.as_deref(), limits, replays);
+    }
+}
+
+fn pass_over(source: &dyn ChangeSource, env: Option<&str>, limits: &Limits, replays: Vec<Replay>) {
     let mut registry = Registry::default();
     let mut cursor = Position::MAX;
     for replay in replays {
@@ -89,7 +106,11 @@ pub(crate) fn pass(source: &dyn ChangeSource, limits: &Limits, replays: Vec<Repl
             );
             return;
         }
-        match source.changes(cursor, limits) {
+        let read = match env {
+            Some(env) => source.changes_of(env, cursor, limits),
+            None => source.changes(cursor, limits),
+        };
+        match read {
             Ok(read) => {
                 for (position, change) in read.changes {
                     take_in(source, limits, &mut registry, position, change);
@@ -111,7 +132,9 @@ pub(crate) fn pass(source: &dyn ChangeSource, limits: &Limits, replays: Vec<Repl
             }
         }
     }
-    for replaying in registry.into_values() {
+    for mut replaying in registry.into_values() {
+        // The watch joins the group's reader, which knows no positions of other groups.
+        replaying.evaluation.position = replaying.evaluation.position.max(cursor);
         replaying.finish();
     }
 }
@@ -123,6 +146,11 @@ fn take_in(
     position: Position,
     change: Change,
 ) {
+    if change.collection == MOVES {
+        for (_, replaying) in registry.values_mut() {
+            replaying.full |= is_move(&change, position, &replaying.evaluation);
+        }
+    }
     let concerned = match registry.concerned(&change) {
         Ok(concerned) if !concerned.is_empty() => concerned,
         _ => return,

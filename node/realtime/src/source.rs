@@ -31,6 +31,21 @@ pub trait ChangeSource: Send + Sync + 'static {
     /// Blocking. Changes behind `after`.
     fn changes(&self, after: Position, limits: &Limits) -> Result<Changes, ChangesError>;
 
+    /// Whether [`Self::changes`] is known to have the changes of `env` after `after`; not so across a move.
+    fn has_log_of(&self, _env: &str, _after: Position) -> bool {
+        true
+    }
+
+    /// Blocking. Like [`Self::changes`], with those of `env` in its earlier groups, and none after it has left this one.
+    fn changes_of(
+        &self,
+        _env: &str,
+        after: Position,
+        limits: &Limits,
+    ) -> Result<Changes, ChangesError> {
+        self.changes(after, limits)
+    }
+
     /// Blocking. The documents that `find` asks for, and the position whose changes they reflect.
     fn find(
         &self,
@@ -45,6 +60,15 @@ pub trait ChangeSource: Send + Sync + 'static {
 pub trait Sources: Send + Sync + 'static {
     /// The group's number and its source here.
     fn of_env(&self, env: &str) -> Result<(u32, Arc<dyn ChangeSource>), Failure>;
+
+    /// Waits until [`Self::of_env`] names a group that has served `env` since the call.
+    fn locate<'a>(
+        &'a self,
+        _env: &'a str,
+        _deadline: Instant,
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
 }
 
 /// Reads a result from a database.

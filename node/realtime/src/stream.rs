@@ -25,7 +25,7 @@ use crate::limits::Limits;
 use crate::message::invalid;
 use crate::metrics::Counted;
 use crate::query::WatchQuery;
-use crate::source::ChangeSource;
+use crate::source::{ChangeSource, Sources};
 
 /// Pause behind a read of the log: what comes meanwhile is read at once.
 const READ_PAUSE: Duration = Duration::from_millis(20);
@@ -138,7 +138,7 @@ impl Hub {
         self.access
             .admit(caller, &asked.env, &asked.collection, &asked.filter)
             .await?;
-        let (_, source) = self.sources.of_env(&asked.env)?;
+
         let query = WatchQuery {
             env: asked.env,
             collection: asked.collection,
@@ -150,12 +150,14 @@ impl Hub {
         };
         let deadline = Instant::now() + limits.answer_timeout;
         let first = self
-            .first_result(&source, query, deadline, |documents| {
+            .first_result(query, deadline, |documents| {
                 Ok(documents.iter().map(ResultChange::found).collect::<Step>())
             })
             .await?;
         let reader = Reader {
-            source,
+            sources: self.sources.clone(),
+            group: first.group,
+            source: first.source,
             limits: limits.clone(),
             position: first.evaluation.position,
             evaluation: first.evaluation,
@@ -221,6 +223,8 @@ impl ResultChange {
 
 /// A query at a place of the change log.
 struct Reader {
+    sources: Arc<dyn Sources>,
+    group: u32,
     source: Arc<dyn ChangeSource>,
     limits: Arc<Limits>,
     evaluation: Evaluation,
@@ -269,9 +273,17 @@ impl Reader {
     }
 
     /// Waits until there may be something to read; `false`: not here any more.
-    async fn has_news(&self, news: &mut watch::Receiver<u64>) -> bool {
+    async fn has_news(&mut self, news: &mut watch::Receiver<u64>) -> bool {
         loop {
-            match tokio::time::timeout(SOURCE_INTERVAL, news.changed()).await {
+            let waited = tokio::time::timeout(SOURCE_INTERVAL, news.changed()).await;
+            if let Ok((group, source)) = self.sources.of_env(&self.evaluation.query.query.env)
+                && group != self.group
+            {
+                (self.group, *news, self.source) = (group, source.news(), source);
+                let deadline = Instant::now() + self.limits.answer_timeout;
+                return self.source.barrier(deadline).await.is_ok();
+            }
+            match waited {
                 Ok(changed) => return changed.is_ok() && self.source.serves(),
                 Err(_) if self.source.serves() => {}
                 Err(_) => return false,
@@ -290,7 +302,8 @@ impl Reader {
     }
 
     fn read(&mut self, steps: &mut Vec<Step>) -> Result<bool, Failure> {
-        let read = self.source.changes(self.position, &self.limits);
+        let env = &self.evaluation.query.query.env;
+        let read = self.source.changes_of(env, self.position, &self.limits);
         let read = read.map_err(|error| match error {
             ChangesError::TooOld { .. } => {
                 interrupted("the change log was truncated before this watch had read it")
@@ -314,7 +327,11 @@ impl Reader {
                     position,
                     &Images::new(change),
                     &mut self.open,
-                )?;
+                )
+                .map_err(|failure| match failure.is_moved() {
+                    true => interrupted("the environment is moving to another group"),
+                    false => failure,
+                })?;
             }
         }
         self.position = read.next;

@@ -48,6 +48,7 @@ impl GroupTasks {
             source.clone(),
             limits.clone(),
             replaying,
+            joins.clone(),
             stop.clone(),
         ));
         Self { joins, replays }
@@ -128,6 +129,7 @@ async fn resume(
     source: Arc<dyn ChangeSource>,
     limits: Arc<Limits>,
     mut replaying: mpsc::Receiver<Replay>,
+    joins: mpsc::Sender<Join>,
     mut stop: watch::Receiver<bool>,
 ) {
     loop {
@@ -135,6 +137,8 @@ async fn resume(
         tokio::select! {
             _ = stop.wait_for(|stopping| *stopping) => return,
             count = replaying.recv_many(&mut replays, limits.resumptions_max) => if count == 0 { return },
+            // Finishes what is queued, and then releases the replica.
+            () = joins.closed() => replaying.close(),
         }
         let (source, limits) = (source.clone(), limits.clone());
         let pass = tokio::task::spawn_blocking(move || replay::pass(&*source, &limits, replays));

@@ -5,16 +5,15 @@
 //! while that read does not complete. It probes only on demand, so an idle cluster has no overhead. Safety does not
 //! depend on the result; a wrong result only sends callers to another node.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout};
-use yunbase_base::call::{Call, Caller, Failure, ReadLevel, Retry};
+use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::GroupId;
-use yunbase_docdb_core::op::Op;
 
 use crate::Router;
 
@@ -40,21 +39,10 @@ pub struct Contact {
 
 impl Contact {
     /// Probes by reading the way that calls do, so that it holds as well for a group that has no replica here.
-    pub(super) fn of_group(router: &Arc<Router>, group: GroupId) -> Self {
-        let router = Arc::downgrade(router);
+    pub(super) fn of_group(router: Weak<Router>, group: GroupId) -> Self {
         Self::new(group, move |deadline| {
             let router = router.upgrade();
-            let call = Call {
-                caller: Caller::System,
-                env: String::new(),
-                op: Op::GetAccess {
-                    collection: String::new(),
-                },
-                session: None,
-                read_level: ReadLevel::Linearizable,
-                deadline: deadline.into_std(),
-                request_id: String::new(),
-            };
+            let call = crate::probe("", deadline.into_std());
             async move {
                 let Some(router) = router else { return false };
                 // That there is no such collection is as good an answer as any.

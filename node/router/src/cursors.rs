@@ -52,6 +52,10 @@ impl Cursors {
         }
     }
 
+    pub(crate) fn has_any(&self, env: &str) -> bool {
+        self.open.lock().keys().any(|(owner, _)| owner == env)
+    }
+
     /// Returns the page that `request` asks for. A new snapshot sees the time `now_ms`.
     pub(crate) async fn page(
         &self,

@@ -42,6 +42,15 @@ impl Router {
                 Err(failure) => failure.into(),
             };
         }
+        self.lead_group(request, deadline).await
+    }
+
+    /// Runs a request if this node leads its group.
+    pub(crate) async fn lead_group(
+        &self,
+        request: ForwardRequest,
+        deadline: Instant,
+    ) -> ForwardResponse {
         let group = GroupId(request.group);
         let Some(local) = self.group(group) else {
             return ForwardResponse::NotLeader { leader: None };

@@ -14,12 +14,13 @@ use yunbase_base::call::{
 };
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::scan_threads::{ScanError, ScanThreads};
+use yunbase_base::shared_barrier;
 use yunbase_base::spill::SpillFolder;
 use yunbase_consensus::{
     Barrier, Group, GroupId, GroupStatus, Leadership, NodeId, ProposeError, ReadError,
 };
 use yunbase_docdb_core::command::{
-    CommandReply, SessionSequence as StateSequence, decode_reply, open_session,
+    CommandReply, SessionSequence as StateSequence, decode_reply, open_portable_session,
 };
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::{Budget, Database, Step, WritePlan, limits};
@@ -158,6 +159,11 @@ impl GroupRuntime {
         &self.scan_threads
     }
 
+    /// Whether `env` has open cursors on this node.
+    pub fn has_cursors(&self, env: &str) -> bool {
+        self.cursors.has_any(env)
+    }
+
     /// Changes whenever the database has applied or restored something.
     pub fn watch_applied(&self) -> watch::Receiver<u64> {
         self.applied.clone()
@@ -249,6 +255,7 @@ impl GroupRuntime {
                 None
             }
             ReadLevel::Stale => None,
+            _ if shared_barrier::has_passed(self.id()) => None,
             ReadLevel::Lease => Some(Barrier::Lease),
             ReadLevel::Linearizable => Some(Barrier::Quorum),
         };
@@ -257,9 +264,14 @@ impl GroupRuntime {
         {
             return self.no_barrier(error);
         }
+        if barrier == Some(Barrier::Quorum) {
+            shared_barrier::pass(self.id());
+        }
         let now_ms = (self.now_ms)();
         if let Some(request) = cursor {
-            return Attempt::Done(self.cursors.page(env, request, now_ms, deadline).await);
+            return Attempt::Done(
+                Box::pin(self.cursors.page(env, request, now_ms, deadline)).await,
+            );
         }
         let cost = ReadCost::of(&op);
         let inline = match cost {
@@ -273,7 +285,7 @@ impl GroupRuntime {
         if let Some(outcome) = inline {
             return Attempt::Done(outcome.map_err(Failure::from));
         }
-        let scanned = self.scan(env, op, now_ms, deadline, request_id).await;
+        let scanned = Box::pin(self.scan(env, op, now_ms, deadline, request_id)).await;
         Attempt::Done(scanned.and_then(|(outcome, took)| {
             if cost == ReadCost::Plain {
                 self.was_slow
@@ -435,10 +447,12 @@ impl GroupRuntime {
                 Attempt::NotLeader(leader) => return Attempt::NotLeader(leader),
                 Attempt::Unknown(reason) => return Attempt::Unknown(reason),
             };
-            has_begun = true;
             if let Some(Err(error)) = plan.as_mut().map(|plan| plan.feed(&reply)) {
-                return Attempt::Done(Err(error.into()));
+                let failure = Failure::from(error);
+                let is_interrupted = has_begun && failure.is_moved();
+                return refused(failure, is_interrupted);
             }
+            has_begun = true;
         }
     }
 
@@ -507,7 +521,7 @@ impl GroupRuntime {
 
     /// Opens an exactly-once session in the group.
     pub async fn open_session(&self, deadline: Instant) -> Attempt<u64> {
-        let command = match open_session((self.now_ms)()) {
+        let command = match open_portable_session(rand::random(), (self.now_ms)()) {
             Ok(command) => command,
             Err(error) => return Attempt::Done(Err(error.into())),
         };

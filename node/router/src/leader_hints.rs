@@ -2,7 +2,6 @@
 //! or else each voter in turn until one responds or names the leader.
 
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use yunbase_base::cluster::map::ClusterMap;
@@ -12,7 +11,8 @@ use yunbase_consensus::{GroupId, NodeId};
 #[derive(Default)]
 pub struct LeaderHints {
     named: Mutex<HashMap<GroupId, NodeId>>,
-    turn: AtomicUsize,
+    /// Nodes tried since one last served each group.
+    misses: Mutex<HashMap<GroupId, usize>>,
 }
 
 impl LeaderHints {
@@ -49,9 +49,25 @@ impl LeaderHints {
         // While the group moves, those that shall have it may not know of it yet.
         let known = known.filter(|known| !voters.contains(known));
         let others = voters.iter().copied().chain(known);
-        let others: Vec<NodeId> = others.filter(|node| *node != own).collect();
-        let turn = self.turn.fetch_add(1, Ordering::Relaxed);
+        let mut others: Vec<NodeId> = others.filter(|node| *node != own).collect();
+        let mut misses = self.misses.lock();
+        let misses = misses.entry(group).or_default();
+        let turn = std::mem::replace(misses, misses.wrapping_add(1));
+        if known.is_none() && turn >= 2 * others.len() {
+            // All replicas may still be on other nodes.
+            others.extend(
+                map.nodes
+                    .keys()
+                    .filter(|node| **node != own && !voters.contains(node)),
+            );
+        }
         others.get(turn.checked_rem(others.len())?).copied()
+    }
+
+    /// Records that `leader` has served a request.
+    pub(crate) fn confirm(&self, group: GroupId, leader: NodeId) {
+        self.learn(group, Some(leader));
+        self.misses.lock().remove(&group);
     }
 
     /// Takes note of an answer: the leader that it named, or that the one asked is of no use now.

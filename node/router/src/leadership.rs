@@ -4,8 +4,8 @@ use tokio::sync::watch;
 use yunbase_base::leadership::{GroupLog, Lead, Led};
 use yunbase_base::mutant;
 use yunbase_consensus::GroupId;
-use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
+use yunbase_docdb_core::{Database, Position};
 
 use crate::Router;
 use crate::group_runtime::GroupRuntime;
@@ -29,6 +29,11 @@ impl Lead for Router {
         group.is_some_and(|group| self.leads_group(group))
     }
 
+    fn still_leads(&self, led: &Led) -> bool {
+        let group = GroupId(led.group);
+        self.map.get().group_of(&led.env) == Some(group) && self.leads_group(group)
+    }
+
     fn leads_group(&self, group: GroupId) -> bool {
         self.group(group).is_some_and(|group| group.is_leader())
     }
@@ -41,6 +46,10 @@ impl Lead for Router {
 impl GroupLog for GroupRuntime {
     fn news(&self) -> watch::Receiver<u64> {
         self.watch_applied()
+    }
+
+    fn database(&self) -> &Database {
+        Self::database(self)
     }
 
     fn changes(

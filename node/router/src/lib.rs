@@ -7,6 +7,7 @@
 //! This crate also owns each group's runtime, open transactions and index maintenance. It must never parse credentials or
 //! a client protocol: it receives an authenticated [`Call`].
 
+mod attempts;
 mod contact;
 mod cursors;
 pub mod disk_space;
@@ -20,6 +21,7 @@ mod leadership;
 pub mod maintenance;
 mod outcome;
 mod output;
+mod rates;
 mod read_cost;
 pub mod sessions;
 pub mod state_bridge;
@@ -29,13 +31,13 @@ mod user;
 mod watch_source;
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
 use yunbase_base::audit::append_only;
 use yunbase_base::call::{
-    Call, Caller, Failure, ReadLevel, Retry, SessionSequence, check_collection, check_environment,
+    Call, Caller, Failure, ReadLevel, Retry, check_collection, check_environment,
 };
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
@@ -47,26 +49,16 @@ use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::Recorder;
 use yunbase_rules::{Denials, RuleCache, Rules};
 
-use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure, level_code};
-use crate::forward::{ForwardError, ForwardPool};
-use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
+use crate::forward::ForwardPool;
+use crate::group_runtime::GroupRuntime;
 use crate::leader_hints::LeaderHints;
+use crate::rates::Rates;
 use crate::sessions::SessionPool;
 use crate::transactions::Registry;
 
 pub use contact::Contact;
 pub use fail_fast::FailFast;
 pub use handle::{Leaders, OpenSessions, RouterHandle, SessionFuture};
-
-use outcome::{doubt, settle};
-
-/// First pause after an attempt that found no leader; doubles up to the second. A vote takes some
-/// milliseconds, so the first retries come soon; a watch on the leader cuts the pause short anyway.
-const RETRY_PAUSE_MIN: Duration = Duration::from_millis(5);
-const RETRY_PAUSE_MAX: Duration = Duration::from_millis(200);
-/// Longest one forwarded attempt may take before it is tried again: a leader that has just been cut off
-/// would otherwise hold calls until their deadline.
-const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3000);
 
 /// Routes calls.
 pub struct Router {
@@ -77,6 +69,9 @@ pub struct Router {
     forward: ForwardPool,
     sessions: SessionPool,
     hints: LeaderHints,
+    rates: Rates,
+    /// For the probes of contacts.
+    this: Weak<Self>,
     rules: RuleCache,
     denials: Denials,
     recorder: Arc<Recorder>,
@@ -92,7 +87,7 @@ impl Router {
         forward: ForwardPool,
         timeout: Duration,
     ) -> Arc<Self> {
-        Arc::new(Self {
+        Arc::new_cyclic(|this| Self {
             node_id,
             map,
             groups: RwLock::default(),
@@ -100,6 +95,8 @@ impl Router {
             forward,
             sessions: SessionPool::default(),
             hints: LeaderHints::default(),
+            rates: Rates::new(Instant::now()),
+            this: this.clone(),
             rules: RuleCache::default(),
             denials: Denials::default(),
             recorder: Arc::new(Recorder::new(node_id)),
@@ -110,9 +107,12 @@ impl Router {
 
     /// Makes a group of this node known.
     pub fn add_group(self: &Arc<Self>, group: Arc<GroupRuntime>) {
-        let contact = Arc::new(Contact::of_group(self, group.id()));
-        self.contacts.write().insert(group.id(), contact);
         self.groups.write().insert(group.id(), group);
+    }
+
+    /// Forgets a group that is about to be closed. Its requests go to other nodes.
+    pub fn remove_group(&self, id: GroupId) {
+        self.groups.write().remove(&id);
     }
 
     /// Lets go of all groups: the node is stopping.
@@ -135,7 +135,14 @@ impl Router {
 
     /// Whether this node reaches the majority of a group.
     pub fn contact(&self, id: GroupId) -> Option<Arc<Contact>> {
-        self.contacts.read().get(&id).cloned()
+        if let Some(contact) = self.contacts.read().get(&id) {
+            return Some(contact.clone());
+        }
+        if self.group(id).is_none() {
+            self.map.get().placement(id)?;
+        }
+        let open = || Arc::new(Contact::of_group(self.this.clone(), id));
+        Some(self.contacts.write().entry(id).or_insert_with(open).clone())
     }
 
     /// The last refusals by access rules on this node.
@@ -161,12 +168,16 @@ impl Router {
                 self.group_of(&call.env)?
             }
         };
+        // The node's own reads are mostly polls, which say nothing about load.
+        if call.caller != Caller::System || !call.op.is_read() {
+            self.rates.count(&call.env);
+        }
         if let Some(output) = call.op.split_output()? {
             return Box::pin(self.write_output(group, &call, output)).await;
         }
         if let Caller::User(user) = &call.caller {
             let user = user.clone();
-            return self.run_for_user(group, call, &user).await;
+            return Box::pin(self.run_for_user(group, call, &user)).await;
         }
         if let Op::SetAccess { access, .. } = &call.op {
             // Only rules that can be evaluated are ever set.
@@ -178,9 +189,9 @@ impl Router {
             return self.read(group, call).await;
         }
         if matches!(&call.op, Op::SetAccess { collection, .. } if collection == FILES) {
-            self.make_files(group, &call).await?;
+            Box::pin(self.make_files(group, &call)).await?;
         }
-        self.run_write(group, &call).await
+        Box::pin(self.run_write(group, &call)).await
     }
 
     /// Makes the collection of files, which else comes to be with the first file: rules may be set before. Its indexes come with
@@ -203,7 +214,7 @@ impl Router {
     }
 
     /// Has a write done under its exactly-once name.
-    async fn run_write(&self, group: GroupId, call: &Call) -> Result<OpReply, Failure> {
+    async fn run_write(&self, mut group: GroupId, call: &Call) -> Result<OpReply, Failure> {
         if let Some(session) = call.session {
             return self.write_held(group, call, session).await;
         }
@@ -213,7 +224,7 @@ impl Router {
             let sequence = self
                 .sessions
                 .acquire(group, || {
-                    self.session_opened(group, deadline, request_id.clone())
+                    Box::pin(self.session_opened(group, deadline, request_id.clone()))
                 })
                 .await?;
             let name = sequence.name();
@@ -224,6 +235,10 @@ impl Router {
                         && failure.retry == Retry::Safe =>
                 {
                     self.sessions.forget(group, name.session);
+                    // The session may have stayed behind in a move. The steps of a move itself name their group.
+                    if !Management::is_in(&call.op) {
+                        group = self.current_group(&call.env, group);
+                    }
                 }
                 outcome => return outcome,
             }
@@ -246,6 +261,11 @@ impl Router {
         })
     }
 
+    /// Where the map places an environment or an area now, which was `earlier` when its request began.
+    fn current_group(&self, env: &str, earlier: GroupId) -> GroupId {
+        self.map.lifecycle().group_of(env).unwrap_or(earlier)
+    }
+
     /// The group for a call of the node itself to a hidden area, or to an environment that is deleted or being restored.
     /// Such an environment can only be read and managed, so that a late write leaves nothing behind.
     fn hidden_group(&self, call: &Call) -> Option<GroupId> {
@@ -264,88 +284,20 @@ impl Router {
         local.is_some_and(|local| self.keeps_up(&local))
     }
 
-    /// The group on this node, whether or not it has a replica here.
-    pub(crate) fn local(&self, group: GroupId) -> Result<Arc<GroupRuntime>, Failure> {
-        self.group(group).ok_or_else(|| {
-            Failure::new(
-                ErrorCode::ResourceNotInitial,
-                format!("this node has not opened group {group} yet"),
-                Retry::Safe,
-            )
-        })
-    }
-
-    async fn read(&self, group: GroupId, mut call: Call) -> Result<OpReply, Failure> {
-        let local = self.local(group)?;
-        let is_cursor = cursors::named(&mut call.op)?;
-        let op = Arc::new(call.op);
-        let mut pause = Pause::new(call.deadline);
-        loop {
-            // A replica that only starts to follow, or has no room to, cannot answer; the leader can.
-            let may_lag = call.read_level == ReadLevel::Stale && !local.group().is_quarantined();
-            let is_local = match is_cursor {
-                true => local.is_leader(),
-                false => self.keeps_up(&local) || may_lag,
-            };
-            let attempt = if is_local {
-                let (env, request_id) = (&call.env, &call.request_id);
-                local
-                    .read(env, op.clone(), call.read_level, call.deadline, request_id)
-                    .await
-            } else {
-                let body = ForwardBody::Read {
-                    op: (*op).clone(),
-                    level: level_code(call.read_level),
-                };
-                self.attempt_elsewhere(
-                    &local,
-                    self.request(group, &call.env, body, None, &call.request_id),
-                    call.deadline,
-                )
-                .await
-            };
-            match attempt {
-                Attempt::Done(outcome) => return outcome,
-                Attempt::NotLeader(_) | Attempt::Unknown(_) => pause.wait(&local).await?,
-            }
-        }
-    }
-
-    async fn write(
+    /// Applies a management command in `group`, wherever the cluster map places `env`.
+    pub async fn manage(
         &self,
         group: GroupId,
-        call: &Call,
-        session: SessionSequence,
+        env: &str,
+        command: Management,
     ) -> Result<OpReply, Failure> {
-        let local = self.local(group)?;
-        let mut pause = Pause::new(call.deadline);
-        let mut doubtful = false;
-        loop {
-            let attempt = if local.is_leader() {
-                let request = WriteRequest {
-                    env: call.env.clone(),
-                    op: call.op.clone(),
-                    session,
-                    deadline: call.deadline,
-                };
-                local.write(request, &call.request_id).await
-            } else {
-                let body = ForwardBody::Write(call.op.clone());
-                let request = self.request(group, &call.env, body, Some(session), &call.request_id);
-                self.attempt_elsewhere(&local, request, call.deadline).await
-            };
-            match attempt {
-                Attempt::Done(outcome) => {
-                    return outcome.map_err(|failure| doubt(failure, doubtful));
-                }
-                Attempt::NotLeader(_) => {}
-                Attempt::Unknown(_) => doubtful = true,
-            }
-            pause
-                .wait(&local)
-                .await
-                .map_err(|failure| doubt(failure, doubtful))?;
-        }
+        let call = system_call(env, command.into_op()?, Instant::now() + self.timeout);
+        self.run_write(group, &call).await
+    }
+
+    /// The operations per second that this node has recently received, by environment.
+    pub fn rates(&self) -> HashMap<String, f64> {
+        self.rates.read(Instant::now())
     }
 
     /// Whether this node holds a replica that follows the group. One that the group has moved away from may not
@@ -358,191 +310,27 @@ impl Router {
     pub(crate) fn keeps_up(&self, local: &GroupRuntime) -> bool {
         self.lives_here(local) && (local.group().disk_room() != DiskRoom::Full || local.is_leader())
     }
+}
 
-    fn request(
-        &self,
-        group: GroupId,
-        env: &str,
-        body: ForwardBody,
-        session: Option<SessionSequence>,
-        request_id: &str,
-    ) -> ForwardRequest {
-        ForwardRequest {
-            env: env.to_owned(),
-            group: group.0,
-            body,
-            key_id: None,
-            session: session.map(|name| (name.session, name.sequence)),
-            remaining_ms: 0,
-            request_id: request_id.to_owned(),
-        }
-    }
-
-    /// Sends a read-only request to the leader of the group, retrying until the deadline.
-    pub(crate) async fn ask_leader(
-        &self,
-        group: GroupId,
-        env: &str,
-        body: ForwardBody,
-        deadline: Instant,
-    ) -> Result<ForwardResponse, Failure> {
-        let local = self.local(group)?;
-        let mut request = self.request(group, env, body, None, "");
-        let mut pause = Pause::new(deadline);
-        loop {
-            match self
-                .forward_to_leader::<()>(&local, &mut request, deadline)
-                .await
-            {
-                Ok(ForwardResponse::Failed {
-                    code,
-                    message,
-                    retry,
-                }) => {
-                    if let Attempt::Done(outcome) = settle(failure(code, message, retry)) {
-                        return outcome;
-                    }
-                }
-                Ok(ForwardResponse::NotLeader { .. }) | Err(_) => {}
-                Ok(response) => return Ok(response),
-            }
-            pause.wait(&local).await?;
-        }
-    }
-
-    /// One attempt on the node that this one takes for the leader.
-    async fn attempt_elsewhere(
-        &self,
-        local: &GroupRuntime,
-        mut request: ForwardRequest,
-        deadline: Instant,
-    ) -> Attempt<OpReply> {
-        match self.forward_to_leader(local, &mut request, deadline).await {
-            Ok(ForwardResponse::Replied(reply)) => Attempt::Done(Ok(reply)),
-            Ok(ForwardResponse::Failed {
-                code,
-                message,
-                retry,
-            }) => settle(failure(code, message, retry)),
-            Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
-            Ok(
-                ForwardResponse::SessionOpened { .. }
-                | ForwardResponse::Watched { .. }
-                | ForwardResponse::Changes { .. }
-                | ForwardResponse::TooOld { .. },
-            ) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
-            Err(attempt) => attempt,
-        }
-    }
-
-    async fn forward_to_leader<T>(
-        &self,
-        local: &GroupRuntime,
-        request: &mut ForwardRequest,
-        deadline: Instant,
-    ) -> Result<ForwardResponse, Attempt<T>> {
-        let lives_here = self.lives_here(local);
-        let leader = self.hints.whom_to_ask(
-            local.id(),
-            self.node_id,
-            lives_here,
-            local.leader(),
-            &self.map.get(),
-        );
-        let Some(leader) = leader else {
-            return Err(Attempt::NotLeader(None));
-        };
-        let now = Instant::now();
-        let attempt_deadline = deadline.min(now + ATTEMPT_TIMEOUT);
-        request.remaining_ms =
-            u64::try_from(attempt_deadline.saturating_duration_since(now).as_millis()).unwrap_or(0);
-        // A leader that was paused or cut off answers nobody; once another leads there is no need to wait for it.
-        let answer = tokio::select! {
-            answer = self.forward.call(leader, request, attempt_deadline) => answer,
-            () = local.led_by_another(leader), if lives_here => {
-                let reason = "the leader has changed".to_owned();
-                return Err(Attempt::Unknown(reason));
-            }
-        };
-        self.hints.learn(
-            local.id(),
-            match &answer {
-                Ok(ForwardResponse::NotLeader { leader }) => *leader,
-                Ok(_) => Some(leader),
-                Err(_) => None,
-            },
-        );
-        answer.map_err(|error| match error {
-            ForwardError::NotSent(..) => Attempt::NotLeader(None),
-            ForwardError::Unknown(_) => Attempt::Unknown(error.to_string()),
-        })
-    }
-
-    async fn session_opened(
-        &self,
-        group: GroupId,
-        deadline: Instant,
-        request_id: String,
-    ) -> Result<(u64, u32), Failure> {
-        let local = self.local(group)?;
-        let window = local.session_window();
-        let mut pause = Pause::new(deadline);
-        loop {
-            let attempt = if local.is_leader() {
-                local.open_session(deadline).await
-            } else {
-                let mut request =
-                    self.request(group, "", ForwardBody::OpenSession, None, &request_id);
-                match self.forward_to_leader(&local, &mut request, deadline).await {
-                    Ok(ForwardResponse::SessionOpened { session }) => Attempt::Done(Ok(session)),
-                    Ok(ForwardResponse::Failed {
-                        code,
-                        message,
-                        retry,
-                    }) => settle(failure(code, message, retry)),
-                    Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
-                    Ok(_) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
-                    Err(attempt) => attempt,
-                }
-            };
-            match attempt {
-                Attempt::Done(outcome) => return outcome.map(|session| (session, window)),
-                // A session that was opened without our knowing is simply never used.
-                Attempt::NotLeader(_) | Attempt::Unknown(_) => pause.wait(&local).await?,
-            }
-        }
+fn system_call(env: &str, op: Op, deadline: Instant) -> Call {
+    Call {
+        caller: Caller::System,
+        env: env.to_owned(),
+        op,
+        session: None,
+        read_level: ReadLevel::Linearizable,
+        deadline,
+        request_id: String::new(),
     }
 }
 
-/// The pauses between the attempts of one call.
-struct Pause {
-    next: Duration,
-    deadline: Instant,
-}
-
-impl Pause {
-    fn new(deadline: Instant) -> Self {
-        Self {
-            next: RETRY_PAUSE_MIN,
-            deadline,
-        }
-    }
-
-    /// Waits for another leader, at most for the pause; fails once the deadline has come.
-    async fn wait(&mut self, group: &GroupRuntime) -> Result<(), Failure> {
-        let left = self.deadline.saturating_duration_since(Instant::now());
-        if left.is_zero() {
-            return Err(Failure::new(
-                ErrorCode::ServerTimeout,
-                format!(
-                    "timed out waiting for a response from a leader of group {}; retry",
-                    group.id()
-                ),
-                Retry::Safe,
-            ));
-        }
-        group.leader_changed(self.next.min(left)).await;
-        self.next = (self.next * 2).min(RETRY_PAUSE_MAX);
-        Ok(())
-    }
+/// A read that needs only a leader that serves `env`. Its answer is that there is no such collection.
+fn probe(env: &str, deadline: Instant) -> Call {
+    system_call(
+        env,
+        Op::GetAccess {
+            collection: String::new(),
+        },
+        deadline,
+    )
 }

@@ -38,10 +38,14 @@ pub fn run(
             if expires {
                 next_expiry = Instant::now() + EXPIRY_PAUSE;
                 turn = turn.wrapping_add(1);
+                router.rates.advance(Instant::now());
             }
             let mut builds = false;
             for group in router.groups() {
-                if let Some(reason) = broken(&group) {
+                // A group that has left the router was closed on purpose.
+                if let Some(reason) = broken(&group)
+                    && router.group(group.id()).is_some()
+                {
                     // Storage that failed once is not trusted again: the process ends, and a restart recovers from the log.
                     failed
                         .send_replace(Some(format!("group {} has stopped: {reason}", group.id())));

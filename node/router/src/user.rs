@@ -29,7 +29,7 @@ impl Router {
         let outcome = match subject_of(&call.op) {
             Err(refused) => Err(refused),
             Ok(_) if call.op.is_read() => self.read_held(group, &call, user).await,
-            Ok(_) => self.run_write(group, &call).await,
+            Ok(_) => Box::pin(self.run_write(group, &call)).await,
         };
         if let Err(failure) = &outcome
             && failure.code == DENIED
@@ -183,10 +183,12 @@ impl Router {
     ) -> Result<(u64, Arc<Rules>), Failure> {
         let env = call.env.as_str();
         if !afresh {
-            let here = self.local(group)?.database().access(env, collection).ok();
+            let here = self
+                .group(group)
+                .and_then(|local| local.database().access(env, collection).ok());
             let heard = self.rules.heard(env, collection);
             match (here, heard) {
-                // Versions of a group only grow.
+                // Versions of an environment only grow.
                 (Some(here), heard)
                     if heard
                         .as_ref()
@@ -209,7 +211,7 @@ impl Router {
         let get = Op::GetAccess {
             collection: collection.to_owned(),
         };
-        let (version, access) = match self.read(group, own(call, get, level)).await? {
+        let (version, access) = match Box::pin(self.read(group, own(call, get, level))).await? {
             OpReply::Described { documents } => access_of(&documents),
             _ => None,
         }

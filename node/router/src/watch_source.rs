@@ -24,6 +24,8 @@ use crate::forward::codec::{ForwardBody, ForwardResponse};
 use crate::group_runtime::GroupRuntime;
 use crate::{Router, RouterHandle};
 
+/// In a forwarded request for changes.
+const ALL_ENVIRONMENTS: &str = "";
 /// Pause between looks for news.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Longest wait for a leader's changes; then the watches resume, which starts a new wait.
@@ -37,7 +39,8 @@ struct Replica {
 
 impl ChangeSource for Replica {
     fn serves(&self) -> bool {
-        self.router.keeps_up(&self.group)
+        let open = self.router.group(self.group.id());
+        open.is_some_and(|open| Arc::ptr_eq(&open, &self.group) && self.router.keeps_up(&open))
     }
 
     fn barrier(&self, deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {
@@ -52,6 +55,21 @@ impl ChangeSource for Replica {
         self.group
             .database()
             .changes(after, limits.changes_max, limits.changes_bytes_max)
+    }
+
+    fn has_log_of(&self, env: &str, after: Position) -> bool {
+        self.group.database().has_log_of(env, after)
+    }
+
+    fn changes_of(
+        &self,
+        env: &str,
+        after: Position,
+        limits: &Limits,
+    ) -> Result<Changes, ChangesError> {
+        self.group
+            .database()
+            .changes_of(env, after, limits.changes_max, limits.changes_bytes_max)
     }
 
     fn find(
@@ -84,11 +102,25 @@ struct Remote {
 }
 
 impl Sources for RouterHandle {
+    fn locate<'a>(&'a self, env: &'a str, deadline: Instant) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(async move {
+            match self
+                .0
+                .read(self.0.group_of(env)?, crate::probe(env, deadline))
+                .await
+            {
+                Err(failure) if failure.code != ErrorCode::DatabaseCollectionNotExist => {
+                    Err(failure)
+                }
+                _ => Ok(()),
+            }
+        })
+    }
+
     fn of_env(&self, env: &str) -> Result<(u32, Arc<dyn ChangeSource>), Failure> {
         let router = self.0.clone();
-        let id = router.group_of(env)?;
-        let group = router.local(id)?;
-        if router.keeps_up(&group) {
+        let id = router.current_group(env, router.group_of(env)?);
+        if let Some(group) = router.group(id).filter(|group| router.keeps_up(group)) {
             return Ok((id.0, Arc::new(Replica { router, group })));
         }
         let runtime = Handle::current();
@@ -106,8 +138,8 @@ impl Sources for RouterHandle {
 impl ChangeSource for Remote {
     fn serves(&self) -> bool {
         self.router
-            .local(self.group)
-            .is_ok_and(|local| !self.router.keeps_up(&local))
+            .group(self.group)
+            .is_none_or(|local| !self.router.keeps_up(&local))
     }
 
     fn barrier(&self, _deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {
@@ -129,13 +161,26 @@ impl ChangeSource for Remote {
     }
 
     fn changes(&self, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
+        self.changes_of(ALL_ENVIRONMENTS, after, limits)
+    }
+
+    fn has_log_of(&self, _env: &str, _after: Position) -> bool {
+        false
+    }
+
+    fn changes_of(
+        &self,
+        env: &str,
+        after: Position,
+        limits: &Limits,
+    ) -> Result<Changes, ChangesError> {
         let body = ForwardBody::Changes {
             after,
             count_max: u32::try_from(limits.changes_max).unwrap_or(u32::MAX),
             bytes_max: u32::try_from(limits.changes_bytes_max).unwrap_or(u32::MAX),
         };
         let late = Instant::now() + CHANGES_TIMEOUT;
-        let asked = self.router.ask_leader(self.group, "", body, late);
+        let asked = self.router.ask_leader(self.group, env, body, late);
         let unread = |reason: String| {
             ChangesError::Storage(StorageError::io(
                 "failed to read changes from another node",
@@ -206,6 +251,10 @@ pub(crate) async fn serve(
 
 fn read(group: &GroupRuntime, env: &str, body: ForwardBody, deadline: Instant) -> ForwardResponse {
     let database = group.database();
+    let changes = |after, count_max, bytes_max| match env {
+        ALL_ENVIRONMENTS => database.changes(after, count_max, bytes_max),
+        env => database.changes_of(env, after, count_max, bytes_max),
+    };
     match body {
         ForwardBody::Watch {
             collection,
@@ -225,7 +274,7 @@ fn read(group: &GroupRuntime, env: &str, body: ForwardBody, deadline: Instant) -
             after,
             count_max,
             bytes_max,
-        } => match database.changes(after, count_max as usize, bytes_max as usize) {
+        } => match changes(after, count_max as usize, bytes_max as usize) {
             Ok(Changes {
                 changes,
                 next,

@@ -53,7 +53,8 @@ pub(super) fn run(config: &Config, data: &DataDir) -> anyhow::Result<Checked> {
     }
     issues.extend(close_folder(data.path()));
     let groups = identity.map_or(config.groups + 1, |identity| identity.groups);
-    let stores = groups as usize + 1 + config.chunk_dirs.len().max(1);
+    let stores =
+        data.stored_groups()?.len().max(groups as usize) + 1 + config.chunk_dirs.len().max(1);
     let reserve =
         stores * FILES_PER_STORE + config.functions_workers_max * FILES_PER_WORKER + OTHER_FILES;
     let open_files = raise_open_files()?;

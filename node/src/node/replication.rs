@@ -24,6 +24,7 @@ use super::{chunks, membership, preflight};
 use crate::config::Config;
 
 /// The storage and consensus layer that all services are built on.
+#[derive(Clone)]
 pub(super) struct Replication {
     pub(super) config: Config,
     pub(super) data: DataDir,

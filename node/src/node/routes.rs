@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 use yunbase_api::backups::{BackupDataService, BackupService};
+use yunbase_api::cluster::balancer::Balancer;
+use yunbase_api::cluster::placement_service::PlacementService;
 use yunbase_api::cluster::upgrade::UpgradeService;
 use yunbase_api::deletions::DeletionService;
 
@@ -237,6 +239,14 @@ fn grpc_services(node: &Replication, services: &Services, links: Links) -> GrpcS
             map: map.clone(),
             authenticator: authenticator(),
         },
+        placement: PlacementService {
+            balancer: Balancer {
+                peers: peers.clone(),
+                map: map.clone(),
+                store: store.clone(),
+            },
+            authenticator: authenticator(),
+        },
         upgrades: UpgradeService {
             store: store.clone(),
             map: map.clone(),
@@ -313,6 +323,7 @@ fn node_health(node: &Replication, services: &Services) -> NodeHealth {
         chunks: services.chunk_status.clone(),
         backup_ages: services.backup_ages.subscribe(),
         key_is_settled: services.key_is_settled.clone(),
+        was_ready: false.into(),
         wanted: Wanted {
             env: node.config.bootstrap_env.clone(),
             key: node.config.bootstrap_secret_id.clone(),

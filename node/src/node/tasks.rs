@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 use yunbase_api::backups::Scheduler;
+use yunbase_api::cluster::balancer::Balancer;
 use yunbase_api::cluster::divergence::Checker;
+use yunbase_api::cluster::moves::Mover;
 use yunbase_api::deletions::purge::Purger;
 
 use tokio::net::TcpListener;
@@ -108,7 +110,19 @@ pub(super) fn start(
         audit: services.audit.clone(),
         interval_s: config.security.replica_check_interval_s,
     };
+    let mover = Mover {
+        router: router.clone(),
+        map: map.clone(),
+        store: store.clone(),
+    };
+    let balancer = Balancer {
+        peers: peers.clone(),
+        map: map.clone(),
+        store: store.clone(),
+    };
     let jobs = [
+        mover.run(stop()),
+        balancer.run(stop()),
         checker.run(stop()),
         scheduler.run(stop()),
         purger.run(stop()),

@@ -56,15 +56,14 @@ class Cluster {
     });
   }
 
-  /** Adds two nodes, and waits until each group has three voters. */
-  async grow() {
+  /** Adds nodes, and waits until each data group has three voters. */
+  async grow(count = 2) {
     const token = write(`${this.port}/join.token`, await this.cli('cluster', 'token', '--expires', '1h'));
     const settings = { join: [`127.0.0.1:${this.nodes[0].peer}`], join_token_file: token };
-    await this.#add(settings);
-    await this.#add(settings);
+    for (let added = 0; added < count; added++) await this.#add(settings);
     await until(async () => {
       const { groups } = JSON.parse(await this.cli('status', '--check', '-o', 'json'));
-      for (const { replicas } of groups) assert.deepEqual(replicas.map((/** @type {any} */ { voter }) => voter), [true, true, true]);
+      for (const { replicas } of groups.slice(this.nodes.length > 3 ? 1 : 0)) assert.deepEqual(replicas.map((/** @type {any} */ { voter }) => voter), [true, true, true]);
     });
   }
 

@@ -39,13 +39,13 @@ impl LocalCluster {
         }
         let map = self.map.get();
         let missing = || Status::not_found(format!("environment `{env}` does not exist"));
-        let (group, settings) = map
+        let settings = map
             .group_of(env)
-            .zip(map.settings.as_ref())
+            .and(map.settings.as_ref())
             .ok_or_else(missing)?;
         let created_ms = self.map.env_created_at_ms(env).unwrap_or(0);
         let (cluster, recoveries) = (&settings.cluster_id, self.map.lifecycle().recoveries);
-        Ok(format!("{cluster}/{recoveries}/{}/{created_ms}", group.0))
+        Ok(format!("{cluster}/{recoveries}/{created_ms}"))
     }
 
     pub(super) async fn begin_backup(
@@ -132,17 +132,30 @@ impl LocalCluster {
         Ok(response)
     }
 
-    /// Changes of the whole group, including all that were acknowledged before the call. `None` if they were trimmed.
+    /// Changes of `env`, including all that were acknowledged before the call. `None` if they were trimmed.
     async fn changes(&self, env: &str, after: Position) -> Result<Option<Changes>, Status> {
-        let (_, source) = self.sources.of_env(env).map_err(failed)?;
+        self.sources
+            .locate(env, self.deadline())
+            .await
+            .map_err(failed)?;
+        let (group, source) = self.sources.of_env(env).map_err(failed)?;
         source.barrier(self.deadline()).await.map_err(failed)?;
         let limits = Limits {
             changes_max: CHANGES_MAX,
             changes_bytes_max: CHANGE_BYTES_MAX,
             ..Limits::default()
         };
-        match tokio::task::spawn_blocking(move || source.changes(after, &limits)).await {
-            Ok(Ok(changes)) => Ok(Some(changes)),
+        let name = env.to_owned();
+        match tokio::task::spawn_blocking(move || source.changes_of(&name, after, &limits)).await {
+            Ok(Ok(mut changes)) => {
+                // If the environment has just moved, the rest is in its new group.
+                self.sources
+                    .locate(env, self.deadline())
+                    .await
+                    .map_err(failed)?;
+                changes.has_more |= self.sources.of_env(env).map_err(failed)?.0 != group;
+                Ok(Some(changes))
+            }
             Ok(Err(ChangesError::TooOld { .. })) => Ok(None),
             Ok(Err(error)) => Err(Status::unavailable(error.to_string())),
             Err(error) => Err(Status::unavailable(error.to_string())),

@@ -30,6 +30,7 @@ use yunbase_docdb_core::transaction::{ReadDocument, Transaction, WrittenDocument
 use super::settings::Settings;
 use super::{LocalCluster, failed, scope, storage_failed};
 use crate::cluster::founding::claim_name;
+use crate::cluster::moves;
 use crate::deletions::purge::Contents;
 
 const PROGRESS: &str = "progress";
@@ -156,6 +157,7 @@ impl LocalCluster {
             return Ok(proto::BeginRestoreResponse::default());
         }
         let (store, env, mut changes) = (self.store(), &area.env, Changes::default());
+        moves::exclude(&store, env, &mut changes).await?;
         let present = store.kept_one::<EnvRecord>(ENVIRONMENTS, env).await;
         let group = match (present.map_err(failed)?, request.creates_environment) {
             (Some(present), false) => present.record.group as u32,

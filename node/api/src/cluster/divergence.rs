@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::{BoxFuture, join_all};
+use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::watch;
 use tonic::{Request, Response, Status};
 use yunbase_auth::audit::{Audit, OK};
@@ -69,10 +70,20 @@ impl Checker {
     /// Runs until `stop` is set.
     pub fn run(self, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let groups = self.peers.router().groups();
-            tokio::select! {
-                _ = join_all(groups.iter().map(|group| self.watch(group))) => {}
-                _ = stop.wait_for(|stopping| *stopping) => {}
+            let (mut watches, mut watched) = (FuturesUnordered::new(), BTreeSet::new());
+            loop {
+                let opened = self
+                    .peers
+                    .router()
+                    .groups()
+                    .into_iter()
+                    .filter(|group| watched.insert(group.id()));
+                watches.extend(opened.map(|group| self.watch(group)));
+                tokio::select! {
+                    Some(closed) = watches.next() => drop(watched.remove(&closed)),
+                    () = tokio::time::sleep(PAUSE) => {}
+                    _ = stop.wait_for(|stopping| *stopping) => return,
+                }
             }
         })
     }
@@ -82,10 +93,15 @@ impl Checker {
         (now_ms().unsigned_abs() / 1000 + OFFSET_S).checked_div(self.interval_s)
     }
 
-    async fn watch(&self, group: &GroupRuntime) {
+    /// Checks a replica until it is closed.
+    async fn watch(&self, group: Arc<GroupRuntime>) -> GroupId {
+        let group = &*group;
         let (mut period, mut settled) = (self.period(), None);
         loop {
             tokio::time::sleep(PAUSE).await;
+            if self.peers.router().group(group.id()).is_none() {
+                return group.id();
+            }
             if group.group().is_quarantined() {
                 self.rebuild(group).await;
                 continue;

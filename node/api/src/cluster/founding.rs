@@ -5,6 +5,7 @@
 use yunbase_auth::keys;
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::layout::{MOVES, MoveRecord, MoveState};
 use yunbase_base::cluster::lifecycle::{DELETED, DeletedEnv, Deletion, OpenRestore, RESTORES};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{
@@ -77,7 +78,16 @@ pub(crate) async fn claim_name(
     }
     // An unfinished restore has already written to a group.
     let restore = store.kept_one::<OpenRestore>(RESTORES, name).await?;
-    Ok(restore.map_or_else(|| map.get().emptiest_group().0, |kept| kept.record.group))
+    if let Some(kept) = restore {
+        return Ok(kept.record.group);
+    }
+    // Other groups may refuse the name of an environment that has moved.
+    let (map, lifecycle) = (map.get(), map.lifecycle());
+    Ok(match store.kept_one::<MoveRecord>(MOVES, name).await? {
+        Some(kept) if kept.record.state == MoveState::Done => kept.record.to,
+        Some(kept) => kept.record.from,
+        None => map.emptiest_of(lifecycle.layout.group_count(&map)).0,
+    })
 }
 
 /// Creates a key unless one with its public half exists.

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::Failure;
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
-use yunbase_base::cluster::placement::{Candidate, place, voters_to_be};
+use yunbase_base::cluster::placement::{Candidate, Placement, place_preferring, voters_to_be};
 use yunbase_base::cluster::records::{NODES, NodeRecord, REMOVED_NODES, RemovedNode};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::system_store::{Changes, Kept};
@@ -146,16 +146,22 @@ pub fn check(
     if staying.is_empty() {
         return Err(RemovalError::LastNode { node });
     }
-    let replicas = map.settings.as_ref().map_or(1, |settings| {
-        usize::try_from(settings.replicas).unwrap_or(1)
-    });
     let views = best_views(statements);
     for group in (0..u32::try_from(map.placements.len()).unwrap_or(u32::MAX)).map(GroupId) {
         let Some(view) = views.get(&group.0) else {
             return Err(RemovalError::NoLeader { group });
         };
         let now: BTreeSet<NodeId> = view.voters.iter().copied().collect();
-        let then = voters_to_be(&place(group, &staying, replicas), &now);
+        // The balancer may have chosen the present nodes of a data group.
+        let present = map
+            .placement(group)
+            .filter(|_| group.0 > 0)
+            .map(Placement::nodes)
+            .unwrap_or_default();
+        let then = voters_to_be(
+            &place_preferring(group, &staying, map.replicas(), &present),
+            &now,
+        );
         // Both majorities must agree to the change.
         for voters in [&now, &then] {
             let alive: BTreeSet<NodeId> = voters.iter().copied().filter(answers).collect();

@@ -353,11 +353,14 @@ impl Cluster for ClusterService {
             .admit(&request, "TransferLeader", Action::ClusterChange)
             .await?;
         let TransferLeaderRequest { group, node } = request.into_inner();
-        let runtime = self
-            .peers
-            .router()
-            .group(GroupId(group))
-            .ok_or_else(|| Status::not_found(format!("group {group} does not exist")))?;
+        let runtime = self.peers.router().group(GroupId(group)).ok_or_else(|| {
+            match self.map.get().placement(GroupId(group)) {
+                Some(_) => Status::failed_precondition(format!(
+                    "this node has no replica of group {group}; retry on its leader"
+                )),
+                None => Status::not_found(format!("group {group} does not exist")),
+            }
+        })?;
         let deadline = tokio::time::Instant::now() + TRANSFER_TIMEOUT;
         let outcome = runtime.group().transfer_leader(node, deadline).await;
         let act = Act::new("cluster.transfer_leader", format!("group {group}"))

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_consensus_types::GroupId;
 use yunbase_docdb_core::manage::{self, restore_area};
 
+use super::layout::Layout;
 use super::map::ClusterMap;
 use super::records::EnvRecord;
 
@@ -111,6 +112,8 @@ pub struct Lifecycle {
     pub(crate) level: Option<u32>,
     /// How often the cluster has been recovered from a lost quorum.
     pub recoveries: usize,
+    /// Added groups and moves.
+    pub layout: Layout,
     /// The environments that existed when this was read.
     pub(crate) active: BTreeMap<String, GroupId>,
 }

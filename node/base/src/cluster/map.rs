@@ -105,7 +105,7 @@ impl ClusterMap {
         let Some(settings) = &self.settings else {
             return;
         };
-        let replicas = usize::try_from(settings.replicas).unwrap_or(1);
+        let replicas = self.replicas();
         let groups = u32::try_from(settings.groups).unwrap_or(0);
         let nodes = self.candidates();
         self.placements = (0..=groups)
@@ -117,6 +117,13 @@ impl ClusterMap {
             let leaving = leaving.filter(|(_, node)| node.leaving_since_ms.is_some());
             cluster.departing = leaving.map(|(id, _)| *id).collect();
         }
+    }
+
+    /// The number of copies that each data group should have.
+    pub fn replicas(&self) -> usize {
+        self.settings.as_ref().map_or(1, |settings| {
+            usize::try_from(settings.replicas).unwrap_or(1)
+        })
     }
 
     /// Where a group belongs; `None` before the cluster has been bootstrapped.
@@ -158,6 +165,11 @@ impl ClusterMap {
         let groups = self.settings.as_ref().map_or(1, |settings| {
             u32::try_from(settings.groups).unwrap_or(1).max(1)
         });
+        self.emptiest_of(groups)
+    }
+
+    /// The same among groups 1 to `groups`.
+    pub fn emptiest_of(&self, groups: u32) -> GroupId {
         let load = |group: u32| {
             self.environments
                 .values()

@@ -1,5 +1,5 @@
-//! Replica placement: which nodes should hold each group. Placement is a pure function of the members, so every node
-//! computes the same result and nothing needs to be stored.
+//! Replica placement: which nodes should hold each group. Placement is a pure function of the members and of the
+//! balancer's stored choices, so every node computes the same result.
 //!
 //! Nodes are ranked for each group by weighted rendezvous hashing (Thaler and Ravishankar, 1998), so adding a node
 //! moves only the replicas that it takes over. Every zone is used once before any zone is used twice.
@@ -33,17 +33,36 @@ pub struct Placement {
     pub preferred_leader: Option<NodeId>,
 }
 
+impl Placement {
+    /// The preferred leader, the other voters, and the learners.
+    pub fn nodes(&self) -> Vec<NodeId> {
+        let mut nodes: Vec<NodeId> = self.voters.iter().chain(&self.learners).copied().collect();
+        nodes.sort_by_key(|node| Some(*node) != self.preferred_leader);
+        nodes
+    }
+}
+
 /// Places `group` on `nodes` with `replicas` copies.
 ///
 /// The number of voters is odd: a second or fourth voter would cost without surviving one death more. A
 /// node left over by that becomes a learner where it would otherwise have been a voter.
 pub fn place(group: GroupId, nodes: &[Candidate], replicas: usize) -> Placement {
+    place_preferring(group, nodes, replicas, &[])
+}
+
+/// Like [`place`], and ranks `preferred` first as far as the zones allow.
+pub fn place_preferring(
+    group: GroupId,
+    nodes: &[Candidate],
+    replicas: usize,
+    preferred: &[NodeId],
+) -> Placement {
     let wanted = if group.0 == 0 {
         META_VOTERS_MAX
     } else {
         replicas
     };
-    let ranked = ranked(group, nodes);
+    let ranked = ranked(group, nodes, preferred);
     let copies = wanted.min(ranked.len());
     let voter_count = if copies.is_multiple_of(2) {
         copies.saturating_sub(1)
@@ -67,12 +86,18 @@ pub fn place(group: GroupId, nodes: &[Candidate], replicas: usize) -> Placement 
 }
 
 /// Node ids by falling score, one zone after the other.
-fn ranked(group: GroupId, nodes: &[Candidate]) -> Vec<NodeId> {
+fn ranked(group: GroupId, nodes: &[Candidate], preferred: &[NodeId]) -> Vec<NodeId> {
     let mut scored: Vec<(u64, &Candidate)> = nodes
         .iter()
         .map(|node| (score(group, node.id), node))
         .collect();
     scored.sort_by(|a, b| b.0.cmp(&a.0).then(a.1.id.cmp(&b.1.id)));
+    scored.sort_by_key(|(_, node)| {
+        preferred
+            .iter()
+            .position(|id| *id == node.id)
+            .unwrap_or(usize::MAX)
+    });
     let mut ranked = Vec::with_capacity(scored.len());
     while !scored.is_empty() {
         let mut zones = BTreeSet::new();

@@ -1,6 +1,7 @@
 //! Rebuilds the cluster map from this node's replica of group 0. This happens whenever the group applies a change, and
 //! when a caller must see a write that another node has just acknowledged.
 
+use super::layout::{BALANCER, GROUPS, GroupRecord, Layout, MOVES, MoveRecord};
 use super::lifecycle::{
     DELETED, DeletedEnv, FEATURE_LEVEL, FinishedRestore, LevelRecord, Lifecycle, OpenRestore,
     RECOVERIES, RESTORED, RESTORES,
@@ -110,7 +111,7 @@ fn load_once(database: &Database) -> Result<Loaded, String> {
             }
         }
     };
-    let map = ClusterMap::from_documents(
+    let mut map = ClusterMap::from_documents(
         &all(NODES)?,
         &all(REMOVED_NODES)?,
         &all(ENVIRONMENTS)?,
@@ -120,7 +121,15 @@ fn load_once(database: &Database) -> Result<Loaded, String> {
     let policies = records::<PolicyRecord>(&all(POLICIES)?)?.into_iter();
     let policies = policies.map(|record| (record.env.clone(), Arc::new(record.into())));
     let level = records::<LevelRecord>(&all(FEATURE_LEVEL)?)?.pop();
+    let groups = records::<GroupRecord>(&all(GROUPS)?)?.into_iter();
+    let layout = Layout {
+        groups: groups.map(|group| (group.id, group)).collect(),
+        moves: by_name::<MoveRecord>(records(&all(MOVES)?)?, |one| &one.env),
+        balancer: records(&all(BALANCER)?)?.pop().unwrap_or_default(),
+    };
+    layout.apply(&mut map);
     let lifecycle = Lifecycle {
+        layout,
         deleted: by_name::<DeletedEnv>(records(&all(DELETED)?)?, |one| &one.name),
         restores: by_name::<OpenRestore>(records(&all(RESTORES)?)?, |one| &one.env),
         restored: by_name::<FinishedRestore>(records(&all(RESTORED)?)?, |one| &one.env),

@@ -68,6 +68,10 @@ pub(crate) fn command(
     let _shared = WorkScope::of_command(command.op.whole_documents());
     let _semantics = legacy::Scope::of_level(state.level());
     state.tick(command.now_ms);
+    // Not stored as an outcome: the same request is retried in the group that has the environment.
+    if let Err(error) = check_residence(state, &command) {
+        return Ok(encode_reply(&Err(error)));
+    }
     let mut progress = StepProgress::default();
     if let Some(request) = command.session {
         match state.sessions.look_up(draft, request)? {
@@ -115,11 +119,26 @@ pub(crate) fn command(
         let clock_ms = state.clock_ms();
         state.sessions.used(draft, request, clock_ms)?;
         match progress {
-            Some(progress) => session::advance(draft, request, progress)?,
-            None => session::finish(draft, request, &reply)?,
+            Some(progress) => session::advance(draft, &command.env, request, progress)?,
+            None => session::finish(draft, &command.env, request, &reply)?,
         }
     }
     Ok(reply)
+}
+
+fn check_residence(state: &State, command: &Command) -> Result<()> {
+    if matches!(command.op, WriteOp::Manage(manage::Management::Move { .. })) {
+        return Ok(());
+    }
+    let has_moved =
+        state.catalog.residences.check(&command.env)?.since != keys::Position::default();
+    match command.session {
+        // The same number may name another client's session here.
+        Some(request) if has_moved && !session::is_portable(request.session) => {
+            Err(session::unknown(request.session))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// A reply too large to encode is itself answered by an error, which always fits.
@@ -159,7 +178,8 @@ fn execute(
         Ok::<_, Error>(collection)
     };
     match op {
-        WriteOp::OpenSession => open_session(state, draft, place),
+        WriteOp::OpenSession => open_session(state, draft, place, None),
+        WriteOp::OpenPortableSession(random) => open_session(state, draft, place, Some(*random)),
         WriteOp::CreateCollection { collection } => {
             create_collection(state, draft, place, env, collection)
         }
@@ -317,10 +337,14 @@ fn open_session(
     state: &mut State,
     draft: &mut Draft<'_>,
     place: &Place,
+    random: Option<u64>,
 ) -> Result<Executed, Failure> {
     let clock_ms = state.clock_ms();
     state.sessions.check_open(clock_ms, place.now_ms)?;
-    let session = state.new_id();
+    let session = match random {
+        Some(random) => state.sessions.portable_id(random),
+        None => state.new_id(),
+    };
     state.sessions.open(draft, session, clock_ms)?;
     let reply = CommandReply::SessionOpened {
         session,

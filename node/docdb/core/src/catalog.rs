@@ -23,6 +23,8 @@ use crate::limits::{
     ACCESS_BYTES_MAX, COLLECTIONS_PER_ENV_MAX, INDEX_FIELDS_MAX, INDEX_PATH_BYTES_MAX,
     INDEXES_PER_COLLECTION_MAX, NAME_BYTES_MAX,
 };
+use crate::manage;
+use crate::moving::residence::Residences;
 use crate::mutant;
 use crate::op::{IndexOptions, IndexSpec};
 use crate::owner_index;
@@ -222,12 +224,16 @@ impl Collection {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Catalog {
     envs: BTreeMap<Arc<str>, BTreeMap<Arc<str>, Arc<Collection>>>,
+    pub(crate) residences: Residences,
 }
 
 impl Catalog {
     /// Reads all collection records.
     pub(crate) fn load(view: &dyn View) -> StorageResult<Self> {
-        let mut catalog = Self::default();
+        let mut catalog = Self {
+            residences: Residences::load(view)?,
+            ..Self::default()
+        };
         let mut cursor = view.scan(Family::Meta, &keys::collections(), Direction::Forward);
         while cursor.advance()? {
             let id = keys::meta_number(cursor.key()).ok_or_else(|| {
@@ -240,6 +246,7 @@ impl Catalog {
 
     /// The collection, or the refusal that names it.
     pub(crate) fn require(&self, env: &str, name: &str) -> Result<&Arc<Collection>> {
+        self.residences.check(env)?;
         self.get(env, name).ok_or_else(|| {
             Error::new(
                 ErrorCode::CollectionNotExist,
@@ -257,6 +264,19 @@ impl Catalog {
     /// An environment's collections in order of their names.
     pub(crate) fn collections(&self, env: &str) -> impl Iterator<Item = &Arc<Collection>> {
         self.envs.get(env).into_iter().flat_map(BTreeMap::values)
+    }
+
+    /// The collections of an environment and of its areas.
+    pub(crate) fn owned_by<'a>(
+        &'a self,
+        env: &str,
+    ) -> impl Iterator<Item = &'a Arc<Collection>> + use<'a> {
+        let names = [env, &manage::dropped_area(env), &manage::restore_area(env)];
+        names
+            .map(|name| self.envs.get(name))
+            .into_iter()
+            .flatten()
+            .flat_map(BTreeMap::values)
     }
 
     /// All collections of all environments, in order of environment and name.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::codec::{self, Magic};
 use crate::draft::Draft;
 use crate::keys::{self, Position};
-use crate::kv::{Direction, Family, StorageError, StorageResult, View};
+use crate::kv::{Cursor, Direction, Family, StorageError, StorageResult, View};
 use crate::raw_bson;
 
 /// What happened.
@@ -262,6 +262,16 @@ pub struct Changes {
     pub has_more: bool,
 }
 
+impl Changes {
+    pub(crate) fn none_after(next: Position) -> Self {
+        Self {
+            changes: Vec::new(),
+            next,
+            has_more: false,
+        }
+    }
+}
+
 /// Reads changes behind `after`: at most `count_max`, and but for the first at most `bytes_max` bytes.
 pub(crate) fn read(
     view: &dyn View,
@@ -273,17 +283,19 @@ pub(crate) fn read(
     if after < trimmed_to {
         return Err(ChangesError::TooOld { oldest: trimmed_to });
     }
-    let mut read = Changes {
-        changes: Vec::new(),
-        next: after,
-        has_more: false,
-    };
-    let mut bytes = 0;
-    let mut cursor = view.scan(
-        Family::Changes,
-        &keys::changes(after.next(), Position::MAX),
-        Direction::Forward,
-    );
+    let range = keys::changes(after.next(), Position::MAX);
+    let mut cursor = view.scan(Family::Changes, &range, Direction::Forward);
+    Ok(read_page(&mut *cursor, after, count_max, bytes_max)?)
+}
+
+/// Reads changes from a cursor that starts after `after`.
+pub(crate) fn read_page(
+    cursor: &mut dyn Cursor,
+    after: Position,
+    count_max: usize,
+    bytes_max: usize,
+) -> StorageResult<Changes> {
+    let (mut read, mut bytes) = (Changes::none_after(after), 0);
     while cursor.advance()? {
         bytes += cursor.value().len();
         if read.changes.len() >= count_max || (bytes > bytes_max && !read.changes.is_empty()) {

@@ -26,6 +26,8 @@ pub(crate) enum Magic {
     Segment = 0xc9,
     PartialApply = 0xca,
     Level = 0xcb,
+    Residence = 0xcc,
+    PositionOffset = 0xcd,
 }
 
 /// The version of structures that have only one so far.
@@ -107,6 +109,14 @@ pub(crate) fn decode_record<T: DeserializeOwned>(magic: Magic, bytes: &[u8]) -> 
 /// The version of a record; `None` when there is not even a header.
 pub(crate) fn record_version(bytes: &[u8]) -> Option<u8> {
     bytes.get(1).copied()
+}
+
+/// The first member of a record that begins with text.
+pub(crate) fn leading_text(bytes: &[u8]) -> Option<&str> {
+    options()
+        .allow_trailing_bytes()
+        .deserialize(bytes.get(2..)?)
+        .ok()
 }
 
 /// Writes a record in a version of its own.

@@ -137,6 +137,8 @@ pub(crate) enum WriteOp {
         documents_max: u32,
     },
     Manage(Management),
+    /// Opens a session whose id is taken from this random number.
+    OpenPortableSession(u64),
 }
 
 impl WriteOp {
@@ -241,6 +243,17 @@ pub fn open_session(now_ms: i64) -> Result<Vec<u8>> {
         session: None,
         now_ms,
         op: WriteOp::OpenSession,
+    }
+    .encode()
+}
+
+/// Like [`open_session`], for a session that stays valid when an environment moves to another group.
+pub fn open_portable_session(random: u64, now_ms: i64) -> Result<Vec<u8>> {
+    Command {
+        env: String::new(),
+        session: None,
+        now_ms,
+        op: WriteOp::OpenPortableSession(random),
     }
     .encode()
 }

@@ -4,19 +4,21 @@
 //! view that they read; a change of the catalog and its batch become visible together.
 
 use crate::manage::Management;
+use crate::moving::tracker::Tracker;
 use crate::owner_index;
+use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Arc, Weak};
 
-use parking_lot::{Mutex, RwLock};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 
 use crate::catalog::{Access, Catalog, Collection, IndexState};
 use crate::change_log::{self, Changes, ChangesError, Retention};
 use crate::command::{Command, WriteOp};
 use crate::digest::{self, Checked, digest_of};
 use crate::draft::Draft;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::keys::{self, IndexId, Position};
 use crate::kv::{Family, StorageError, StorageResult, Store, StoreSize};
 use crate::limits::{
@@ -119,6 +121,8 @@ pub struct Database {
     level: AtomicU32,
     supported_level: AtomicU32,
     checked: Mutex<Option<Checked>>,
+    /// One for each environment that is being copied from this replica.
+    trackers: Mutex<Vec<Weak<Mutex<Tracker>>>>,
 }
 
 impl Database {
@@ -132,6 +136,7 @@ impl Database {
             level: AtomicU32::new(state.level()),
             supported_level: AtomicU32::new(manage::LEVEL),
             checked: Mutex::new(None),
+            trackers: Mutex::default(),
             state: Mutex::new(state),
             published,
             is_poisoned: AtomicBool::new(false),
@@ -253,17 +258,52 @@ impl Database {
         state.save(&mut draft)?;
         let batch = &draft.into_batch();
         let builds_moved = std::mem::take(&mut state.builds_moved);
-        if !std::mem::take(&mut state.catalog_changed) {
+        let catalog_changed = std::mem::take(&mut state.catalog_changed);
+        if catalog_changed {
+            let mut published = self.published.write();
+            self.store.write(batch)?;
+            *published = Arc::clone(&state.catalog);
+        } else {
             self.store.write(batch)?;
             if builds_moved {
                 *self.published.write() = Arc::clone(&state.catalog);
             }
-            return Ok(());
         }
-        let mut published = self.published.write();
-        self.store.write(batch)?;
-        *published = Arc::clone(&state.catalog);
+        self.for_trackers(|tracker| {
+            tracker.record(batch, catalog_changed.then_some(&state.catalog));
+        });
         Ok(())
+    }
+
+    /// Records the keys of `env` that are written from now on, until the tracker is dropped.
+    pub(crate) fn track(&self, env: &str) -> Arc<Mutex<Tracker>> {
+        let state = self.state.lock();
+        let tracker = Arc::new(Mutex::new(Tracker::new(env, &state.catalog)));
+        self.trackers.lock().push(Arc::downgrade(&tracker));
+        tracker
+    }
+
+    fn for_trackers(&self, notify: impl Fn(&mut Tracker)) {
+        let mut trackers = self.trackers.lock();
+        trackers.retain(|tracker| {
+            tracker
+                .upgrade()
+                .map(|tracker| notify(&mut tracker.lock()))
+                .is_some()
+        });
+    }
+
+    /// Waits for the current apply. No view may be open on this thread.
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock()
+    }
+
+    pub(crate) fn store(&self) -> &dyn Store {
+        &*self.store
+    }
+
+    pub(crate) fn catalog(&self) -> Arc<Catalog> {
+        Arc::clone(&self.published.read_recursive())
     }
 
     /// Answers a reading operation from one consistent view. `now_ms` is the time that the query sees.
@@ -283,6 +323,8 @@ impl Database {
                 // the guard's, the document was read before any later rules came into force.
                 guard.check_version(&*self.collection(env, collection)?)?;
             }
+            // The document may be missing only because the environment has just moved away.
+            self.published.read_recursive().residences.check(env)?;
             return answer;
         }
         self.with_snapshot(budget, now_ms, |snapshot| snapshot.read(env, op))
@@ -324,7 +366,7 @@ impl Database {
     /// Commands that carry on the builds of indexes and of totals, one for each; the leader proposes them again and
     /// again until there are none. More of them than a build needs are harmless.
     pub fn pending_builds(&self, now_ms: i64) -> Result<Vec<Vec<u8>>> {
-        let catalog = Arc::clone(&self.published.read_recursive());
+        let catalog = self.catalog();
         let documents_max = INDEX_STEP_DOCUMENTS_MAX as u32;
         let mut commands = Vec::new();
         // One at a time, so that an upgrade does not index all collections at once.
@@ -391,7 +433,7 @@ impl Database {
 
     /// Commands that delete dropped collections whose time is over. Proposing one twice is harmless.
     pub fn pending_purges(&self, now_ms: i64) -> Result<Vec<Vec<u8>>> {
-        let catalog = Arc::clone(&self.published.read_recursive());
+        let catalog = self.catalog();
         manage::pending_purges(&catalog, now_ms, EXPIRY_STEPS_MAX)
     }
 
@@ -440,6 +482,9 @@ impl Database {
     pub fn restore(&self, from: &Path) -> StorageResult<()> {
         let mut state = self.state.lock();
         let mut published = self.published.write();
+        self.for_trackers(|tracker| {
+            tracker.fail(Error::internal("the replica was replaced during the copy"));
+        });
         self.is_restoring.store(true, Ordering::Release);
         let replaced = self.store.restore(from);
         self.is_restoring.store(false, Ordering::Release);
@@ -531,6 +576,16 @@ impl Database {
             stats.document_bytes += tally.bytes;
         }
         Ok(stats)
+    }
+
+    /// The bytes of the documents of each environment, including its areas.
+    pub fn sizes(&self) -> BTreeMap<String, u64> {
+        let (state, mut sizes) = (self.state.lock(), BTreeMap::new());
+        for collection in state.catalog.all() {
+            let env = manage::owner_of(&collection.env).unwrap_or(&collection.env);
+            *sizes.entry(env.to_owned()).or_default() += state.tally(collection.id).bytes;
+        }
+        sizes
     }
 
     /// Runs `read` over one view and the catalog that was written with it.

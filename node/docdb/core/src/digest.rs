@@ -124,7 +124,7 @@ mod tests {
             session: 1,
             sequence: 1,
         };
-        digest_after(|draft| session::finish(draft, request, &reply).unwrap())
+        digest_after(|draft| session::finish(draft, "app", request, &reply).unwrap())
     }
 
     fn with_failed_index(reason: Error) -> [u8; 32] {

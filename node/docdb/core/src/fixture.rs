@@ -1,6 +1,7 @@
 //! A database in memory at the current feature level, for tests.
 
 use std::cell::Cell;
+use std::sync::Arc;
 
 use bson::{Document, RawDocumentBuf};
 
@@ -14,7 +15,7 @@ pub(crate) const ENV: &str = "app";
 pub(crate) const COLLECTION: &str = "c";
 
 pub(crate) struct Fixture {
-    pub(crate) database: Database,
+    pub(crate) database: Arc<Database>,
     log_index: Cell<u64>,
 }
 
@@ -52,8 +53,14 @@ pub(crate) fn aggregate_op(pipeline: &[Document]) -> Op {
 
 impl Fixture {
     pub(crate) fn at_level_zero() -> Self {
+        Self::with_options(Options::default())
+    }
+
+    pub(crate) fn with_options(options: Options) -> Self {
         Self {
-            database: Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap(),
+            database: Database::open(Box::new(MemoryStore::new()), options)
+                .unwrap()
+                .into(),
             log_index: Cell::new(0),
         }
     }
@@ -70,7 +77,7 @@ impl Fixture {
         self.apply(&Management::RaiseLevel(LEVEL).encode("", 0).unwrap());
     }
 
-    fn apply(&self, payload: &[u8]) -> Vec<u8> {
+    pub(crate) fn apply(&self, payload: &[u8]) -> Vec<u8> {
         let log_index = self.log_index.get() + 1;
         self.log_index.set(log_index);
         let entry = Entry {
@@ -83,7 +90,15 @@ impl Fixture {
     }
 
     pub(crate) fn write(&self, op: Op) -> Result<OpReply> {
-        let mut plan = WritePlan::new(ENV, op, None)?.with_documents_examined_max(u64::MAX);
+        self.write_once(op, None)
+    }
+
+    pub(crate) fn write_once(
+        &self,
+        op: Op,
+        name: Option<crate::SessionSequence>,
+    ) -> Result<OpReply> {
+        let mut plan = WritePlan::new(ENV, op, name)?.with_documents_examined_max(u64::MAX);
         loop {
             match plan.next(&self.database, 0, &|| false)? {
                 Step::Done(reply) => return Ok(reply),

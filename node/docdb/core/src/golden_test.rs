@@ -234,6 +234,7 @@ fn write_operations() {
             documents_max: 2,
         },
         WriteOp::Manage(Management::RaiseLevel(1)),
+        WriteOp::OpenPortableSession(1),
     ];
     check(&variants, include_str!("golden/write_op.txt"));
 }
@@ -261,6 +262,10 @@ fn management_commands() {
             to: "d".into(),
         },
         Management::Discard(name()),
+        Management::Move {
+            epoch: 1,
+            step: crate::moving::MoveStep::Resume,
+        },
     ];
     check(&variants, include_str!("golden/management.txt"));
 }

@@ -13,7 +13,7 @@ use crate::kv::{Family, StorageResult};
 use crate::limits::{KEYED_LIFE_MS, KEYED_MAX, KEYED_MIN};
 use crate::session::slot_key;
 
-/// Set in the session id of a keyed write. Opened sessions are numbered from 1 and never get this far.
+/// Set in the session id of a keyed write. The ids of opened sessions are lower.
 const KEYED_BIT: u64 = 1 << 63;
 
 /// Outcomes forgotten for each new one: more than one, so that a backlog shrinks.

@@ -31,7 +31,7 @@ pub struct IndexId(pub(crate) u64);
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Position {
-    /// Raft log index of the entry that made the change.
+    /// Raft log index of the entry that made the change, plus an offset once an environment has moved to the group.
     pub log_index: u64,
     /// Number of the change within that entry, from 0.
     pub op: u32,
@@ -59,6 +59,8 @@ impl Position {
 enum MetaKind {
     /// A collection with its indexes.
     Collection = b'c',
+    /// What is added to log indexes to give change positions.
+    PositionOffset = b'f',
     /// How far the store is ahead of its progress.
     PartialApply = b'h',
     /// The feature level.
@@ -69,6 +71,8 @@ enum MetaKind {
     Outcome = b'o',
     /// Progress of the consensus layer.
     Progress = b'p',
+    /// Whether the group serves an environment.
+    Residence = b'r',
     /// A session.
     Session = b's',
     /// Document count and size of a collection.
@@ -129,9 +133,9 @@ pub(crate) fn changes(from: Position, to: Position) -> KeyRange {
     }
 }
 
-/// The inverse of [`change`].
+/// The inverse of [`change`], for a key that ends with a position.
 pub(crate) fn change_position(key: &[u8]) -> Option<Position> {
-    let (log_index, rest) = key.split_first_chunk::<8>()?;
+    let (log_index, rest) = key.last_chunk::<12>()?.split_first_chunk::<8>()?;
     let op: [u8; 4] = rest.try_into().ok()?;
     Some(Position {
         log_index: u64::from_be_bytes(*log_index),
@@ -152,6 +156,21 @@ pub(crate) fn partial_apply() -> Vec<u8> {
 /// The feature level, once it has been raised.
 pub(crate) fn level() -> Vec<u8> {
     vec![MetaKind::Level as u8]
+}
+
+/// The offset of change positions, once there is one.
+pub(crate) fn position_offset() -> Vec<u8> {
+    vec![MetaKind::PositionOffset as u8]
+}
+
+/// The residence of an environment.
+pub(crate) fn residence(env: &str) -> Vec<u8> {
+    meta(MetaKind::Residence, env.as_bytes())
+}
+
+/// All residences.
+pub(crate) fn residences() -> KeyRange {
+    KeyRange::prefix(&[MetaKind::Residence as u8])
 }
 
 /// The one counters record.
@@ -201,6 +220,16 @@ pub(crate) fn outcomes(session: u64) -> KeyRange {
     KeyRange::prefix(&meta(MetaKind::Outcome, &session.to_be_bytes()))
 }
 
+/// The outcome slots of all sessions.
+pub(crate) fn all_outcomes() -> KeyRange {
+    KeyRange::prefix(&[MetaKind::Outcome as u8])
+}
+
+/// The session in the key of an outcome slot.
+pub(crate) fn outcome_session(key: &[u8]) -> Option<u64> {
+    Some(split(key.get(1..)?)?.0)
+}
+
 /// The record of the change log segment that begins at `start`.
 pub(crate) fn segment(start: Position) -> Vec<u8> {
     meta(MetaKind::Segment, &change(start))
@@ -228,17 +257,29 @@ fn meta(kind: MetaKind, rest: &[u8]) -> Vec<u8> {
     key
 }
 
-fn joined(id: u64, rest: &[u8]) -> Vec<u8> {
+/// `[id][rest]`
+pub(crate) fn joined(id: u64, rest: &[u8]) -> Vec<u8> {
     let mut key = Vec::with_capacity(rest.len() + 8);
     key.extend_from_slice(&id.to_be_bytes());
     key.extend_from_slice(rest);
     key
 }
 
+/// The inverse of [`joined`].
+pub(crate) fn split(key: &[u8]) -> Option<(u64, &[u8])> {
+    let (id, rest) = key.split_first_chunk()?;
+    Some((u64::from_be_bytes(*id), rest))
+}
+
 fn id_range(id: u64) -> KeyRange {
+    id_block(id, 1)
+}
+
+/// The keys of `count` consecutive ids.
+pub(crate) fn id_block(id: u64, count: u64) -> KeyRange {
     KeyRange {
         start: id.to_be_bytes().to_vec(),
-        end: id.saturating_add(1).to_be_bytes().to_vec(),
+        end: id.saturating_add(count).to_be_bytes().to_vec(),
     }
 }
 

@@ -78,6 +78,7 @@ mod legacy;
 pub mod limits;
 pub mod manage;
 pub mod memory;
+pub mod moving;
 mod mutant;
 mod near_scan;
 pub mod op;

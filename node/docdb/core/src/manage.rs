@@ -1,4 +1,4 @@
-//! Commands that manage a group or an environment as a whole: the feature level, checks, dropped collections and restores.
+//! Commands that manage a group or an environment as a whole: the feature level, checks, dropped collections, restores and moves.
 //!
 //! An environment has two hidden areas, which are catalogs of their own in the same group: one for dropped collections,
 //! and one that a restore is written to. A collection's data is keyed by its id, so moving it rewrites one record.
@@ -18,6 +18,7 @@ use crate::draft::Draft;
 use crate::error::{Error, Result};
 use crate::kv::StorageResult;
 use crate::limits::{DROPPED_LIFE_MS, DROPPED_PER_ENV_MAX};
+use crate::moving::{self, MoveStep};
 use crate::op::{Op, OpReply};
 use crate::owner_index;
 use crate::state::State;
@@ -114,6 +115,13 @@ pub enum Management {
     },
     /// Deletes the collection with this name permanently, if it exists.
     Discard(String),
+    /// A step of moving the environment to another group.
+    Move {
+        /// Grows with each attempt.
+        epoch: u64,
+        /// What to do.
+        step: MoveStep,
+    },
 }
 
 impl Management {
@@ -184,6 +192,9 @@ pub(crate) fn execute(
     management: &Management,
 ) -> Result<Executed, Failure> {
     match management {
+        Management::Move { epoch, step } => {
+            return moving::execute(state, draft, place, env, (*epoch, step));
+        }
         Management::RaiseLevel(level) => state.raise_level(draft, *level)?,
         Management::Check => state.is_check_due = true,
         Management::IndexOwners(name) => owner_index::add_to_existing(state, draft, env, name)?,

@@ -31,6 +31,7 @@ pub(crate) struct Snapshot<'a> {
 impl<'a> Snapshot<'a> {
     /// Carries out a reading operation.
     pub(crate) fn read(&self, env: &str, op: &Op) -> Result<OpReply> {
+        self.catalog.residences.check(env)?;
         match op {
             Op::Find { collection, find } => {
                 let collection = self.catalog.require(env, collection)?;

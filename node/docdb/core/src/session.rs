@@ -19,13 +19,31 @@ use crate::limits::{
     OUTCOME_BYTES_MAX, SESSION_EVICTIONS_PER_OPEN_MAX, SESSION_IDLE_MS_MAX,
     SESSION_IDLE_WHEN_FULL_MS_MAX, SESSION_TOUCH_MS, SESSION_WINDOW, SESSIONS_MAX,
 };
-use crate::{keys, mutant};
+use crate::{keys, manage, mutant};
+
+/// Sessions with lower ids are numbered by their group. The others have random ids, so they can move with an environment.
+/// Those of opened sessions stay below 2^53, which JavaScript can represent.
+const PORTABLE_MIN: u64 = 1 << 52;
+/// Sessions that move with an environment although they have no outcome in it.
+const RECENT_MAX: usize = 256;
+/// The version of the slots of portable sessions, which begin with their environment.
+const WITH_ENV: u8 = 2;
 
 /// What a slot knows about the request that used it last.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Slot {
     sequence: u64,
     state: SlotState,
+}
+
+impl Slot {
+    fn decode(record: &[u8]) -> StorageResult<Self> {
+        if codec::record_version(record) != Some(WITH_ENV) {
+            return codec::decode_record(Magic::Outcome, record);
+        }
+        let (_, slot): (String, Self) = codec::decode_record_as(Magic::Outcome, WITH_ENV, record)?;
+        Ok(slot)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -133,6 +151,56 @@ impl Sessions {
         self.touch(draft, session, now_ms, Some(0))
     }
 
+    /// An unused id for a portable session.
+    pub(crate) fn portable_id(&self, random: u64) -> u64 {
+        let mut id = PORTABLE_MIN + random % (PORTABLE_MIN / 2);
+        while self.by_id.contains_key(&id) {
+            id += 1;
+        }
+        id
+    }
+
+    /// The portable sessions that were used last: time and id.
+    pub(crate) fn most_recent(&self) -> impl Iterator<Item = (i64, u64)> {
+        let newest_first = self.by_last_use.iter().rev().copied();
+        newest_first
+            .filter(|(_, id)| is_portable(*id))
+            .take(RECENT_MAX)
+    }
+
+    /// Takes over a session of another group, and one of its slots unless a later request has used that slot here.
+    pub(crate) fn adopt(
+        &mut self,
+        draft: &mut Draft<'_>,
+        session: u64,
+        last_used_ms: i64,
+        slot: Option<&[u8]>,
+    ) -> StorageResult<()> {
+        let sequence = slot
+            .map(Slot::decode)
+            .transpose()?
+            .map_or(0, |slot| slot.sequence);
+        let request = SessionSequence { session, sequence };
+        if request.is_keyed() {
+            self.keyed.used(draft, request, last_used_ms)?;
+        } else {
+            let known = self.by_id.get(&session);
+            let newest = known
+                .map_or(Some(0), |known| known.newest)
+                .map(|newest| newest.max(sequence));
+            let last_used_ms =
+                known.map_or(last_used_ms, |known| known.last_used_ms.max(last_used_ms));
+            self.touch(draft, session, last_used_ms, newest)?;
+        }
+        let Some(slot) = slot else { return Ok(()) };
+        let present = draft.get(Family::Meta, &slot_key(request))?;
+        let present = present.as_deref().map(Slot::decode).transpose()?;
+        if present.is_none_or(|present| present.sequence <= sequence) {
+            draft.put(Family::Meta, slot_key(request), slot.to_vec());
+        }
+        Ok(())
+    }
+
     /// What is known about a request.
     pub(crate) fn look_up(
         &self,
@@ -206,7 +274,16 @@ impl Sessions {
     }
 }
 
-fn unknown(session: u64) -> Error {
+pub(crate) fn is_portable(session: u64) -> bool {
+    session >= PORTABLE_MIN
+}
+
+/// Whether the record of a slot holds the outcome of a write to `env`.
+pub(crate) fn is_outcome_of(record: &[u8], env: &str) -> bool {
+    codec::record_version(record) == Some(WITH_ENV) && codec::leading_text(record) == Some(env)
+}
+
+pub(crate) fn unknown(session: u64) -> Error {
     Error::new(
         ErrorCode::SessionExpired,
         format!(
@@ -226,7 +303,7 @@ fn interpret(record: Option<&[u8]>, request: SessionSequence) -> StorageResult<R
     let Some(record) = record else {
         return Ok(Ok(Seen::New));
     };
-    let slot: Slot = codec::decode_record(Magic::Outcome, record)?;
+    let slot = Slot::decode(record)?;
     Ok(match slot.sequence.cmp(&request.sequence) {
         std::cmp::Ordering::Less => Ok(Seen::New),
         std::cmp::Ordering::Greater => Err(Error::new(
@@ -257,7 +334,7 @@ pub(crate) fn peek(view: &dyn View, request: SessionSequence) -> StorageResult<R
 
 /// The record of a slot with its error message emptied; `None` if the slot holds no error.
 pub(crate) fn without_error_text(record: &[u8]) -> StorageResult<Option<Vec<u8>>> {
-    let mut slot: Slot = codec::decode_record(Magic::Outcome, record)?;
+    let mut slot = Slot::decode(record)?;
     let SlotState::Finished(reply) = &mut slot.state else {
         return Ok(None);
     };
@@ -272,6 +349,7 @@ pub(crate) fn without_error_text(record: &[u8]) -> StorageResult<Option<Vec<u8>>
 /// Keeps the outcome of a finished request.
 pub(crate) fn finish(
     draft: &mut Draft<'_>,
+    env: &str,
     request: SessionSequence,
     reply: &[u8],
 ) -> StorageResult<()> {
@@ -280,20 +358,22 @@ pub(crate) fn finish(
     } else {
         SlotState::Forgotten
     };
-    put_slot(draft, request, state)
+    put_slot(draft, env, request, state)
 }
 
 /// Keeps how far a long write has come.
 pub(crate) fn advance(
     draft: &mut Draft<'_>,
+    env: &str,
     request: SessionSequence,
     progress: StepProgress,
 ) -> StorageResult<()> {
-    put_slot(draft, request, SlotState::InProgress(progress))
+    put_slot(draft, env, request, SlotState::InProgress(progress))
 }
 
 fn put_slot(
     draft: &mut Draft<'_>,
+    env: &str,
     request: SessionSequence,
     state: SlotState,
 ) -> StorageResult<()> {
@@ -301,10 +381,12 @@ fn put_slot(
         sequence: request.sequence,
         state,
     };
-    draft.put(
-        Family::Meta,
-        slot_key(request),
-        codec::encode_record(Magic::Outcome, &slot)?,
-    );
+    let record = if is_portable(request.session) {
+        let env = manage::owner_of(env).unwrap_or(env);
+        codec::encode_record_as(Magic::Outcome, WITH_ENV, &(env, slot))?
+    } else {
+        codec::encode_record(Magic::Outcome, &slot)?
+    };
+    draft.put(Family::Meta, slot_key(request), record);
     Ok(())
 }

@@ -16,6 +16,7 @@ use crate::database::AppliedEffects;
 use crate::draft::Draft;
 use crate::keys::{self, CollectionId, Position};
 use crate::kv::{Direction, Family, StorageError, StorageResult, View};
+use crate::moving::residence::Residence;
 use crate::partial_apply::PartialApply;
 use crate::session::Sessions;
 
@@ -32,7 +33,7 @@ pub(crate) struct Tally {
 const WITH_TOTAL: u8 = 2;
 
 impl Tally {
-    fn decode(record: &[u8]) -> StorageResult<Self> {
+    pub(crate) fn decode(record: &[u8]) -> StorageResult<Self> {
         let (documents, bytes, total) = if codec::record_version(record) == Some(WITH_TOTAL) {
             codec::decode_record_as(Magic::Tally, WITH_TOTAL, record)?
         } else {
@@ -46,7 +47,7 @@ impl Tally {
         })
     }
 
-    fn encode(&self) -> StorageResult<Vec<u8>> {
+    pub(crate) fn encode(&self) -> StorageResult<Vec<u8>> {
         match self.total {
             0 => codec::encode_record(Magic::Tally, &(self.documents, self.bytes)),
             total => {
@@ -109,6 +110,8 @@ pub(crate) struct State {
     /// For operators; not in the store.
     pub(crate) effects: AppliedEffects,
     level: u32,
+    /// Added to log indexes to give change positions.
+    position_offset: u64,
     counters: Counters,
     saved_counters: Counters,
     tallies: BTreeMap<CollectionId, Tally>,
@@ -127,7 +130,10 @@ impl State {
         let counters = Counters::load(view)?;
         let level = view.get(Family::Meta, &keys::level())?;
         let level = level.map(|record| codec::decode_record(Magic::Level, &record));
+        let offset = view.get(Family::Meta, &keys::position_offset())?;
+        let offset = offset.map(|record| codec::decode_record(Magic::PositionOffset, &record));
         Ok(Self {
+            position_offset: offset.transpose()?.unwrap_or(0),
             level: level.transpose()?.unwrap_or(0),
             catalog: Arc::new(Catalog::load(view)?),
             catalog_changed: false,
@@ -163,6 +169,47 @@ impl State {
     pub(crate) fn new_id(&mut self) -> u64 {
         self.counters.last_id += 1;
         self.counters.last_id
+    }
+
+    pub(crate) fn last_id(&self) -> u64 {
+        self.counters.last_id
+    }
+
+    /// Reserves `count` consecutive ids greater than `above`, and returns the first.
+    pub(crate) fn reserve_ids(&mut self, above: u64, count: u64) -> u64 {
+        let last = self.counters.last_id.max(above);
+        self.counters.last_id = last + count;
+        last + 1
+    }
+
+    /// Gives all further changes, from the entry at `log_index` on, positions after `position`.
+    pub(crate) fn continue_positions_after(
+        &mut self,
+        draft: &mut Draft<'_>,
+        position: Position,
+        log_index: u64,
+    ) -> StorageResult<()> {
+        let needed = (position.log_index + 1).saturating_sub(log_index);
+        self.position_offset = self.position_offset.max(needed);
+        let record = codec::encode_record(Magic::PositionOffset, &self.position_offset)?;
+        draft.put(Family::Meta, keys::position_offset(), record);
+        Ok(())
+    }
+
+    pub(crate) fn put_residence(
+        &mut self,
+        draft: &mut Draft<'_>,
+        env: &str,
+        residence: Residence,
+    ) -> StorageResult<()> {
+        let record = codec::encode_record(Magic::Residence, &(env, residence))?;
+        draft.put(Family::Meta, keys::residence(env), record);
+        Arc::make_mut(&mut self.catalog)
+            .residences
+            .0
+            .insert(env.to_owned(), residence);
+        self.catalog_changed = true;
+        Ok(())
     }
 
     /// Moves the clock on to a stamped time; it never goes back.
@@ -234,7 +281,13 @@ impl State {
     }
 
     /// Logs one change made by the entry at `log_index`.
-    pub(crate) fn log_change(&mut self, draft: &mut Draft<'_>, log_index: u64, change: Vec<u8>) {
+    pub(crate) fn log_change(
+        &mut self,
+        draft: &mut Draft<'_>,
+        log_index: u64,
+        change: Vec<u8>,
+    ) -> StorageResult<()> {
+        let log_index = log_index + self.position_offset;
         let last = self.counters.last_change;
         let position = if last.log_index == log_index {
             last.next()
@@ -247,7 +300,15 @@ impl State {
             .append(draft, position, now_ms, change, self.retention);
         if let Some(trimmed_to) = self.log.trim(draft, now_ms, self.retention) {
             self.counters.trimmed_to = trimmed_to;
+            // What an environment brought from other groups is older still.
+            for (env, mut residence) in self.catalog.residences.0.clone() {
+                if residence.history.is_some() && residence.since < trimmed_to {
+                    residence.delete_history(draft);
+                    self.put_residence(draft, &env, residence)?;
+                }
+            }
         }
+        Ok(())
     }
 
     /// Logs a change given in parts.
@@ -257,8 +318,7 @@ impl State {
         log_index: u64,
         change: &ChangeRef<'_>,
     ) -> StorageResult<()> {
-        self.log_change(draft, log_index, change.encode()?);
-        Ok(())
+        self.log_change(draft, log_index, change.encode()?)
     }
 
     /// Writes the records that change with almost every command, once for all commands of a batch.

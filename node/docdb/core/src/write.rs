@@ -17,7 +17,7 @@ use crate::index_entries::{self, Entries};
 use crate::kv::{Family, StorageError, StorageResult};
 use crate::limits::{COMMAND_WRITTEN_BYTES_MAX, DOCUMENT_BYTES_MAX, ID_BYTES_MAX};
 use crate::state::{State, Tally};
-use crate::value::{encode_value, malformed, type_name};
+use crate::value::{encode_value, field, malformed, type_name};
 use crate::{keys, manage, mutant};
 
 /// Inserts of fewer documents do not gain by looking them up together.
@@ -409,7 +409,7 @@ impl Effects {
             state.put_collection(draft, collection)?;
         }
         for change in self.changes {
-            state.log_change(draft, log_index, change);
+            state.log_change(draft, log_index, change)?;
         }
         Ok(())
     }
@@ -436,8 +436,7 @@ fn check_size(document: &RawDocument) -> Result<()> {
 
 /// The document's `_id`.
 pub(crate) fn id_value(document: &RawDocument) -> Result<RawBsonRef<'_>> {
-    document
-        .get("_id")
+    field::get(document, "_id")
         .ok()
         .flatten()
         .ok_or_else(|| Error::invalid("the document has no _id; specify one"))

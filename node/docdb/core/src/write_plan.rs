@@ -261,7 +261,7 @@ impl WritePlan {
                     if let Seen::Finished(_) = seen(snapshot, session)? {
                         return Ok(());
                     }
-                    transaction::walk(snapshot.view, env, &mut checked.queries, budget)
+                    transaction::walk(snapshot, env, &mut checked.queries, budget)
                 })?;
                 WriteOp::CommitChecked(checked.clone())
             }

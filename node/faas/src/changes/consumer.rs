@@ -148,10 +148,10 @@ impl Consumer {
     /// Reads on, and begins with what concerns the trigger.
     async fn read(&mut self) -> Result<Arc<Read>, ChangesError> {
         let after = self.ledger.read();
-        let read = match self.log.read(after).await {
+        let read = match self.log.read(&self.scope.env, after).await {
             Err(ChangesError::TooOld { oldest }) => {
                 self.lose(after, oldest).await;
-                self.log.read(self.ledger.read()).await?
+                self.log.read(&self.scope.env, self.ledger.read()).await?
             }
             read => read?,
         };

@@ -24,7 +24,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
     loop {
         look |= tasks.sweep() || news.has_changed().unwrap_or(false);
         running.retain(|id, _| tasks.has(id));
-        if !background.lead.leads(&led.env) {
+        if !background.lead.still_leads(&led) {
             if running.is_empty() {
                 return;
             }

@@ -10,7 +10,7 @@ use tokio::sync::{Mutex, watch};
 use yunbase_base::functions::limits::{CHANGES_READ_BYTES, CHANGES_READ_MAX, CHANGES_READS_KEPT};
 use yunbase_base::leadership::GroupLog;
 use yunbase_docdb_core::Position;
-use yunbase_docdb_core::change_log::{Change, ChangesError};
+use yunbase_docdb_core::change_log::{Change, Changes, ChangesError};
 use yunbase_docdb_core::kv::StorageError;
 
 /// The change log of a group.
@@ -61,8 +61,48 @@ impl SharedLog {
         self.log.news()
     }
 
-    /// Changes behind `after`.
-    pub(super) async fn read(&self, after: Position) -> Result<Arc<Read>, ChangesError> {
+    /// Changes after `after`, which include those of `env`.
+    pub(super) async fn read(&self, env: &str, after: Position) -> Result<Arc<Read>, ChangesError> {
+        let is_shared = || self.log.database().has_log_of(env, after);
+        if is_shared() {
+            let read = self.read_shared(after).await;
+            // Checked again, because positions after a move mean nothing in the environment's next group.
+            if is_shared() {
+                return read;
+            }
+        }
+        let (env, as_of) = (env.to_owned(), *self.log.news().borrow());
+        self.load(after, as_of, move |log| {
+            log.database()
+                .changes_of(&env, after, CHANGES_READ_MAX, CHANGES_READ_BYTES)
+        })
+        .await
+    }
+
+    async fn load(
+        &self,
+        after: Position,
+        as_of: u64,
+        read: impl FnOnce(&dyn GroupLog) -> Result<Changes, ChangesError> + Send + 'static,
+    ) -> Result<Arc<Read>, ChangesError> {
+        let log = self.log.clone();
+        let read = tokio::task::spawn_blocking(move || read(&*log));
+        let read = read
+            .await
+            .map_err(|error| StorageError::io("failed to read the change log", error.into()))??;
+        let images = read.changes.iter();
+        let images = images.flat_map(|(_, change)| [&change.before, &change.after]);
+        Ok(Arc::new(Read {
+            after,
+            next: read.next,
+            has_more: read.has_more,
+            bytes: images.flatten().map(|image| image.as_bytes().len()).sum(),
+            as_of,
+            changes: read.changes,
+        }))
+    }
+
+    async fn read_shared(&self, after: Position) -> Result<Arc<Read>, ChangesError> {
         let mut reads = self.reads.lock().await;
         let as_of = *self.log.news().borrow();
         let mut known = reads.found.iter().rev();
@@ -73,23 +113,11 @@ impl SharedLog {
         if let Some(read) = end.filter(|read| read.after == after && read.as_of == as_of) {
             return Ok(read.clone());
         }
-        let log = self.log.clone();
-        let read = tokio::task::spawn_blocking(move || {
-            log.changes(after, CHANGES_READ_MAX, CHANGES_READ_BYTES)
-        });
-        let read = read
-            .await
-            .map_err(|error| StorageError::io("failed to read the change log", error.into()))??;
-        let images = read.changes.iter();
-        let images = images.flat_map(|(_, change)| [&change.before, &change.after]);
-        let read = Arc::new(Read {
-            after,
-            next: read.next,
-            has_more: read.has_more,
-            bytes: images.flatten().map(|image| image.as_bytes().len()).sum(),
-            as_of,
-            changes: read.changes,
-        });
+        let read = self
+            .load(after, as_of, move |log| {
+                log.changes(after, CHANGES_READ_MAX, CHANGES_READ_BYTES)
+            })
+            .await?;
         if read.changes.is_empty() {
             reads.end = Some(read.clone());
             return Ok(read);

@@ -27,7 +27,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
     let mut next_due: Option<i64> = None;
     let mut look = true;
     loop {
-        let leads = background.lead.leads(&led.env);
+        let leads = background.lead.still_leads(&led);
         if !leads && turns.is_empty() {
             return;
         }

@@ -248,6 +248,12 @@ impl Auditor {
             .into_iter()
             .map(|group| (group, Some(0)))
             .collect();
+        // An environment that is about to arrive is not checked here. No move begins while a node is leaving.
+        for open in self.map.lifecycle().layout.open_moves() {
+            unmade
+                .entry(GroupId(open.to))
+                .and_modify(|unmade| *unmade = None);
+        }
         for (env, group) in self.map.with_chunks() {
             let Some(unmade) = unmade.get_mut(&group) else {
                 continue;

@@ -70,7 +70,7 @@ pub fn deliver_notices(
 /// What the last read of an environment's notices found. An idle environment is not read again.
 struct Scan {
     /// The state of the group's replica before the read.
-    news: u64,
+    news: (u32, u64),
     next_due_ms: i64,
 }
 
@@ -87,7 +87,10 @@ impl Courier {
     async fn start_due(&mut self) {
         let mut previous = std::mem::take(&mut self.scans);
         for led in self.lead.led() {
-            let (news, now_ms) = (*led.log.news().borrow(), self.wechat.clock.now_unix_ms());
+            let (news, now_ms) = (
+                (led.group, *led.log.news().borrow()),
+                self.wechat.clock.now_unix_ms(),
+            );
             let scan = match previous.remove(&led.env) {
                 Some(scan) if scan.news == news && now_ms < scan.next_due_ms => scan,
                 _ => Scan {

@@ -108,5 +108,10 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("repository_invalid", "the repository `{repository}` must be an absolute path on the nodes, or an s3:// URL"),
     ("no_majority", "this node cannot reach a majority of group {group}; use another node"),
     ("no_leader", "timed out waiting for a leader of group {group}; retry"),
+    ("environment_moving", "environment `{env}` is moving to group {group}; retry when the move has finished"),
+    ("environment_restoring", "environment `{env}` is being restored; finish the restore first"),
+    ("node_leaving", "node {node} is being removed; retry when the removal has finished"),
+    ("groups_node_unreachable", "node {node} is unreachable; start or remove it before adding groups"),
+    ("groups_limit", "the number of groups must be between 1 and {limit}, not {count}; a node holds at most {replicas} replicas, and one request adds at most {added} groups"),
     ("last_node", "node {node} is the last node of the cluster and cannot be removed"),
 ];

@@ -5,19 +5,21 @@
 //! positions on. What is left for the apply are the few changes that were committed meanwhile; are there more than one
 //! apply may look at, it asks the leader to look again.
 
-use crate::change_log::{self, Change, ChangeKind, ChangesError};
+use crate::change_log::{Change, ChangeKind, ChangesError};
 use crate::codec::{self, Magic};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::{Filter, FilterContext};
 use crate::keys::{self, Position};
-use crate::kv::{Family, View};
+use crate::kv::Family;
 use crate::limits::{
     TRANSACTION_CHANGE_BYTES_MAX, TRANSACTION_CHANGES_MAX, TRANSACTION_CHANGES_WALKED_MAX,
     TRANSACTION_MATCHES_MAX,
 };
+use crate::moving::history;
 use crate::query::Budget;
-use crate::state::{Counters, State};
+use crate::read::Snapshot;
+use crate::state::State;
 use crate::write::Failure;
 
 use super::{ReadQuery, conflict};
@@ -89,7 +91,7 @@ fn too_old() -> Error {
 
 /// Looks at the changes up to a view, and has the queries begin behind them.
 pub(crate) fn walk(
-    view: &dyn View,
+    snapshot: &Snapshot<'_>,
     env: &str,
     queries: &mut [ReadQuery],
     budget: &Budget<'_>,
@@ -97,12 +99,12 @@ pub(crate) fn walk(
     let Some(mut at) = first(queries) else {
         return Ok(());
     };
-    let trimmed_to = Counters::load(view)?.trimmed_to;
+
     let mut watch = Watch::of(env, queries)?;
     let mut walked = 0;
     loop {
         let (count_max, bytes_max) = (TRANSACTION_CHANGES_MAX, TRANSACTION_CHANGE_BYTES_MAX);
-        let read = change_log::read(view, at, trimmed_to, count_max, bytes_max);
+        let read = history::read(snapshot, env, at, count_max, bytes_max);
         let read = read.map_err(|error| match error {
             ChangesError::TooOld { .. } => too_old(),
             ChangesError::Storage(error) => error.into(),
@@ -138,6 +140,10 @@ pub(crate) fn check(
     };
     if from >= state.last_change() {
         return Ok(());
+    }
+    // Only the leader reads the changes from before a move.
+    if from < state.catalog.residences.of(env).since {
+        return Err(replan().into());
     }
     if from < state.trimmed_to() {
         return Err(too_old().into());

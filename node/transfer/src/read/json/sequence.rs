@@ -70,7 +70,13 @@ impl<R: BufRead> Sequence<R> {
         let (mut quoted, mut escaped, mut previous) = (false, false, b':');
         let mut at = 0;
         while self.peek(at)?.is_some() {
-            for &byte in &self.window[self.start + at..] {
+            let window = &self.window[self.start..];
+            loop {
+                if quoted && !escaped {
+                    at += memchr::memchr3(b'"', b'\\', b'\n', &window[at..])
+                        .unwrap_or(window.len() - at);
+                }
+                let Some(&byte) = window.get(at) else { break };
                 at += 1;
                 match byte {
                     b'\n' if quoted => return Ok(None),

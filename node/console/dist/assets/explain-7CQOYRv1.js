@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-DcmdO0N8.js";

@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-DY6xf712.js";

@@ -1,0 +1,328 @@
+//! Repeats a request, here or on the leader, until it has an outcome: through elections, and through moves of its
+//! environment.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use yunbase_base::call::{Call, Failure, ReadLevel, Retry, SessionSequence};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_consensus::GroupId;
+use yunbase_docdb_core::limits::SESSION_WINDOW;
+use yunbase_docdb_core::op::OpReply;
+
+use crate::forward::ForwardError;
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure, level_code};
+use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
+use crate::outcome::{doubt, settle};
+use crate::{Router, cursors};
+
+/// First pause after an attempt that found no leader; doubles up to the second. A vote takes some
+/// milliseconds, so the first retries come soon; a watch on the leader cuts the pause short anyway.
+const RETRY_PAUSE_MIN: Duration = Duration::from_millis(5);
+const RETRY_PAUSE_MAX: Duration = Duration::from_millis(200);
+/// Longest one forwarded attempt may take before it is tried again: a leader that has just been cut off
+/// would otherwise hold calls until their deadline.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3000);
+
+impl Router {
+    pub(crate) async fn read(
+        &self,
+        mut group: GroupId,
+        mut call: Call,
+    ) -> Result<OpReply, Failure> {
+        let is_cursor = cursors::named(&mut call.op)?;
+        let (op, env, request_id) = (Arc::new(call.op), &call.env, &call.request_id);
+        let mut pause = Pause::new(self, call.deadline);
+        loop {
+            // A replica that only starts to follow, or has no room to, cannot answer; the leader can.
+            let local = self.group(group).filter(|local| match call.read_level {
+                _ if is_cursor => local.is_leader(),
+                // Without group 0, a node knows no other node to ask.
+                ReadLevel::Stale if group.0 == 0 => !local.group().is_quarantined(),
+                ReadLevel::Stale => self.lives_here(local),
+                ReadLevel::Lease | ReadLevel::Linearizable => self.keeps_up(local),
+            });
+            let attempt = if let Some(local) = local {
+                let read = local.read(env, op.clone(), call.read_level, call.deadline, request_id);
+                tokio::select! {
+                    biased;
+                    attempt = read => attempt,
+                    () = self.until_removed(&local), if !is_cursor => Attempt::NotLeader(None),
+                }
+            } else {
+                let body = ForwardBody::Read {
+                    op: (*op).clone(),
+                    level: level_code(call.read_level),
+                };
+                let request = self.request(group, env, body, None, request_id);
+                Box::pin(self.attempt_elsewhere(request, call.deadline)).await
+            };
+            match attempt {
+                Attempt::Done(Err(failure)) if failure.is_moved() => {
+                    Box::pin(pause.follow(env, &mut group)).await?;
+                }
+                Attempt::Done(outcome) => return outcome,
+                Attempt::NotLeader(_) | Attempt::Unknown(_) => Box::pin(pause.wait(group)).await?,
+            }
+        }
+    }
+
+    pub(crate) async fn write(
+        &self,
+        mut group: GroupId,
+        call: &Call,
+        session: SessionSequence,
+    ) -> Result<OpReply, Failure> {
+        let mut pause = Pause::new(self, call.deadline);
+        let mut doubtful = false;
+        loop {
+            let attempt = if let Some(local) = self.leading(group) {
+                let request = WriteRequest {
+                    env: call.env.clone(),
+                    op: call.op.clone(),
+                    session,
+                    deadline: call.deadline,
+                };
+                Box::pin(local.write(request, &call.request_id)).await
+            } else {
+                let body = ForwardBody::Write(call.op.clone());
+                let request = self.request(group, &call.env, body, Some(session), &call.request_id);
+                Box::pin(self.attempt_elsewhere(request, call.deadline)).await
+            };
+            doubtful |= matches!(attempt, Attempt::Unknown(_));
+            let waited = match attempt {
+                Attempt::Done(Err(failure)) if failure.is_moved() => {
+                    Box::pin(pause.follow(&call.env, &mut group)).await
+                }
+                Attempt::Done(outcome) => {
+                    return outcome.map_err(|failure| doubt(failure, doubtful));
+                }
+                Attempt::NotLeader(_) | Attempt::Unknown(_) => Box::pin(pause.wait(group)).await,
+            };
+            waited.map_err(|failure| doubt(failure, doubtful))?;
+        }
+    }
+
+    /// The replica of `group` on this node, if it leads.
+    fn leading(&self, group: GroupId) -> Option<Arc<GroupRuntime>> {
+        self.group(group).filter(|local| local.is_leader())
+    }
+
+    /// Returns when the map takes a replica off this node. It may then never receive what a read is waiting for.
+    async fn until_removed(&self, local: &GroupRuntime) {
+        let mut maps = self.map.watch();
+        while maps.changed().await.is_ok() && self.map.get().belongs(local.id(), self.node_id) {}
+    }
+
+    fn request(
+        &self,
+        group: GroupId,
+        env: &str,
+        body: ForwardBody,
+        session: Option<SessionSequence>,
+        request_id: &str,
+    ) -> ForwardRequest {
+        ForwardRequest {
+            env: env.to_owned(),
+            group: group.0,
+            body,
+            key_id: None,
+            session: session.map(|name| (name.session, name.sequence)),
+            remaining_ms: 0,
+            request_id: request_id.to_owned(),
+        }
+    }
+
+    /// Sends a read-only request to the leader of the group, retrying until the deadline.
+    pub(crate) async fn ask_leader(
+        &self,
+        group: GroupId,
+        env: &str,
+        body: ForwardBody,
+        deadline: Instant,
+    ) -> Result<ForwardResponse, Failure> {
+        let mut request = self.request(group, env, body, None, "");
+        let mut pause = Pause::new(self, deadline);
+        loop {
+            match self.forward_to_leader::<()>(&mut request, deadline).await {
+                Ok(ForwardResponse::Failed {
+                    code,
+                    message,
+                    retry,
+                }) => {
+                    if let Attempt::Done(outcome) = settle(failure(code, message, retry)) {
+                        return outcome;
+                    }
+                }
+                Ok(ForwardResponse::NotLeader { .. }) | Err(_) => {}
+                Ok(response) => return Ok(response),
+            }
+            pause.wait(group).await?;
+        }
+    }
+
+    /// One attempt on the node that this one takes for the leader.
+    async fn attempt_elsewhere(
+        &self,
+        mut request: ForwardRequest,
+        deadline: Instant,
+    ) -> Attempt<OpReply> {
+        match self.forward_to_leader(&mut request, deadline).await {
+            Ok(ForwardResponse::Replied(reply)) => Attempt::Done(Ok(reply)),
+            Ok(ForwardResponse::Failed {
+                code,
+                message,
+                retry,
+            }) => settle(failure(code, message, retry)),
+            Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
+            Ok(
+                ForwardResponse::SessionOpened { .. }
+                | ForwardResponse::Watched { .. }
+                | ForwardResponse::Changes { .. }
+                | ForwardResponse::TooOld { .. },
+            ) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
+            Err(attempt) => attempt,
+        }
+    }
+
+    async fn forward_to_leader<T>(
+        &self,
+        request: &mut ForwardRequest,
+        deadline: Instant,
+    ) -> Result<ForwardResponse, Attempt<T>> {
+        let group = GroupId(request.group);
+        let local = self.group(group);
+        let known = local.as_ref().and_then(|local| local.leader());
+        let local = local.filter(|local| self.lives_here(local));
+        let map = self.map.get();
+        let leader = match self
+            .hints
+            .whom_to_ask(group, self.node_id, local.is_some(), known, &map)
+        {
+            // No member asks itself, but a replica that is leaving may still lead.
+            _ if self.leading(group).is_some() => Some(self.node_id),
+            leader => leader,
+        };
+        let Some(leader) = leader else {
+            return Err(Attempt::NotLeader(None));
+        };
+        let now = Instant::now();
+        let attempt_deadline = deadline.min(now + ATTEMPT_TIMEOUT);
+        request.remaining_ms =
+            u64::try_from(attempt_deadline.saturating_duration_since(now).as_millis()).unwrap_or(0);
+        if leader == self.node_id {
+            return Ok(Box::pin(self.lead_group(request.clone(), deadline)).await);
+        }
+        let replaced = async {
+            match &local {
+                Some(local) => local.led_by_another(leader).await,
+                None => std::future::pending().await,
+            }
+        };
+        // A leader that was paused or cut off answers nobody; once another leads there is no need to wait for it.
+        let answer = tokio::select! {
+            answer = self.forward.call(leader, request, attempt_deadline) => answer,
+            () = replaced => {
+                let reason = "the leader has changed".to_owned();
+                return Err(Attempt::Unknown(reason));
+            }
+        };
+        match &answer {
+            Ok(ForwardResponse::NotLeader { leader }) => self.hints.learn(group, *leader),
+            Ok(_) => self.hints.confirm(group, leader),
+            Err(_) => self.hints.learn(group, None),
+        }
+        answer.map_err(|error| match error {
+            ForwardError::NotSent(..) => Attempt::NotLeader(None),
+            ForwardError::Unknown(_) => Attempt::Unknown(error.to_string()),
+        })
+    }
+
+    pub(crate) async fn session_opened(
+        &self,
+        group: GroupId,
+        deadline: Instant,
+        request_id: String,
+    ) -> Result<(u64, u32), Failure> {
+        let window = u32::from(SESSION_WINDOW);
+        let mut pause = Pause::new(self, deadline);
+        loop {
+            let attempt = if let Some(local) = self.leading(group) {
+                local.open_session(deadline).await
+            } else {
+                let mut request =
+                    self.request(group, "", ForwardBody::OpenSession, None, &request_id);
+                match self.forward_to_leader(&mut request, deadline).await {
+                    Ok(ForwardResponse::SessionOpened { session }) => Attempt::Done(Ok(session)),
+                    Ok(ForwardResponse::Failed {
+                        code,
+                        message,
+                        retry,
+                    }) => settle(failure(code, message, retry)),
+                    Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
+                    Ok(_) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
+                    Err(attempt) => attempt,
+                }
+            };
+            match attempt {
+                Attempt::Done(outcome) => return outcome.map(|session| (session, window)),
+                // A session that was opened without our knowing is simply never used.
+                Attempt::NotLeader(_) | Attempt::Unknown(_) => pause.wait(group).await?,
+            }
+        }
+    }
+}
+
+/// The pauses between the attempts of one call.
+struct Pause<'a> {
+    router: &'a Router,
+    next: Duration,
+    deadline: Instant,
+}
+
+impl<'a> Pause<'a> {
+    fn new(router: &'a Router, deadline: Instant) -> Self {
+        Self {
+            router,
+            next: RETRY_PAUSE_MIN,
+            deadline,
+        }
+    }
+
+    /// Waits for another leader, at most for the pause.
+    async fn wait(&mut self, group: GroupId) -> Result<(), Failure> {
+        let pause = self.take(|| format!("a response from a leader of group {group}"))?;
+        match self.router.group(group) {
+            Some(local) => local.leader_changed(pause).await,
+            None => tokio::time::sleep(pause).await,
+        }
+        Ok(())
+    }
+
+    /// Waits for the map to name another group for `env`, at most for the pause: the move may also be cancelled.
+    async fn follow(&mut self, env: &str, group: &mut GroupId) -> Result<(), Failure> {
+        let pause = self.take(|| format!("environment `{env}` to move to another group"))?;
+        let mut maps = self.router.map.watch();
+        if self.router.current_group(env, *group) == *group {
+            let _ = tokio::time::timeout(pause, maps.changed()).await;
+        }
+        let earlier = std::mem::replace(group, self.router.current_group(env, *group));
+        if earlier != *group {
+            self.next = RETRY_PAUSE_MIN;
+        }
+        Ok(())
+    }
+
+    /// The next pause; fails once the deadline has come.
+    fn take(&mut self, awaited: impl FnOnce() -> String) -> Result<Duration, Failure> {
+        let pause = self
+            .next
+            .min(self.deadline.saturating_duration_since(Instant::now()));
+        if pause.is_zero() {
+            let message = format!("timed out waiting for {}; retry", awaited());
+            return Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe));
+        }
+        self.next = (self.next * 2).min(RETRY_PAUSE_MAX);
+        Ok(pause)
+    }
+}
