@@ -16,7 +16,7 @@ pub(crate) async fn answer(group: &Group, from: NodeId, body: Option<RequestBody
         Some(RequestBody::Vote(vote)) => self::vote(group, &vote, false).await,
         Some(RequestBody::PreVote(vote)) => self::vote(group, &vote, true).await,
         Some(RequestBody::ReadIndex(read)) => {
-            Ok(group.reads().index_for_follower(from, read.lease).await)
+            Ok(group.reads().index_for_follower(read.lease).await)
         }
         Some(RequestBody::TransferLeader(_)) if group.is_quarantined() => Err(quarantined()),
         Some(RequestBody::TransferLeader(transfer)) => transfer_leader(group, &transfer).await,

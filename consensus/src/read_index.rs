@@ -4,7 +4,7 @@
 //! may have begun before a write that the read must see. On a follower a round is one request to
 //! the leader. After the round each read waits until this node has applied up to the index it gave.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -125,7 +125,7 @@ impl ReadIndex {
     }
 
     /// Gives a follower the index it has to apply before it may read; only on the leader.
-    pub(crate) async fn index_for_follower(&self, follower: NodeId, lease: bool) -> ResponseBody {
+    pub(crate) async fn index_for_follower(&self, lease: bool) -> ResponseBody {
         let refused = |reason: Reason, detail: String, leader: Option<NodeId>| {
             ResponseBody::Refused(proto::Refused {
                 reason: reason.into(),
@@ -139,16 +139,7 @@ impl ReadIndex {
         }
         // The follower waits until it has applied what this index covers.
         self.commit_wanted.release();
-        let mut index = None;
-        if !lease && self.is_quorum_with(follower) {
-            // The lease only supplies the index here; safety does not depend on it.
-            index = Some(self.index(true).await).filter(|_| self.is_quorum_with(follower));
-        }
-        let index = match index {
-            Some(index) => index,
-            None => self.index(lease).await,
-        };
-        match index {
+        match self.index(lease).await {
             Ok(Ok(index)) => ResponseBody::ReadIndex(proto::ReadIndexReply { index }),
             Ok(Err(reason)) => refused(Reason::NoQuorum, reason, None),
             Err(ReadError::Overloaded) => {
@@ -156,24 +147,6 @@ impl ReadIndex {
             }
             Err(_) => refused(Reason::Stopped, String::new(), None),
         }
-    }
-
-    /// Whether this node and `follower` are a majority. The follower asks only after its Raft core has named this node as
-    /// leader, so neither had voted in a later term when the read began, and no heartbeat is needed to rule out a newer leader.
-    fn is_quorum_with(&self, follower: NodeId) -> bool {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let stored = &metrics.membership_config;
-        let is_committed = *stored.log_id() <= metrics.last_applied;
-        let is_majority = |voters: &BTreeSet<NodeId>| {
-            voters.len() <= 3 && voters.contains(&follower) && voters.contains(&metrics.id)
-        };
-        is_committed
-            && stored
-                .membership()
-                .get_joint_config()
-                .iter()
-                .all(is_majority)
     }
 
     /// Joins the next round. The inner error is worth another try.
