@@ -338,5 +338,5 @@ fn the_encoding_of_a_move_is_stable() {
             .for_each(|step| run(&to, step));
     }
     run(&from, MoveStep::Release);
-    assert_eq!(&hasher.finalize().to_hex()[..16], "PENDING");
+    assert_eq!(&hasher.finalize().to_hex()[..16], "e422ee30cc6a4a15");
 }
