@@ -64,6 +64,7 @@ impl Groups {
         let mut ids: BTreeSet<u32> = data
             .stored_groups()
             .context("failed to list the stored groups")?;
+        ids.extend(node.log.groups().into_iter().map(|group| group.0));
         ids.extend(0..if is_founding { identity.groups } else { 1 });
         for id in ids {
             let group = groups.open_one(GroupId(id)).await?;

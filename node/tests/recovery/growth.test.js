@@ -110,9 +110,12 @@ test('the cluster grows and balances itself', async (t) => {
   const groups = await site.rows('cluster', 'groups');
   const counts = groups.map(({ environments }) => environments);
   assert.ok(Math.min(...counts) >= Math.floor(ENVIRONMENTS / GROUPS / 3), `${counts}`);
-  const held = load.urls.map((_, k) => groups.filter(({ nodes }) => nodes.includes(k + 1)).map(({ group }) => group));
+  const heldBy = (rows, k) => rows.filter(({ nodes }) => nodes.includes(k + 1)).map(({ group }) => group);
+  const held = load.urls.map((_, k) => heldBy(groups, k));
   assert.ok(held.every(({ length }) => Math.abs(length - GROUPS) <= GROUPS / 2), JSON.stringify(held));
-  for (const [k, url] of load.urls.entries()) await eventually(async () => `${await openGroups(url)}` === `${[0, ...held[k]]}`);
+  for (const [k, url] of load.urls.entries()) {
+    await eventually(async () => `${await openGroups(url)}` === `${[0, ...heldBy(await site.rows('cluster', 'groups'), k)]}`);
+  }
   t.diagnostic(`environments per group: ${counts}; replicas per node: ${held.map(({ length }) => length)}`);
 });
 
