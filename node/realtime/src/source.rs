@@ -37,6 +37,7 @@ pub trait ChangeSource: Send + Sync + 'static {
     }
 
     /// Blocking. Like [`Self::changes`], with those of `env` in its earlier groups, and none after it has left this one.
+    /// Changes of other environments may be included.
     fn changes_of(
         &self,
         _env: &str,
