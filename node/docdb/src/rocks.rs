@@ -12,7 +12,8 @@ use std::path::{Path, PathBuf};
 use parking_lot::RwLock;
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{
-    ColumnFamily, DB, DBRawIterator, FlushOptions, ReadOptions, Snapshot, WriteBatch as RocksBatch,
+    ColumnFamily, DB, DBRawIterator, FlushOptions, ReadOptions, ReadTier, Snapshot,
+    WriteBatch as RocksBatch,
 };
 
 use crate::kv::{
@@ -92,6 +93,32 @@ impl View for RocksView<'_> {
         self.db
             .get_cf_opt(column(self.db, family)?, key, &self.at_snapshot)
             .map_err(engine("read a key"))
+    }
+
+    fn get_cached(
+        &self,
+        family: Family,
+        keys: &[Vec<u8>],
+        bytes_max: usize,
+    ) -> Vec<Option<Vec<u8>>> {
+        let Ok(column) = column(self.db, family) else {
+            return vec![None; keys.len()];
+        };
+        let mut options = ReadOptions::default();
+        options.set_snapshot(&self.snapshot);
+        // Reading from the disk could load a document of the largest size for every key.
+        options.set_read_tier(ReadTier::BlockCache);
+        let values = self
+            .db
+            .batched_multi_get_cf_opt(column, keys, false, &options);
+        // RocksDB reports a key whose block is not cached as an error or as an empty value.
+        let values = values.into_iter().map(|value| {
+            let value = value.ok()??;
+            (1..=bytes_max)
+                .contains(&value.len())
+                .then(|| value.to_vec())
+        });
+        values.collect()
     }
 
     fn scan<'a>(

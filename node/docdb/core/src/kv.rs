@@ -177,6 +177,17 @@ pub trait Cursor {
 pub trait View {
     /// The value under `key`.
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>>;
+    /// Looks up several keys at once, without reading the disk. Returns one item for each key: its value, or `None` if
+    /// that is longer than `bytes_max` or not at hand. `None` does not mean that the key is absent.
+    fn get_cached(
+        &self,
+        _family: Family,
+        keys: &[Vec<u8>],
+        _bytes_max: usize,
+    ) -> Vec<Option<Vec<u8>>> {
+        vec![None; keys.len()]
+    }
+
     /// A cursor over `range`.
     fn scan<'a>(
         &'a self,

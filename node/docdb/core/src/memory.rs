@@ -34,6 +34,18 @@ impl MemoryStore {
 struct MemoryView<'a>(&'a [Map; 4]);
 
 impl View for MemoryView<'_> {
+    fn get_cached(
+        &self,
+        family: Family,
+        keys: &[Vec<u8>],
+        bytes_max: usize,
+    ) -> Vec<Option<Vec<u8>>> {
+        let values = keys.iter().map(|key| self.get(family, key).ok()?);
+        values
+            .map(|value| value.filter(|value| value.len() <= bytes_max))
+            .collect()
+    }
+
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         Ok(self.0[family as usize].get(key).cloned())
     }

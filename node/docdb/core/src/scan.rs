@@ -2,6 +2,7 @@
 //! planner try several and keep the work of the best.
 
 pub(crate) mod cursor;
+mod prefetch;
 mod source;
 
 use std::borrow::Cow;
@@ -20,6 +21,7 @@ use crate::query::{Budget, Examined, Query, exceeded};
 use crate::read::Snapshot;
 use crate::text;
 use crate::value::malformed;
+use prefetch::Prefetching;
 use source::Source;
 
 /// The memory that holding an `_id` takes beyond its bytes.
@@ -66,7 +68,7 @@ pub(crate) struct Scan<'a> {
     pub(crate) rejected: Vec<Plan>,
     pub(crate) planning: Effort,
     /// Opened on first use.
-    source: Option<Source<'a>>,
+    source: Option<Prefetching<'a>>,
     /// Matches that are still to be skipped. Only an ordered scan applies the query's `skip`.
     to_skip: u64,
     /// The `_id`s that a multikey index has yielded, and their memory.
@@ -188,15 +190,15 @@ impl<'a> Scan<'a> {
     fn pull(&mut self, query: &Query, entries: u64, visit: &mut Visit<'_>) -> Result<Progress> {
         let mut source = match self.source.take() {
             Some(source) => source,
-            None => self.open(query)?,
+            None => Prefetching::new(self.open(query)?),
         };
         let mut progress = Progress::Paused;
-        for _ in 0..entries {
+        for taken in 0..entries {
             if !source.advance()? {
                 progress = Progress::Exhausted;
                 break;
             }
-            if !self.take(&source, query, visit)? {
+            if !self.take(&mut source, entries - taken, query, visit)? {
                 progress = Progress::Stopped;
                 break;
             }
@@ -205,16 +207,22 @@ impl<'a> Scan<'a> {
         Ok(progress)
     }
 
-    /// Processes the current entry of `source`, and returns whether to continue.
-    fn take(&mut self, source: &Source<'_>, query: &Query, visit: &mut Visit<'_>) -> Result<bool> {
-        match source {
+    /// Processes the current entry of `source`, the first of at most `entries`, and returns whether to continue.
+    fn take(
+        &mut self,
+        source: &mut Prefetching<'_>,
+        entries: u64,
+        query: &Query,
+        visit: &mut Visit<'_>,
+    ) -> Result<bool> {
+        match &source.source {
             Source::Entries(index, _) => {
                 self.count_key()?;
                 if index.is_multikey() && !self.is_new(source.id()?)? {
                     return Ok(true);
                 }
             }
-            Source::Ids(remaining, _) => self.budget.check_time(remaining.len() as u64)?,
+            Source::Ids(..) => self.budget.check_time(entries)?,
             Source::Documents(_) => {}
         }
         if !query.after.is_empty() && source.id()? <= query.after.as_slice() {
@@ -225,17 +233,28 @@ impl<'a> Scan<'a> {
             self.effort.documents_matched += 1;
             return Ok(true);
         }
+        if !self.plan.covered {
+            let wanted = query
+                .wanted()
+                .filter(|_| self.plan.ordered)
+                .unwrap_or(u64::MAX);
+            let missing = wanted.saturating_sub(self.effort.documents_matched);
+            source.prefetch(self.view, self.collection.id, missing.min(entries))?;
+        }
         let id = source.id()?;
         if self.plan.covered
-            && let Some(document) = source.covered(query.reads.as_deref().unwrap_or_default())?
+            && let Some(document) = source
+                .source
+                .covered(query.reads.as_deref().unwrap_or_default())?
         {
             self.effort.documents_matched += 1;
             return visit(id, &document);
         }
-        let document = match source {
-            Source::Documents(cursor) => Cow::Borrowed(cursor.value()),
-            Source::Entries(..) => Cow::Owned(self.fetch(id)?),
-            Source::Ids(..) => {
+        let document = match (source.document(), &source.source) {
+            (Some(document), _) => Cow::Borrowed(document),
+            (_, Source::Documents(cursor)) => Cow::Borrowed(cursor.value()),
+            (_, Source::Entries(..)) => Cow::Owned(self.fetch(id)?),
+            (_, Source::Ids(..)) => {
                 let key = keys::document(self.collection.id, id);
                 match self.view.get(Family::Docs, &key)? {
                     Some(document) => Cow::Owned(document),

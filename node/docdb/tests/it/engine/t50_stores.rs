@@ -322,3 +322,27 @@ fn a_scan_of_many_ranges_skips_the_keys_between_them() {
         }
     }
 }
+
+#[test]
+fn index_scans_return_current_documents_whatever_is_cached() {
+    let folder = tempdir().unwrap();
+    let db = prepared(rocks(folder.path()));
+    fill(&db, 0, 100);
+    db.database.flush().unwrap();
+    let scan = || db.find("c", doc! { "n": { "$gte": 0 } });
+    // This caches the old versions.
+    let mut expected = scan();
+    assert_eq!(expected.len(), 100);
+    for (step, text) in [(3, "new".to_owned()), (7, "large".repeat(5000))] {
+        for id in (0..100).step_by(step) {
+            let set = doc! { "$set": { "text": &text } };
+            db.update("c", harness::update(doc! { "_id": id as i32 }, set))
+                .unwrap();
+            expected[id].insert("text", &text);
+        }
+        assert_eq!(scan(), expected, "in the write buffer");
+        db.database.flush().unwrap();
+        assert_eq!(scan(), expected, "on disk");
+        assert_eq!(scan(), expected, "in the cache");
+    }
+}
