@@ -139,6 +139,8 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     let Some(node) = Node::start(config, cancelled).await? else {
         return Ok(());
     };
+    #[cfg(target_os = "linux")]
+    tokio::spawn(release_free_memory());
     let reason = tokio::select! {
         _ = interrupt.recv() => "interrupt",
         _ = terminate.recv() => "terminate",
@@ -154,6 +156,15 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     node.stop().await;
     tracing::info!("stopped");
     Ok(())
+}
+
+/// The allocator returns freed memory to the system only while it is busy, so an idle node would keep its peak.
+#[cfg(target_os = "linux")]
+async fn release_free_memory() {
+    loop {
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        mimalloc::collect(false);
+    }
 }
 
 /// Ends the process without closing anything; nothing is lost with it that the logs do not have.
