@@ -22,11 +22,12 @@ use crate::options::ProposalOptions;
 use crate::proposer::{Proposed, Proposer};
 use crate::quarantine::QUARANTINED;
 use crate::raft::RaftHandle;
-use crate::raft_network::PeerContext;
+use crate::raft_network::{GroupPeer, PeerContext};
 use crate::read_index::{Barrier, ReadIndex};
 use crate::snapshot_transfer::SnapshotReceiver;
 use crate::state_machine_store::StateMachineStore;
 use crate::status::{self, GroupStatus, Leadership};
+use crate::takeover::Lease;
 use crate::types::{GroupId, NodeId, Peer, TypeConfig};
 
 /// How often a transfer of leadership is asked for again: the first request may find the target
@@ -50,6 +51,7 @@ pub(crate) struct GroupParts {
     pub(crate) commit_wanted: CommitWanted,
     pub(crate) room: Arc<SharedRoom>,
     pub(crate) abstains_until: Instant,
+    pub(crate) lease: Arc<Lease>,
 }
 
 pub(crate) struct GroupInner {
@@ -63,6 +65,7 @@ pub(crate) struct GroupInner {
     pub(crate) room: Arc<SharedRoom>,
     /// Until then a leader may rely on what this replica answered before it was started again.
     pub(crate) abstains_until: Instant,
+    pub(crate) lease: Arc<Lease>,
     proposer: Proposer,
     reads: ReadIndex,
     leadership: watch::Receiver<Leadership>,
@@ -81,6 +84,7 @@ impl Group {
             commit_wanted,
             room,
             abstains_until,
+            lease,
         } = parts;
         let proposer = Proposer::new(raft.clone(), proposals, counters.clone(), runtime.clone());
         let (reads, rounds) = ReadIndex::new(
@@ -108,6 +112,7 @@ impl Group {
             receiver,
             room,
             abstains_until,
+            lease,
             proposer,
             reads,
             leadership,
@@ -172,6 +177,17 @@ impl Group {
             return Err(ReadError::Unavailable { reason });
         }
         self.inner.reads.barrier(barrier, deadline).await
+    }
+
+    /// Another member of this group.
+    pub(crate) fn peer(&self, node: NodeId, peer: &Peer) -> GroupPeer {
+        let GroupInner {
+            id,
+            peers,
+            counters,
+            ..
+        } = &*self.inner;
+        GroupPeer::new(peers.clone(), *id, counters.clone(), node, peer)
     }
 
     /// The read index for a follower's read.

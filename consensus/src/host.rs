@@ -3,10 +3,12 @@
 //! Raft runs on the host's own threads. What comes from outside reaches it through bounded queues
 //! only, so neither a burst of requests nor a slow state machine delays a heartbeat.
 
+use crate::failure_detector::{self, FailureDetector};
 use crate::membership;
+use crate::takeover::Lease;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Once, Weak};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -54,6 +56,7 @@ pub(crate) struct HostInner {
     /// Serialises opening and closing of groups.
     opening: tokio::sync::Mutex<()>,
     stopped: AtomicBool,
+    fast_failover: Once,
     runtime: Handle,
     /// The threads themselves, when they are ours.
     own_runtime: Mutex<Option<Runtime>>,
@@ -90,6 +93,7 @@ impl Host {
             network: options.network.clone(),
             addresses: RwLock::default(),
             silent: RwLock::default(),
+            detector: FailureDetector::default(),
             raft: options.raft.clone(),
             transfer: options.transfer.clone(),
         });
@@ -100,6 +104,7 @@ impl Host {
             room: Arc::default(),
             opening: tokio::sync::Mutex::new(()),
             stopped: AtomicBool::new(false),
+            fast_failover: Once::new(),
             own_runtime: Mutex::new(own_runtime),
             runtime,
             options,
@@ -113,6 +118,18 @@ impl Host {
             inner.options.raft.clone(),
         ));
         Ok(Self { inner })
+    }
+
+    /// Replaces a leader whose node has not responded for [`election_min`](crate::RaftOptions::election_min), instead of
+    /// waiting for the election timeout. It has an effect only if the other voters enable it too.
+    pub fn enable_fast_failover(&self) {
+        let inner = &self.inner;
+        inner.fast_failover.call_once(|| {
+            inner.runtime.spawn(failure_detector::run(
+                Arc::downgrade(inner),
+                inner.options.raft.clone(),
+            ));
+        });
     }
 
     /// This node's id.
@@ -303,12 +320,14 @@ impl HostInner {
         });
         let counters = Arc::new(GroupCounters::default());
         let commit_wanted = CommitWanted::default();
+        let lease = Arc::new(Lease::new(options.raft.read_lease()));
         let network = NetworkFactory::new(
             self.peers.clone(),
             id,
             counters.clone(),
             commit_wanted.clone(),
             state.snapshots().clone(),
+            lease.clone(),
         );
         let raft = RaftHandle::new(options.node_id, config, network, log.clone(), state.clone())
             .await
@@ -326,6 +345,7 @@ impl HostInner {
             commit_wanted,
             room: self.room.clone(),
             abstains_until,
+            lease,
         };
         Ok(Group::start(
             parts,
@@ -353,7 +373,10 @@ impl PeerHandler for Door {
     fn handle(&self, from: NodeId, request: PeerRequest) -> BoxFuture<'static, PeerResponse> {
         let PeerRequest(proto::Request { id, group, body }) = request;
         let group_id = GroupId(group);
-        let group = self.0.upgrade().and_then(|host| host.group(group_id));
+        let group = self.0.upgrade().and_then(|host| {
+            host.peers.detector.heard(from);
+            host.group(group_id)
+        });
         async move {
             let body = match group {
                 Some(group) => peer_handler::answer(&group, from, body).await,

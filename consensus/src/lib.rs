@@ -12,7 +12,7 @@
 //! * **Peers**: `peer_network` is the seam; `grpc_network` and `peer_service` are the two halves of the
 //!   transport, `sim_network` replaces both; `wire` converts and checks messages; `raft_network` is
 //!   what openraft calls, `commit_hold` spares messages, `peer_handler` answers; `check_quorum` silences a leader
-//!   that stands in the way of a majority.
+//!   that stands in the way of a majority. `failure_detector` notices a silent leader, and `takeover` replaces it.
 //! * **Long run**: `membership` changes members, `compaction` flushes, takes snapshots and shortens
 //!   logs, `snapshot` keeps them as files, `snapshot_transfer` carries them, `straggler` says who needs one.
 //! * **Simulation**: `determinism` makes a thread repeatable; `executor` and `watch_channel` are what
@@ -45,6 +45,7 @@ mod determinism;
 mod disk_room;
 mod error;
 mod executor;
+mod failure_detector;
 mod group;
 mod grpc_network;
 mod host;
@@ -70,6 +71,7 @@ mod state_machine;
 mod state_machine_store;
 mod status;
 mod straggler;
+mod takeover;
 mod types;
 mod watch_channel;
 mod wire;

@@ -1,6 +1,7 @@
 //! What a group answers to its peers.
 
 use crate::quarantine::QUARANTINED;
+use crate::takeover;
 use openraft::errors::RaftError;
 use tokio::time::Instant;
 
@@ -12,6 +13,15 @@ use crate::wire::{self, Malformed, Reason, RequestBody, ResponseBody, proto, ref
 /// Answers one request. The first poll hands it to Raft, which fixes its place in the order.
 pub(crate) async fn answer(group: &Group, from: NodeId, body: Option<RequestBody>) -> ResponseBody {
     let result = match body {
+        Some(RequestBody::Append(_) | RequestBody::SnapshotInstall(_))
+            if !group.inner.lease.renew() =>
+        {
+            Err(Refusal {
+                reason: Reason::Busy,
+                detail: "this node is voting for a new leader".to_owned(),
+            })
+        }
+        Some(RequestBody::Probe(_)) => Ok(ResponseBody::Welcome(proto::Welcome {})),
         Some(RequestBody::Append(append)) => append_entries(group, append).await,
         Some(RequestBody::Vote(vote)) => self::vote(group, &vote, false).await,
         Some(RequestBody::PreVote(vote)) => self::vote(group, &vote, true).await,
@@ -89,7 +99,7 @@ fn no_room() -> Refusal {
 }
 
 async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
-    let request = wire::vote_request_from_wire(vote)?;
+    let mut request = wire::vote_request_from_wire(vote)?;
     // A leader that hands over has given up its lease.
     if !request.leadership_transfer && Instant::now() < group.inner.abstains_until {
         return Err(Refusal {
@@ -98,9 +108,13 @@ async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
                 .to_owned(),
         });
     }
-    let response = if only_asking {
+    let response = if only_asking && vote.takeover {
+        takeover::answer_poll(group, &request)
+    } else if only_asking {
         group.inner.raft.pre_vote(request).await?
     } else {
+        let expired = vote.takeover.then(|| group.inner.lease.expired()).flatten();
+        request.leadership_transfer |= expired.is_some();
         group.inner.raft.vote(request).await?
     };
     Ok(ResponseBody::Vote(wire::vote_reply_to_wire(&response)))

@@ -22,11 +22,13 @@ use openraft::{OptionalSend, RPCTypes};
 use parking_lot::RwLock;
 
 use crate::commit_hold::{CommitWanted, hold_commits};
+use crate::failure_detector::FailureDetector;
 use crate::metrics::GroupCounters;
 use crate::peer_network::{ClusterId, Lane, Parties, PeerError, PeerNetwork, PeerRequest};
 use crate::snapshot::{SnapshotData, SnapshotStore};
 use crate::snapshot_transfer;
 use crate::straggler::Straggler;
+use crate::takeover::Lease;
 use crate::types::{GroupId, NodeId, Peer, TypeConfig};
 use crate::wire::{self, Malformed, RequestBody, ResponseBody, proto};
 use crate::{RaftOptions, TransferOptions};
@@ -42,6 +44,7 @@ pub(crate) struct PeerContext {
     pub(crate) addresses: RwLock<HashMap<NodeId, String>>,
     /// Groups and terms in which this node sends no heartbeats for now, see `check_quorum`.
     pub(crate) silent: RwLock<BTreeSet<(GroupId, u64)>>,
+    pub(crate) detector: FailureDetector,
     pub(crate) raft: RaftOptions,
     pub(crate) transfer: TransferOptions,
 }
@@ -203,6 +206,7 @@ pub(crate) struct NetworkFactory {
     counters: Arc<GroupCounters>,
     commit_wanted: CommitWanted,
     snapshots: Arc<SnapshotStore>,
+    lease: Arc<Lease>,
 }
 
 impl NetworkFactory {
@@ -212,6 +216,7 @@ impl NetworkFactory {
         counters: Arc<GroupCounters>,
         commit_wanted: CommitWanted,
         snapshots: Arc<SnapshotStore>,
+        lease: Arc<Lease>,
     ) -> Self {
         Self {
             context,
@@ -219,6 +224,7 @@ impl NetworkFactory {
             counters,
             commit_wanted,
             snapshots,
+            lease,
         }
     }
 
@@ -235,6 +241,7 @@ impl NetworkFactory {
             append_lane,
             commit_wanted: self.commit_wanted.clone(),
             snapshots: self.snapshots.clone(),
+            lease: self.lease.clone(),
         }
     }
 }
@@ -257,6 +264,7 @@ pub(crate) struct GroupNetwork {
     append_lane: Lane,
     commit_wanted: CommitWanted,
     snapshots: Arc<SnapshotStore>,
+    lease: Arc<Lease>,
 }
 
 impl GroupNetwork {
@@ -341,7 +349,7 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        let body = RequestBody::Vote(wire::vote_request_to_wire(&rpc));
+        let body = RequestBody::Vote(self.lease.vote_to_wire(&rpc));
         match self.peer.call(Lane::Control, body, option.soft_ttl()).await {
             Ok(ResponseBody::Vote(reply)) => wire::vote_reply_from_wire(&reply).map_err(malformed),
             Ok(other) => Err(unexpected(&other)),

@@ -206,6 +206,7 @@ pub(crate) fn vote_request_to_wire(request: &VoteRequest<TypeConfig>) -> proto::
         ballot: Some(vote_to_wire(&request.vote)),
         last_log: request.last_log_id.as_ref().map(log_id_to_wire),
         leadership_transfer: request.leadership_transfer,
+        takeover: false,
     }
 }
 

@@ -398,6 +398,8 @@ pub struct Config {
     pub raft_election_min: Duration,
     /// Longest such silence.
     pub raft_election_max: Duration,
+    /// Whether a leader on a silent node is replaced before the election timeout.
+    pub raft_fast_failover: bool,
 }
 
 impl Config {
@@ -475,6 +477,7 @@ impl Config {
             raft_heartbeat: millis("raft_heartbeat_ms")?,
             raft_election_min: millis("raft_election_min_ms")?,
             raft_election_max: millis("raft_election_max_ms")?,
+            raft_fast_failover: layers.parse("raft_fast_failover")?,
         };
         config.check(layers)?;
         Ok(config)

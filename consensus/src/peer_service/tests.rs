@@ -92,6 +92,7 @@ fn hello(cluster: [u8; 16], from: NodeId, to: NodeId, protocol: u32) -> RequestB
 /// What would depose any leader that listened to it: a candidate of a much later term with a longer log.
 fn candidacy() -> RequestBody {
     RequestBody::Vote(proto::Vote {
+        takeover: false,
         ballot: Some(proto::Ballot {
             term: 99,
             node: 9,

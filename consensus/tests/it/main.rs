@@ -4,9 +4,11 @@
 mod cluster;
 mod exit;
 mod kv;
+mod sim;
 mod t10_propose_and_read;
 mod t20_failover;
 mod t30_catch_up;
 mod t40_membership;
 mod t50_refusals;
 mod t60_partitions;
+mod t70_fast_failover;

@@ -306,6 +306,9 @@ impl World {
         options.runtime = RaftRuntime::Current;
         self.inner.profile.configure(node, &mut options);
         let host = Host::start(options, log).map_err(|error| format!("host: {error}"))?;
+        if self.inner.seed % 2 == 1 {
+            host.enable_fast_failover();
+        }
         let ear = Ear {
             handler: host.peer_handler(),
             life: life.clone(),

@@ -345,4 +345,9 @@ pub const KEYS: &[Key] = &[
         "900",
         "maximum election timeout, and the duration of the leader's lease",
     ),
+    key(
+        "raft_fast_failover",
+        "true",
+        "replace a leader as soon as its node has not responded for raft_election_min_ms",
+    ),
 ];

@@ -73,7 +73,11 @@ pub(super) fn start_host(
     options.runtime = RaftRuntime::Own {
         threads: threads::raft(),
     };
-    Ok(Host::start(options, log)?)
+    let host = Host::start(options, log)?;
+    if config.raft_fast_failover {
+        host.enable_fast_failover();
+    }
+    Ok(host)
 }
 
 /// Opens the state of a group.
