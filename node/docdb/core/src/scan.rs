@@ -222,7 +222,7 @@ impl<'a> Scan<'a> {
                     return Ok(true);
                 }
             }
-            Source::Ids(..) => self.budget.check_time(entries)?,
+            Source::Ids(remaining, _) => self.budget.check_time(remaining.len() as u64)?,
             Source::Documents(_) => {}
         }
         if !query.after.is_empty() && source.id()? <= query.after.as_slice() {
