@@ -116,11 +116,36 @@ const INLINE_BYTES_MAX: usize = 32 << 10;
 /// What a stream gets of memory before it has shown that it is longer: most files are small.
 const FIRST_READ_BYTES: usize = 32 << 10;
 
+/// The parameters in force at the current position of a stream.
+#[derive(Debug, Clone, Copy)]
+struct Schedule {
+    current: SplitParameters,
+    /// The bytes left until the parameters change, and the new parameters.
+    change: Option<(usize, SplitParameters)>,
+}
+
+impl Schedule {
+    fn chunk_bytes_max(&self) -> usize {
+        self.current.chunk_bytes_max as usize
+    }
+
+    /// Removes the first chunk from `buffer`, which must satisfy [`SplitParameters::first_cut`].
+    fn cut(&mut self, buffer: &mut BytesMut) -> Bytes {
+        let end = self.current.first_cut(buffer);
+        match self.change.take() {
+            Some((left, next)) if left > end => self.change = Some((left - end, next)),
+            Some((_, next)) => self.current = next,
+            None => {}
+        }
+        buffer.split_to(end).freeze()
+    }
+}
+
 /// Cuts what a reader delivers.
 #[derive(Debug)]
 pub struct Splitter<R> {
     source: R,
-    parameters: SplitParameters,
+    schedule: Schedule,
     buffer: BytesMut,
     /// Whether the buffer has been full once.
     is_long: bool,
@@ -133,55 +158,64 @@ impl<R: AsyncRead + Unpin> Splitter<R> {
         parameters.check()?;
         Ok(Self {
             source,
-            parameters,
+            schedule: Schedule {
+                current: parameters,
+                change: None,
+            },
             buffer: BytesMut::new(),
             is_long: false,
             ended: false,
         })
     }
 
+    /// Changes to `parameters` after the chunk that completes the next `bytes` of the stream.
+    pub fn switch_after(
+        mut self,
+        bytes: usize,
+        parameters: SplitParameters,
+    ) -> Result<Self, InvalidParameters> {
+        parameters.check()?;
+        self.schedule.change = Some((bytes, parameters));
+        Ok(self)
+    }
+
     /// The next chunk; `None` at the end. An empty stream has no chunks. Cutting and hashing run on the
     /// runtime's blocking threads. After an error the splitter is of no more use.
     pub async fn next_chunk(&mut self) -> io::Result<Option<Chunk>> {
-        self.fill(self.parameters.chunk_bytes_max as usize).await?;
+        self.fill(self.schedule.chunk_bytes_max()).await?;
         if self.buffer.is_empty() {
             return Ok(None);
         }
         let mut buffer = std::mem::take(&mut self.buffer);
-        let parameters = self.parameters;
-        let cut = move || {
-            let end = parameters.first_cut(&buffer);
-            let chunk = Chunk::new(buffer.split_to(end).freeze());
-            (chunk, buffer)
-        };
+        let mut schedule = self.schedule;
+        let cut = move || (Chunk::new(schedule.cut(&mut buffer)), (buffer, schedule));
         let (chunk, rest) = tokio::task::spawn_blocking(cut).await?;
-        self.buffer = rest;
+        (self.buffer, self.schedule) = rest;
         chunk.map(Some).map_err(io::Error::other)
     }
 
     /// The next chunks, about `bytes` of them but at least one; none at the end. Much cheaper than one after the other
     /// where chunks are small, and memory is bounded by twice the sum of `bytes` and the largest chunk.
     pub async fn next_chunks(&mut self, bytes: usize) -> io::Result<Vec<Chunk>> {
-        let largest = self.parameters.chunk_bytes_max as usize;
+        let largest = self.schedule.chunk_bytes_max();
         self.fill(bytes.max(largest)).await?;
         let mut buffer = std::mem::take(&mut self.buffer);
-        let (parameters, ended) = (self.parameters, self.ended);
+        let (mut schedule, ended) = (self.schedule, self.ended);
         let is_small = buffer.len() <= INLINE_BYTES_MAX;
         let cut = move || {
             let mut chunks = Vec::new();
             // With less than a largest chunk it would be cut where only the buffer ends.
-            while buffer.len() >= largest || (ended && !buffer.is_empty()) {
-                let end = parameters.first_cut(&buffer);
-                chunks.push(Chunk::new(buffer.split_to(end).freeze()));
+            while buffer.len() >= schedule.chunk_bytes_max() || (ended && !buffer.is_empty()) {
+                chunks.push(Chunk::new(schedule.cut(&mut buffer)));
             }
-            (chunks, buffer)
+            (chunks, (buffer, schedule))
         };
         let (chunks, rest) = if is_small {
             cut()
         } else {
             tokio::task::spawn_blocking(cut).await?
         };
-        self.buffer = rest;
+        (self.buffer, self.schedule) = rest;
         let chunks: Result<Vec<Chunk>, _> = chunks.into_iter().collect();
         chunks.map_err(io::Error::other)
     }
@@ -273,6 +307,32 @@ mod tests {
             chunks.push(chunk);
         }
         chunks
+    }
+
+    #[tokio::test]
+    async fn a_change_of_parameters_does_not_depend_on_the_batch_size() {
+        let large = SplitParameters {
+            chunk_bytes_min: 20 << 10,
+            chunk_bytes_average: 32 << 10,
+            chunk_bytes_max: 64 << 10,
+            ..SMALL
+        };
+        let content = Bytes::from(noise(500_000, 3));
+        let mut expected = split_bytes(content.clone(), SMALL).unwrap();
+        expected.truncate(10);
+        let boundary: usize = expected.iter().map(|chunk| chunk.bytes().len()).sum();
+        expected.extend(split_bytes(content.slice(boundary..), large).unwrap());
+        for (after, batch) in [(boundary, 1), (boundary - 1, 70_000), (boundary, 1 << 20)] {
+            let source = Dribble(content.clone(), StdRng::seed_from_u64(5));
+            let splitter = Splitter::new(source, SMALL).unwrap();
+            let mut splitter = splitter.switch_after(after, large).unwrap();
+            let mut chunks = Vec::new();
+            while let Some(chunk) = splitter.next_chunk().await.unwrap() {
+                chunks.push(chunk);
+                chunks.extend(splitter.next_chunks(batch).await.unwrap());
+            }
+            assert_eq!(chunks, expected, "batches of {batch}");
+        }
     }
 
     #[tokio::test]

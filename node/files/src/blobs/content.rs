@@ -14,6 +14,8 @@ pub struct ContentBuilder {
     upload: UploadId,
     /// Pieces that are in no list yet.
     open: Vec<Piece>,
+    /// The bytes that they cover. A manifest stores the size of a list in 32 bits.
+    open_bytes: u32,
     lists: Vec<Piece>,
     bytes: u64,
     hasher: blake3::Hasher,
@@ -37,6 +39,7 @@ impl Blobs {
             blobs: self.clone(),
             upload,
             open: Vec::new(),
+            open_bytes: 0,
             lists: Vec::new(),
             bytes: 0,
             hasher: blake3::Hasher::new(),
@@ -96,6 +99,10 @@ impl ContentBuilder {
 
     /// Adds a chunk behind those that it has.
     pub async fn push(&mut self, piece: Piece) -> StorageResult<()> {
+        if self.open_bytes.checked_add(piece.bytes).is_none() {
+            self.close_list().await?;
+        }
+        self.open_bytes += piece.bytes;
         self.bytes += u64::from(piece.bytes);
         self.hasher.update(piece.hash.as_bytes());
         self.open.push(piece);
@@ -136,14 +143,11 @@ impl ContentBuilder {
         let pieces = std::mem::take(&mut self.open);
         let mut encoded = Vec::with_capacity(pieces.len() * Piece::BYTES);
         pieces.iter().for_each(|piece| piece.encode(&mut encoded));
-        let bytes: u64 = pieces.iter().map(|piece| u64::from(piece.bytes)).sum();
         let chunk =
             Chunk::new(encoded.into()).map_err(|error| StorageError::Invalid(error.to_string()))?;
         self.lists.push(Piece {
             hash: chunk.hash(),
-            bytes: u32::try_from(bytes).map_err(|_| {
-                StorageError::Invalid("a chunk list covers more than 4 GiB".to_owned())
-            })?,
+            bytes: std::mem::take(&mut self.open_bytes),
         });
         self.blobs.put(self.upload, vec![chunk]).await
     }

@@ -125,7 +125,7 @@ impl Blobs {
         let mut sizes = Vec::with_capacity(hashes.len());
         for part in hashes.chunks(chunks_max.max(1)) {
             let contents = self.fetch(part).await?;
-            // A chunk has no more bytes than `chunk_bytes_max`.
+            // A chunk has at most 16 MiB.
             sizes.extend(contents.iter().map(|content| content.len() as u32));
             let chunks: Result<Vec<Chunk>, _> = contents.into_iter().map(Chunk::new).collect();
             let chunks = chunks.map_err(|error| StorageError::Damaged(error.to_string()))?;
