@@ -7,7 +7,7 @@
 
 use bson::doc;
 use hmac::{Hmac, Mac};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq as _;
 use yunbase_base::call::login_type_of;
@@ -115,6 +115,10 @@ fn invalid_grant() -> AuthError {
         Reason::InvalidGrant,
         "the refresh token is no longer valid; sign in again",
     )
+}
+
+fn session_ended() -> AuthError {
+    AuthError::unauthenticated("the session has ended; sign in again")
 }
 
 impl Auth {
@@ -303,7 +307,20 @@ impl Auth {
     /// Whether the session of `user` is valid at this moment, on whatever node it may have been ended: one linearizable
     /// read by `_id`. Refuses with `INVALID_ACCESS_TOKEN`.
     pub async fn check_session(&self, scope: &Scope, user: &EndUser) -> AuthResult<()> {
-        self.session_of(scope, user).await.map(drop)
+        /// The fields of a [`SessionRecord`] that every request needs.
+        #[derive(Deserialize)]
+        struct Validity {
+            uid: String,
+            expires_at_ms: i64,
+        }
+
+        let session: Option<Validity> = self.store.get(scope, SESSIONS, &user.session).await?;
+        match session {
+            Some(session) if session.uid == user.uid && session.expires_at_ms > scope.now_ms => {
+                Ok(())
+            }
+            _ => Err(session_ended()),
+        }
     }
 
     pub(super) async fn session_of(
@@ -314,7 +331,7 @@ impl Auth {
         self.live_session(scope, &user.session)
             .await?
             .filter(|session| session.uid == user.uid)
-            .ok_or_else(|| AuthError::unauthenticated("the session has ended; sign in again"))
+            .ok_or_else(session_ended)
     }
 
     /// Ends one session; whether there was one makes no difference.
