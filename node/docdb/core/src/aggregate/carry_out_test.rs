@@ -322,6 +322,9 @@ fn results_and_time_are_bounded() {
     assert!(db.try_within(&narrow, "c", &grouped).is_err());
     let late = Budget::new(&|| true);
     assert!(db.try_within(&late, "c", &grouped).is_err());
+    let by_ids = [doc! { "$match": { "_id": { "$in": [1, 2, 3] }, "t": "none" } }];
+    let error = db.try_within(&late, "c", &by_ids).unwrap_err();
+    assert!(error.message.contains("the time limit"), "{error}");
     let joined = [
         doc! { "$limit": 2 },
         doc! { "$lookup": { "from": "c", "as": "all", "pipeline": [
