@@ -31,6 +31,11 @@ pub struct Access {
     pub secret_id: String,
     /// Secret half of its key.
     pub secret_key: String,
+}
+
+/// What a session needs to run `yunbase backup`.
+#[derive(Debug, Clone)]
+pub struct Backups {
     /// The command line.
     pub binary: PathBuf,
     /// The folder for backups, as an absolute path.
@@ -46,18 +51,30 @@ pub struct Session {
     pub http: Http,
     access: Access,
     first: usize,
+    backups: Option<Backups>,
 }
 
 impl Session {
+    /// Enables [`Self::backup`].
+    #[must_use]
+    pub fn with_backups(mut self, backups: Backups) -> Self {
+        self.backups = Some(backups);
+        self
+    }
+
     /// Runs `yunbase backup ARGUMENTS` on the run's repository. The command is killed if the future is dropped.
     pub async fn backup(&self, arguments: &[&str]) -> Result<(), String> {
         let access = &self.access;
-        let mut command = tokio::process::Command::new(&access.binary);
+        let backups = self
+            .backups
+            .as_ref()
+            .ok_or("the session has no backup repository; call `with_backups`")?;
+        let mut command = tokio::process::Command::new(&backups.binary);
         command
             .arg("backup")
             .args(arguments)
             .args(["--env", &access.env, "--target", &access.urls.join(",")])
-            .env("YUNBASE_BACKUP_REPO", &access.repository)
+            .env("YUNBASE_BACKUP_REPO", &backups.repository)
             .env("YUNBASE_BACKUP_PASSWORD", &access.secret_key)
             .env("YUNBASE_SECRET_ID", &access.secret_id)
             .env("YUNBASE_SECRET_KEY", &access.secret_key)
@@ -109,6 +126,7 @@ impl Access {
             http: Http::new(self, first),
             access: self.clone(),
             first,
+            backups: None,
         })
     }
 

@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tokio::time::Instant;
 
-use crate::access::{Access, Outcome};
+use crate::access::{Access, Backups, Outcome};
 use crate::check::evidence::Evidence;
 use crate::check::{Anomaly, Checker as _, Validity, Verdict};
 use crate::cluster::{Cluster, ClusterOptions, Mode};
@@ -238,10 +238,12 @@ async fn run_on(
         env: cluster.env().to_owned(),
         secret_id: cluster.secret_id().to_owned(),
         secret_key: cluster.secret_key().to_owned(),
+    };
+    let backups = Backups {
         binary: options.binary.clone(),
         repository: std::path::absolute(cluster.options().folder.join("backups"))?,
     };
-    let prepared = clients.spawn(prepare(workload.clone(), access.clone()));
+    let prepared = clients.spawn(prepare(workload.clone(), access.clone(), backups.clone()));
     prepared
         .await
         .map_err(std::io::Error::other)?
@@ -249,6 +251,7 @@ async fn run_on(
     let load = Arc::new(Load {
         workload,
         access,
+        backups,
         recorder: Arc::new(Recorder::new()),
         seed: options.seed,
         clients: options.clients,
@@ -350,8 +353,13 @@ fn line(load: &Load, until: Instant, in_force: &str) -> String {
     )
 }
 
-async fn prepare(workload: Arc<dyn Workload>, access: Access) -> Result<(), String> {
+async fn prepare(
+    workload: Arc<dyn Workload>,
+    access: Access,
+    backups: Backups,
+) -> Result<(), String> {
     let session = access.session(0).map_err(|error| error.to_string())?;
+    let session = session.with_backups(backups);
     let given_up = Instant::now() + PREPARE_MAX;
     loop {
         match workload.prepare(&session).await {
@@ -367,7 +375,8 @@ async fn last_looks(load: Arc<Load>, node: usize, url: String) -> Result<(), Str
     let session = load
         .access
         .session_of(&url)
-        .map_err(|error| error.to_string())?;
+        .map_err(|error| error.to_string())?
+        .with_backups(load.backups.clone());
     let mut process = OBSERVERS + node as u64 * 1_000_000;
     for step in load.workload.last() {
         let given_up = Instant::now() + LAST_MAX;

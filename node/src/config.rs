@@ -7,6 +7,7 @@
 
 mod keys;
 mod memory;
+mod node;
 mod security;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 pub use keys::{KEYS, Key};
+pub use node::NodeConfig;
 pub use security::{CertificateSource, Security};
 use yunbase_auth::operators::OperatorLimits;
 use yunbase_auth::operators::manage::{check_name, check_password};
@@ -295,7 +297,7 @@ impl FromStr for LeastIsolation {
     }
 }
 
-/// The typed configuration of a node.
+/// The basic configuration of a node. Programs build it with struct literals, so new fields belong in [`NodeConfig`].
 #[derive(Debug, Clone)]
 pub struct Config {
     /// Folder of all durable state.
@@ -310,12 +312,6 @@ pub struct Config {
     pub peer_advertise: String,
     /// The address advertised to clients.
     pub http_advertise: String,
-    /// Scheme, host and port of the URLs that the cluster hands out; `None` = those of each request.
-    pub public_url: Option<String>,
-    /// Whether Mini Program users may sign in without any proof. No key sets it: only `yunbase dev` does.
-    pub development_sign_in: bool,
-    /// HTTPS, the master key, and the protection of metrics and connections.
-    pub security: Security,
     /// Found a new cluster when this disk has no identity yet.
     pub bootstrap: bool,
     /// Peer addresses to join through when this disk has no identity yet.
@@ -388,8 +384,6 @@ pub struct Config {
     pub cors_origins: Vec<String>,
     /// Longest a request waits for a leader, a quorum or a slot.
     pub request_timeout: Duration,
-    /// Documents that one query of an end user may examine.
-    pub user_documents_examined_max: u64,
     /// Time to hand over leadership and finish requests at a stop.
     pub drain_timeout: Duration,
     /// Raft heartbeat.
@@ -398,13 +392,17 @@ pub struct Config {
     pub raft_election_min: Duration,
     /// Longest such silence.
     pub raft_election_max: Duration,
-    /// Whether a leader on a silent node is replaced before the election timeout.
-    pub raft_fast_failover: bool,
 }
 
 impl Config {
     /// Gives the layers their types and checks what belongs together.
+    /// Refuses keys that only [`NodeConfig`] can hold.
     pub fn from_layers(layers: &Layers) -> Result<Self, ConfigError> {
+        node::refuse_keys(layers)?;
+        Self::parse(layers)
+    }
+
+    fn parse(layers: &Layers) -> Result<Self, ConfigError> {
         let millis = |name| layers.parse::<u64>(name).map(Duration::from_millis);
         let seconds = |name| {
             let seconds = layers.parse::<u32>(name)?;
@@ -413,7 +411,6 @@ impl Config {
         let mebibytes = |name| layers.parse::<usize>(name).map(|count| count << 20);
         let peer_address = layers.text("peer_address").to_owned();
         let http_address = layers.text("http_address").to_owned();
-        let security = Security::from_layers(layers)?;
         let caches = memory::Caches::from_layers(layers)?;
         let config = Self {
             data_dir: layers.text("data_dir").into(),
@@ -423,12 +420,6 @@ impl Config {
             http_advertise: layers
                 .optional("http_advertise")
                 .unwrap_or_else(|| http_address.clone()),
-            public_url: layers
-                .optional("public_url")
-                .map(|url| url.trim_end_matches('/').to_owned())
-                .or_else(|| security.acme_url(&http_address)),
-            development_sign_in: false,
-            security,
             http_address,
             peer_address,
             s3_address: layers.optional("s3_address"),
@@ -472,12 +463,10 @@ impl Config {
             body_bytes_max: mebibytes("body_mib_max")?,
             cors_origins: layers.list("cors_origins"),
             request_timeout: millis("request_timeout_ms")?,
-            user_documents_examined_max: layers.parse("user_documents_examined_max")?,
             drain_timeout: millis("drain_timeout_ms")?,
             raft_heartbeat: millis("raft_heartbeat_ms")?,
             raft_election_min: millis("raft_election_min_ms")?,
             raft_election_max: millis("raft_election_max_ms")?,
-            raft_fast_failover: layers.parse("raft_fast_failover")?,
         };
         config.check(layers)?;
         Ok(config)
@@ -516,14 +505,6 @@ impl Config {
                 "`{wrong_one}` is not a valid origin; use the form `https://app.example.com` without a path, or `*`"
             );
             return wrong("cors_origins", &reason);
-        }
-        if let Some(url) = &self.public_url
-            && (url == "*" || url.contains('@') || !is_origin(url))
-        {
-            let reason = format!(
-                "`{url}` is not valid; use the form `https://api.example.com`, without a path"
-            );
-            return wrong("public_url", &reason);
         }
         if self.bootstrap_secret_id.is_some() != self.bootstrap_secret_key.is_some() {
             return wrong(

@@ -36,7 +36,7 @@ use self::opened::Opened;
 use self::ports::Ports;
 use self::replication::Replication;
 use self::services::Services;
-use crate::config::Config;
+use crate::config::NodeConfig;
 
 /// A running node.
 pub struct Node {
@@ -53,9 +53,10 @@ type Failed = watch::Receiver<Option<String>>;
 impl Node {
     /// Starts a node and returns once its ports are open; it becomes ready by and by. `None` when `cancelled` came first.
     pub async fn start(
-        config: Config,
+        config: impl Into<NodeConfig>,
         cancelled: impl Future<Output = ()>,
     ) -> anyhow::Result<Option<Self>> {
+        let config = config.into();
         let (mut opened, data_dir) = (None, config.data_dir.clone());
         let outcome = tokio::select! {
             started = Box::pin(Self::try_start(config, &mut opened)) => started.map(Some),
@@ -80,7 +81,7 @@ impl Node {
 
     /// Puts into `opened` what must be closed, as soon as there is anything.
     async fn try_start(
-        config: Config,
+        config: NodeConfig,
         opened: &mut Option<Opened>,
     ) -> anyhow::Result<(Failed, JoinHandle<()>, Duration)> {
         let began = Instant::now();

@@ -40,14 +40,33 @@ pub mod cluster {
     }
 
     pub mod founding {
-        pub use crate::node::membership::{found, node_record};
+        pub use crate::node::membership::node_record;
         pub use yunbase_api::cluster::founding::*;
         pub use yunbase_base::collections::check_env_name;
+
+        /// Writes the initial records of a cluster that has no master key.
+        pub async fn found(
+            store: &super::store::ClusterStore,
+            identity: &crate::identity::Identity,
+            authority: crate::tls::Authority,
+            config: &crate::config::Config,
+            now_ms: i64,
+        ) -> Result<(), crate::call::Failure> {
+            let config = config.clone().into();
+            crate::node::membership::found(store, identity, authority, &config, now_ms).await
+        }
     }
 
     pub mod join {
-        pub use crate::node::membership::join;
         pub use yunbase_api::cluster::join::*;
+
+        /// Joins a cluster that has no master key.
+        pub async fn join(
+            config: &crate::config::Config,
+            data: &crate::identity::DataDir,
+        ) -> anyhow::Result<crate::identity::Identity> {
+            crate::node::membership::join(&config.clone().into(), data).await
+        }
     }
 
     pub mod keys {

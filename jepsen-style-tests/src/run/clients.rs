@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 
 use super::recorder::Recorder;
-use crate::access::{Access, Outcome, Session};
+use crate::access::{Access, Backups, Outcome, Session};
 use crate::workload::{Place, Step, Workload};
 
 /// Longest pause between the steps of a client: so that faults meet clients in every state.
@@ -27,6 +27,7 @@ pub(crate) struct Load {
     pub(crate) workload: Arc<dyn Workload>,
     /// Where.
     pub(crate) access: Access,
+    pub(crate) backups: Backups,
     /// Who writes it down.
     pub(crate) recorder: Arc<Recorder>,
     /// Fixes what each does.
@@ -63,7 +64,7 @@ impl Load {
             let held = match going_on {
                 Some(session) => session,
                 None => match self.access.session(first) {
-                    Ok(session) => session,
+                    Ok(session) => session.with_backups(self.backups.clone()),
                     Err(error) => {
                         eprintln!("client {number}: {error}");
                         return;

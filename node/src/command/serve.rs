@@ -18,7 +18,7 @@ use yunbase_consensus::LogError;
 use yunbase_net::tls::TlsError;
 
 use crate::command::config;
-use crate::config::{Config, LogFormat};
+use crate::config::{LogFormat, NodeConfig};
 use crate::node::Node;
 use crate::node::preflight::Misconfigured;
 
@@ -49,13 +49,14 @@ pub fn run(matches: &ArgMatches) -> Exit {
 }
 
 fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
-    let mut config = match config::layers(matches).and_then(|layers| Config::from_layers(&layers)) {
-        Ok(config) => config,
-        Err(error) => {
-            eprintln!("error: {error}");
-            return Exit::Usage;
-        }
-    };
+    let mut config =
+        match config::layers(matches).and_then(|layers| NodeConfig::from_layers(&layers)) {
+            Ok(config) => config,
+            Err(error) => {
+                eprintln!("error: {error}");
+                return Exit::Usage;
+            }
+        };
     // Anybody can sign in as any development user, so nobody else may reach the port.
     let address = config.http_address.parse::<SocketAddr>();
     config.development_sign_in =
@@ -126,7 +127,7 @@ pub(super) fn exit_of(error: &anyhow::Error) -> Exit {
     }
 }
 
-async fn serve(config: Config) -> anyhow::Result<()> {
+async fn serve(config: NodeConfig) -> anyhow::Result<()> {
     // Listened for before the start, so that a stop during a long start is not lost.
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;
@@ -181,7 +182,7 @@ pub(super) fn end_as_it_is(exit: Exit) -> ! {
 /// what matters.
 const S3S_IS_SILENT: &str = "s3s=off";
 
-fn start_logging(config: &Config) {
+fn start_logging(config: &NodeConfig) {
     let mut filter =
         EnvFilter::try_new(&config.log_level).unwrap_or_else(|_| EnvFilter::new("info"));
     if let Ok(directive) = S3S_IS_SILENT.parse() {

@@ -196,13 +196,14 @@ impl Config {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::NodeConfig;
 
-    fn config(values: &[(&str, &str)]) -> Result<Config, ConfigError> {
+    fn config(values: &[(&str, &str)]) -> Result<NodeConfig, ConfigError> {
         let mut layers = Layers::defaults();
         for (name, value) in values {
             layers.set(name, (*value).to_owned(), Source::Flag)?;
         }
-        Config::from_layers(&layers)
+        NodeConfig::from_layers(&layers)
     }
 
     #[test]

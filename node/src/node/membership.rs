@@ -16,7 +16,7 @@ use yunbase_net::peer_proto::membership_client::MembershipClient;
 use yunbase_net::peer_proto::{JoinRequest, JoinResponse};
 use yunbase_net::tls::{Authority, JoinToken, NewKey, NodeCertificates};
 
-use crate::config::Config;
+use crate::config::{Config, NodeConfig};
 
 /// Longest that a node tries to join before it gives up with an error.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -28,11 +28,11 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Writes the initial records when this node bootstraps a cluster.
-pub async fn found(
+pub(crate) async fn found(
     store: &ClusterStore,
     identity: &Identity,
     authority: Authority,
-    config: &Config,
+    config: &NodeConfig,
     now_ms: i64,
 ) -> Result<(), Failure> {
     for collection in [NODES, ENVIRONMENTS, KEYS, SETTINGS] {
@@ -82,7 +82,7 @@ pub fn node_record(
 }
 
 /// Joins the cluster that `config` names: on return the identity and the certificates are on disk.
-pub async fn join(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
+pub(crate) async fn join(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Identity> {
     let token = JoinToken::decode(config.join_token.as_deref().unwrap_or_default())?;
     let disk_id = disk_id(data)?;
     let key = NewKey::generate()?;
@@ -118,7 +118,7 @@ async fn ask(
     address: &str,
     token: &JoinToken,
     request: JoinRequest,
-    config: &Config,
+    config: &NodeConfig,
 ) -> Result<JoinResponse, Status> {
     let endpoint = Endpoint::from_shared(format!("https://{address}"))
         .and_then(|endpoint| endpoint.tls_config(token.client()))

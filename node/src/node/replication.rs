@@ -21,12 +21,12 @@ use yunbase_router::{FailFast, Router, RouterHandle};
 use super::bootstrap::{found, start_host};
 use super::opened::Opened;
 use super::{chunks, membership, preflight};
-use crate::config::Config;
+use crate::config::NodeConfig;
 
 /// The storage and consensus layer that all services are built on.
 #[derive(Clone)]
 pub(super) struct Replication {
-    pub(super) config: Config,
+    pub(super) config: NodeConfig,
     pub(super) data: DataDir,
     pub(super) identity: Identity,
     pub(super) certificates: NodeCertificates,
@@ -45,7 +45,7 @@ pub(super) struct Replication {
 impl Replication {
     /// Opens everything but the groups. The caller must close the returned [`Opened`].
     pub(super) async fn open(
-        config: Config,
+        config: NodeConfig,
         data: DataDir,
         lock: DirLock,
     ) -> anyhow::Result<(Self, Opened)> {
@@ -141,7 +141,7 @@ impl Replication {
 }
 
 /// Reads the node's identity, or obtains one by creating or joining a cluster.
-async fn identify(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
+async fn identify(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Identity> {
     Ok(match data.identity()? {
         Some(identity) => {
             data.claim_log(Some(&identity.disk_id))?;

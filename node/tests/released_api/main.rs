@@ -50,9 +50,62 @@ fn call_with_released_types(
     ))
 }
 
+/// A pattern without `..` compiles only while a struct literal of 0.1.0 does.
+fn start_with_released_fields(config: Config) {
+    let Config {
+        data_dir: _,
+        http_address: _,
+        peer_address: _,
+        s3_address: _,
+        peer_advertise: _,
+        http_advertise: _,
+        bootstrap: _,
+        join: _,
+        join_token: _,
+        groups: _,
+        replicas: _,
+        zone: _,
+        bootstrap_env: _,
+        bootstrap_secret_id: _,
+        bootstrap_secret_key: _,
+        bootstrap_operator: _,
+        bootstrap_operator_password: _,
+        audit_retention_days: _,
+        log_level: _,
+        log_format: _,
+        block_cache_bytes: _,
+        write_buffer_bytes: _,
+        disk_reserve_bytes: _,
+        chunk_dirs: _,
+        chunk_cache_bytes: _,
+        chunk_reserve_bytes: _,
+        chunk_grace: _,
+        chunk_pin_lease: _,
+        chunk_collect_interval: _,
+        chunk_audit_interval: _,
+        file_retention: _,
+        functions_runtime: _,
+        functions_node: _,
+        functions_isolation: _,
+        functions_workers_max: _,
+        functions_allowed_networks: _,
+        concurrent_requests_max: _,
+        connections_max: _,
+        trusted_proxies: _,
+        body_bytes_max: _,
+        cors_origins: _,
+        request_timeout: _,
+        drain_timeout: _,
+        raft_heartbeat: _,
+        raft_election_min: _,
+        raft_election_max: _,
+    } = config;
+    drop(yunbase::node::Node::start(config, async {}));
+}
+
 #[test]
 fn released_signatures_compile_and_error_codes_are_still_text() {
-    let _compiles = call_with_released_types;
+    let _compiles = (call_with_released_types, start_with_released_fields);
     let failure = Failure::new(yunbase::transactions::CONFLICT, "retry", Retry::Never);
     assert_eq!(failure.code, "DATABASE_TRANSACTION_CONFLICT");
     assert_eq!(failure.to_string(), "DATABASE_TRANSACTION_CONFLICT: retry");

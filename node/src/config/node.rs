@@ -1,0 +1,133 @@
+//! The complete configuration of a node: [`Config`], whose fields are fixed, and the remaining keys.
+
+use std::ops::Deref;
+
+use yunbase_net::cors::is_origin;
+
+use super::{Config, ConfigError, Layers, Security};
+
+/// The keys that have no effect on [`Config`].
+const OWN_KEYS: &[&str] = &[
+    "acme_ca_file",
+    "acme_directory",
+    "acme_domains",
+    "acme_email",
+    "bootstrap_preset",
+    "connections_per_address_max",
+    "master_key_file",
+    "metrics_address",
+    "metrics_token",
+    "metrics_token_file",
+    "public_url",
+    "raft_fast_failover",
+    "replica_check_interval_s",
+    "tls_cert_file",
+    "tls_key_file",
+    "user_documents_examined_max",
+];
+
+/// The typed form of every configuration key. Dereferences to its [`Config`].
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct NodeConfig {
+    /// Addresses, folders, caches and timeouts.
+    pub base: Config,
+    /// Scheme, host and port of the URLs that the cluster hands out; `None` = those of each request.
+    pub public_url: Option<String>,
+    /// Whether Mini Program users may sign in without any proof. No key sets it: only `yunbase dev` does.
+    pub development_sign_in: bool,
+    /// HTTPS, the master key, and the protection of metrics and connections.
+    pub security: Security,
+    /// Documents that one query of an end user may examine.
+    pub user_documents_examined_max: u64,
+    /// Whether a leader on a silent node is replaced before the election timeout.
+    pub raft_fast_failover: bool,
+}
+
+impl NodeConfig {
+    /// Parses and validates all keys.
+    pub fn from_layers(layers: &Layers) -> Result<Self, ConfigError> {
+        Self::extend(Config::parse(layers)?, layers)
+    }
+
+    fn extend(base: Config, layers: &Layers) -> Result<Self, ConfigError> {
+        let security = Security::from_layers(layers)?;
+        let public_url = layers
+            .optional("public_url")
+            .map(|url| url.trim_end_matches('/').to_owned())
+            .or_else(|| security.acme_url(&base.http_address));
+        if let Some(url) = &public_url
+            && (url == "*" || url.contains('@') || !is_origin(url))
+        {
+            let reason = format!(
+                "`{url}` is not valid; use the form `https://api.example.com`, without a path"
+            );
+            return Err(layers.invalid("public_url", reason));
+        }
+        Ok(Self {
+            base,
+            public_url,
+            development_sign_in: false,
+            security,
+            user_documents_examined_max: layers.parse("user_documents_examined_max")?,
+            raft_fast_failover: layers.parse("raft_fast_failover")?,
+        })
+    }
+}
+
+impl From<Config> for NodeConfig {
+    /// Gives the remaining keys their defaults.
+    fn from(base: Config) -> Self {
+        Self::extend(base, &Layers::defaults()).expect("the defaults are valid")
+    }
+}
+
+impl Deref for NodeConfig {
+    type Target = Config;
+
+    fn deref(&self) -> &Config {
+        &self.base
+    }
+}
+
+/// Fails if a key is set that [`Config`] would drop, which could leave a node without HTTPS or its master key.
+pub(super) fn refuse_keys(layers: &Layers) -> Result<(), ConfigError> {
+    let defaults = Layers::defaults();
+    match OWN_KEYS
+        .iter()
+        .find(|key| layers.text(key) != defaults.text(key))
+    {
+        Some(key) => Err(layers.invalid(
+            key,
+            "`Config` cannot hold it; use `NodeConfig::from_layers`",
+        )),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::{KEYS, Source};
+
+    #[test]
+    fn no_key_is_silently_dropped() {
+        let parse = |layers: &Layers| format!("{:?}", Config::from_layers(layers));
+        for key in KEYS {
+            let mut layers = Layers::defaults();
+            layers
+                .set(key.name, "other".to_owned(), Source::File)
+                .unwrap();
+            assert_ne!(parse(&layers), parse(&Layers::defaults()), "{}", key.name);
+        }
+    }
+
+    #[test]
+    fn a_basic_configuration_gets_the_defaults_of_the_other_keys() {
+        let mut layers = Layers::defaults();
+        layers.set("zone", "b".to_owned(), Source::File).unwrap();
+        let converted = NodeConfig::from(Config::from_layers(&layers).unwrap());
+        let parsed = NodeConfig::from_layers(&layers).unwrap();
+        assert_eq!(format!("{converted:?}"), format!("{parsed:?}"));
+    }
+}
