@@ -125,6 +125,9 @@ fn database_options(options: &LogOptions) -> Options {
     // The end of each WAL file but the last is noted in the manifest: one cut short would leave a hole.
     db.set_track_and_verify_wals_in_manifest(true);
     db.set_paranoid_checks(true);
+    // Flushes and compactions use small requests, so that log syncs do not queue behind them.
+    db.set_writable_file_max_buffer_size(64 << 10);
+    db.set_compaction_readahead_size(256 << 10);
     // The WAL is bounded by the write buffers; this catches a family that is written rarely and would
     // keep old WAL files alive.
     db.set_max_total_wal_size(
