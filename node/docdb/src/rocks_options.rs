@@ -94,7 +94,8 @@ pub(crate) fn database_options(shared: &RocksShared) -> Options {
     options.set_write_buffer_manager(&shared.write_buffers);
     options.set_paranoid_checks(true);
     // Flushes and compactions use small requests, so that log syncs do not queue behind them.
-    options.set_writable_file_max_buffer_size(64 << 10);
+    // Smaller writes than these delay requests by more than a second while an environment is moved.
+    options.set_writable_file_max_buffer_size(256 << 10);
     options.set_compaction_readahead_size(256 << 10);
     // Two threads: one flush and one compaction; more would only compete with the node's own work.
     options.set_max_background_jobs(2);
