@@ -93,7 +93,9 @@ function uploadTarget(session: Session, cloudPath: string, target: unknown): Pro
 function invoke(session: Session, path: string, event: Event) {
   const header: Record<string, string> = { 'Idempotency-Key': randomId() };
   if (event.cloudIds.length > 0) header['X-Yunbase-Cloud-Ids'] = encodeURIComponent(JSON.stringify(event.cloudIds));
+  let attempts = 0;
   const call = (attempt: Attempt) => {
+    header['X-Yunbase-Attempt'] = String(++attempts);
     const authorization = `Bearer ${attempt.credentials.accessToken}`;
     return attempt.send({ path, body: event.text, header: { ...header, authorization }, timeoutMs: CALL_TIMEOUT_MS }).then(resultOf);
   };

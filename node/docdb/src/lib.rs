@@ -5,6 +5,7 @@
 
 #![forbid(unsafe_code)]
 
+mod document_cache;
 pub mod rocks;
 pub mod rocks_options;
 

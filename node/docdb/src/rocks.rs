@@ -16,6 +16,7 @@ use rocksdb::{
     WriteBatch as RocksBatch,
 };
 
+use crate::document_cache::{DocumentCache, Generation};
 use crate::kv::{
     Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View,
     WriteBatch,
@@ -32,6 +33,7 @@ pub struct RocksStore {
     // Readers and writers share the lock, only a restore takes it alone. Always `read_recursive`: code
     // under a view may come back for a point read while a restore waits.
     open: RwLock<Open>,
+    documents: DocumentCache,
     // After the database, so that whoever counts the holders knows that it is closed.
     shared: RocksShared,
 }
@@ -57,6 +59,7 @@ impl RocksStore {
         let db = open_db(&folder(root, number), &shared)?;
         Ok(Self {
             root: root.to_path_buf(),
+            documents: DocumentCache::new(shared.documents.clone()),
             shared,
             open: RwLock::new(Open { db, number }),
         })
@@ -86,19 +89,16 @@ struct RocksView<'a> {
     /// Options that name `snapshot`, for all point reads.
     at_snapshot: ReadOptions,
     snapshot: Snapshot<'a>,
+    documents: &'a DocumentCache,
+    generation: Generation,
 }
 
-impl View for RocksView<'_> {
-    fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
-        self.db
-            .get_cf_opt(column(self.db, family)?, key, &self.at_snapshot)
-            .map_err(engine("read a key"))
-    }
-
-    fn get_cached(
+impl RocksView<'_> {
+    /// Looks keys up in the memtables and the block cache.
+    fn get_from_blocks(
         &self,
         family: Family,
-        keys: &[Vec<u8>],
+        keys: &[&Vec<u8>],
         bytes_max: usize,
     ) -> Vec<Option<Vec<u8>>> {
         let Ok(column) = column(self.db, family) else {
@@ -108,9 +108,9 @@ impl View for RocksView<'_> {
         options.set_snapshot(&self.snapshot);
         // Reading from the disk could load a document of the largest size for every key.
         options.set_read_tier(ReadTier::BlockCache);
-        let values = self
-            .db
-            .batched_multi_get_cf_opt(column, keys, false, &options);
+        let values =
+            self.db
+                .batched_multi_get_cf_opt(column, keys.iter().copied(), false, &options);
         // RocksDB reports a key whose block is not cached as an error or as an empty value.
         let values = values.into_iter().map(|value| {
             let value = value.ok()??;
@@ -119,6 +119,47 @@ impl View for RocksView<'_> {
                 .then(|| value.to_vec())
         });
         values.collect()
+    }
+}
+
+impl View for RocksView<'_> {
+    fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
+        let read = || {
+            self.db
+                .get_cf_opt(column(self.db, family)?, key, &self.at_snapshot)
+                .map_err(engine("read a key"))
+        };
+        match family {
+            Family::Docs => self.documents.get_or_read(self.generation, key, read),
+            _ => read(),
+        }
+    }
+
+    fn get_cached(
+        &self,
+        family: Family,
+        keys: &[Vec<u8>],
+        bytes_max: usize,
+    ) -> Vec<Option<Vec<u8>>> {
+        let documents = (family == Family::Docs).then_some(self.documents);
+        let cached = |key: &Vec<u8>| {
+            let document = documents?.get(self.generation, key)?;
+            (document.len() <= bytes_max).then_some(document)
+        };
+        let mut values: Vec<_> = keys.iter().map(cached).collect();
+        let pairs = keys.iter().zip(&mut values);
+        let (missing, places): (Vec<_>, Vec<_>) =
+            pairs.filter(|(_, value)| value.is_none()).unzip();
+        if !missing.is_empty() {
+            let found = self.get_from_blocks(family, &missing, bytes_max);
+            for ((key, place), value) in missing.into_iter().zip(places).zip(found) {
+                if let (Some(documents), Some(document)) = (documents, &value) {
+                    documents.add(self.generation, key, document);
+                }
+                *place = value;
+            }
+        }
+        values
     }
 
     fn scan<'a>(
@@ -212,9 +253,15 @@ impl Cursor for RocksCursor<'_> {
 impl Store for RocksStore {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         let open = self.open.read_recursive();
-        open.db
-            .get_cf(column(&open.db, family)?, key)
-            .map_err(engine("read a key"))
+        let read = || {
+            open.db
+                .get_cf(column(&open.db, family)?, key)
+                .map_err(engine("read a key"))
+        };
+        match family {
+            Family::Docs => (self.documents).get_or_read(self.documents.generation(), key, read),
+            _ => read(),
+        }
     }
 
     fn absent(&self, family: Family, mut keys: Vec<Vec<u8>>) -> StorageResult<Vec<Vec<u8>>> {
@@ -233,6 +280,7 @@ impl Store for RocksStore {
 
     fn with_view(&self, read: &mut dyn FnMut(&dyn View)) -> StorageResult<()> {
         let open = self.open.read_recursive();
+        let generation = self.documents.generation();
         let snapshot = open.db.snapshot();
         let mut at_snapshot = ReadOptions::default();
         at_snapshot.set_snapshot(&snapshot);
@@ -240,6 +288,8 @@ impl Store for RocksStore {
             db: &open.db,
             at_snapshot,
             snapshot,
+            documents: &self.documents,
+            generation,
         });
         Ok(())
     }
@@ -270,9 +320,11 @@ impl Store for RocksStore {
                 }
             }
         }
-        open.db
-            .write_opt(rows, &rocks_options::write_options())
-            .map_err(engine("write a batch"))
+        self.documents.write(batch, || {
+            open.db
+                .write_opt(rows, &rocks_options::write_options())
+                .map_err(engine("write a batch"))
+        })
     }
 
     fn flush(&self) -> StorageResult<()> {
@@ -331,6 +383,7 @@ impl Store for RocksStore {
         };
         write_pointer(&self.root, new)?;
         *open = Open { db, number: new };
+        self.documents.clear();
         remove_folder(&self::folder(&self.root, old))
     }
 

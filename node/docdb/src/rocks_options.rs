@@ -11,23 +11,27 @@ use rocksdb::{
     ReadOptions, WriteBufferManager, WriteOptions,
 };
 
+use crate::document_cache::CacheMemory;
 use crate::kv::{Family, KeyRange};
 
 /// Memory that all state databases of a node share.
 #[derive(Clone)]
 pub struct RocksShared {
     cache: Cache,
+    pub(crate) documents: Arc<CacheMemory>,
     write_buffers: WriteBufferManager,
     direct_writes: bool,
     holders: Arc<()>,
 }
 
 impl RocksShared {
-    /// A block cache of `cache_bytes`, and write buffers that are flushed before they exceed
+    /// A block cache and a document cache of `cache_bytes` together, and write buffers that are flushed before they exceed
     /// `write_buffer_bytes` over all databases.
     pub fn new(cache_bytes: usize, write_buffer_bytes: usize) -> Self {
+        let document_bytes = cache_bytes / 8 * DOCUMENT_CACHE_EIGHTHS;
         Self {
-            cache: Cache::new_lru_cache(cache_bytes),
+            cache: Cache::new_lru_cache(cache_bytes - document_bytes),
+            documents: CacheMemory::new(document_bytes),
             // Without stalls: apply must not stop because another group's flush is slow. The bound is
             // kept by flushing early.
             write_buffers: WriteBufferManager::new_write_buffer_manager(write_buffer_bytes, false),
@@ -51,9 +55,9 @@ impl RocksShared {
         }
     }
 
-    /// Bytes in the block cache.
+    /// Bytes in the block cache and the document cache.
     pub fn cache_used_bytes(&self) -> usize {
-        self.cache.get_usage()
+        self.cache.get_usage() + self.documents.used_bytes()
     }
 
     /// Bytes in write buffers of all databases.
@@ -62,6 +66,8 @@ impl RocksShared {
     }
 }
 
+/// The share of the document cache. The block cache keeps more, because indexes, filters and scans depend on it.
+const DOCUMENT_CACHE_EIGHTHS: usize = 3;
 /// A memtable is flushed at this size, and the other families' with it. Larger ones save rewriting; the
 /// shared bound flushes earlier when many groups are busy.
 const MEMTABLE_BYTES: usize = 32 << 20;

@@ -123,6 +123,16 @@ impl fmt::Debug for LateOutput {
     }
 }
 
+/// What the node saw a call do.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Observed {
+    /// It succeeded, only queried the database, and left no work behind: running it again would do no harm.
+    pub is_repeatable: bool,
+    /// Its part of the time that the worker was not waiting.
+    pub computed: Duration,
+}
+
 /// A call that the function has answered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Completion {

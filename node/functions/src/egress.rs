@@ -35,6 +35,8 @@ use std::sync::Arc;
 use ipnet::IpNet;
 use tokio::net::TcpListener;
 
+use crate::activity::Activity;
+
 pub use hosts::check_host;
 
 use dialer::Dialer;
@@ -55,7 +57,17 @@ pub struct Policy {
 /// Serves the proxy of one worker until it is dropped, and all its connections with it. `hosts`: the only ones that its function may
 /// reach, as `host`, `*.host` or `host:port`; empty = all that the policy allows. An entry that [`check_host`] refuses allows nothing.
 pub async fn serve(listener: TcpListener, policy: Arc<Policy>, hosts: Arc<[String]>) {
+    serve_observed(listener, policy, hosts, Activity::new(false)).await;
+}
+
+/// Like [`serve`], and records each connection in `activity`.
+pub(crate) async fn serve_observed(
+    listener: TcpListener,
+    policy: Arc<Policy>,
+    hosts: Arc<[String]>,
+    activity: Arc<Activity>,
+) {
     let (look_up, connect) = (Arc::new(dialer::look_up), Arc::new(dialer::connect));
     let dialer = Dialer::new(policy, &hosts, Limits::default(), look_up, connect);
-    proxy::serve(listener, Arc::new(dialer)).await;
+    proxy::serve(listener, Arc::new(dialer), activity).await;
 }

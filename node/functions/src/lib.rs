@@ -10,6 +10,7 @@
 //! | `call` | a version, an invocation and what comes of it |
 //! | `runner` | workers: prewarmed, assigned, reused, recycled; queues and their bounds |
 //! | `worker` | one worker: the frames between it and this process |
+//! | `activity` | what a worker is doing, and its contacts with the outside |
 //! | `sandbox` | how a worker is started and locked in, and what of it this machine can do |
 //! | `probes` | attacks that each node tries inside its own sandbox |
 //! | `egress` | the only way out of a sandbox: a proxy with a policy |
@@ -26,6 +27,8 @@
 //! * **Bounded.** Workers, queues, frames, results and what is printed have limits (`limits.rs`).
 //! * **Honest.** What the sandbox cannot enforce on this machine is said, with what to do about it.
 
+#[cfg(target_os = "linux")]
+mod activity;
 #[cfg(target_os = "linux")]
 pub mod call;
 #[cfg(target_os = "linux")]

@@ -77,9 +77,23 @@ pub(crate) const LONG_CALL: Duration = Duration::from_millis(200);
 pub(crate) const FIRST_LONG_CALL: Duration = Duration::from_secs(2);
 /// Between two looks at a worker's memory, which cost as much as some quick calls each. A call that takes longer has one of its own.
 pub(crate) const MEMORY_LOOK_EVERY: Duration = Duration::from_secs(1);
-/// A call waits so long for one of its function's busy workers before another is started, which takes longer than this and costs as
-/// much as a thousand quick calls. On few cores more workers than needed also make each call dearer.
+/// A call waits so long for one of its function's busy workers before another may be started, which takes longer than this and costs as
+/// much as a thousand quick calls.
 pub(crate) const GROW_AFTER: Duration = Duration::from_millis(10);
+/// A call that takes longer no longer keeps another worker from being started. Ordinary calls stay below it on an overloaded machine.
+pub(crate) const STUCK_CALL: Duration = Duration::from_millis(500);
+/// While the cores are busy, a function that does not wait for the outside gets at most one more worker in this time.
+pub(crate) const BUSY_GROWTH_PAUSE: Duration = Duration::from_secs(1);
+/// For so long after a write, a worker's requests are taken for writes.
+pub(crate) const WRITER_FOR: Duration = Duration::from_millis(100);
+/// Requests that a worker may have in progress over its channel. `js/direct.js` queues further ones.
+pub(crate) const DIRECT_REQUESTS_MAX: usize = 64;
+/// No further reply is sent to a worker that has this much left to read.
+pub(crate) const UNREAD_BYTES_MAX: usize = 1 << 20;
+/// The furthest that a query is backdated. It bounds what a function could notice by its clock.
+pub(crate) const BACKDATE_MAX: Duration = Duration::from_millis(100);
+/// Compiled code that is kept for further workers, of all functions together. The usual packages take 2 MiB.
+pub(crate) const COMPILED_BYTES_MAX: u64 = 32 << 20;
 /// A version whose call has waited so long for room gets it from a version with more workers. Each change costs a process.
 pub(crate) const FAIR_AFTER: Duration = Duration::from_millis(50);
 /// After so many loads in a row that failed, a version is not loaded for `LOAD_PAUSE`: each costs a process.

@@ -1,12 +1,15 @@
 //! Workers: prewarmed, assigned, reused, recycled; queues and their bounds.
 //!
-//! A call goes to a free worker of its version. Is none free, it waits; is none there at all or none free soon, another is taken from
-//! the prewarmed ones, which costs milliseconds. `pool` decides this and is plain data behind a lock; each worker is a task.
+//! A call goes to a free worker of its version. If none is free, it waits, and `growth` decides whether another is taken from the
+//! prewarmed ones. `pool` is plain data behind a lock; each worker is a task.
 
+mod compiled;
 mod crashes;
 #[cfg(test)]
 mod functions_test;
 mod gateway;
+mod growth;
+mod job;
 #[cfg(test)]
 mod kit_test;
 mod pool;
@@ -19,18 +22,21 @@ mod unawaited_test;
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
-use tokio::time::{timeout, timeout_at};
+use tokio::time::timeout_at;
 pub use yunbase_functions_types::Gateway;
 
-pub(crate) use self::pool::{Job, Place};
+pub(crate) use self::compiled::Compiled;
+use self::job::Answer;
+pub(crate) use self::job::Job;
+pub(crate) use self::pool::Place;
 use self::pool::{Placed, Pool};
 use self::prewarm::Prewarmed;
-use crate::call::{CallError, Completion, Invocation, LateOutput, Reason, Version};
+use crate::call::{CallError, Completion, Invocation, LateOutput, Observed, Reason, Version};
 use crate::egress::Policy;
-use crate::limits::{GROW_AFTER, RunnerLimits};
+use crate::limits::RunnerLimits;
 use crate::sandbox::{Launcher, SandboxError};
 
 /// What a runner needs.
@@ -85,6 +91,10 @@ fn cut_off() -> CallError {
     }
 }
 
+fn unobserved(error: CallError) -> (Answer, Observed) {
+    (Err(error), Observed::default())
+}
+
 impl Runner {
     /// Starts a runner with its first workers.
     pub async fn start(options: RunnerOptions) -> Result<Self, SandboxError> {
@@ -111,13 +121,26 @@ impl Runner {
         invocation: Invocation,
         late_output: Option<LateOutput>,
     ) -> Result<Completion, CallError> {
+        let called = self.call_observed(version, invocation, late_output, Instant::now());
+        called.await.0
+    }
+
+    /// The same, for a call whose request reached the node at `arrived`.
+    #[doc(hidden)]
+    pub async fn call_observed(
+        &self,
+        version: &Arc<Version>,
+        invocation: Invocation,
+        late_output: Option<LateOutput>,
+        arrived: Instant,
+    ) -> (Result<Completion, CallError>, Observed) {
         let (bytes, bytes_max) = (invocation.event.len(), self.pool.limits().event_bytes_max);
         if bytes > bytes_max {
-            return Err(refused(Reason::EventTooLarge { bytes, bytes_max }));
+            return unobserved(refused(Reason::EventTooLarge { bytes, bytes_max }));
         }
-        let deadline = invocation.deadline;
-        self.run(version, Some(invocation), late_output, deadline)
-            .await
+        let (mut job, answer) = Job::new(invocation.deadline);
+        (job.invocation, job.late_output, job.arrived) = (Some(invocation), late_output, arrived);
+        self.run(version, job, answer).await
     }
 
     /// Loads a version, so that its first call is warm; tells why it cannot be loaded.
@@ -126,38 +149,42 @@ impl Runner {
         version: &Arc<Version>,
         deadline: Instant,
     ) -> Result<(), CallError> {
-        self.run(version, None, None, deadline).await.map(|_| ())
+        let (job, answer) = Job::new(deadline);
+        self.run(version, job, answer).await.0.map(|_| ())
     }
 
     async fn run(
         &self,
         version: &Arc<Version>,
-        invocation: Option<Invocation>,
-        late_output: Option<LateOutput>,
-        deadline: Instant,
-    ) -> Result<Completion, CallError> {
-        let (reply, mut answer) = oneshot::channel();
-        let job = Job::new(invocation, late_output, deadline, reply);
-        if let Placed::Waiting(number) = self.pool.submit(version, job).map_err(refused)? {
-            let soon = GROW_AFTER.min(deadline.saturating_duration_since(Instant::now()));
-            if let Ok(answer) = timeout(soon, &mut answer).await {
-                return answer.unwrap_or_else(|_| Err(cut_off()));
-            }
-            self.pool.grow(version);
-            // Once a worker has it, that worker watches the time.
-            if let Ok(answer) = timeout_at(deadline.into(), &mut answer).await {
-                return answer.unwrap_or_else(|_| Err(cut_off()));
-            }
-            if let Some(why) = self.pool.withdraw(version, number) {
-                return Err(refused(Reason::NotStarted(why)));
+        job: Job,
+        mut answer: oneshot::Receiver<(Answer, Observed)>,
+    ) -> (Answer, Observed) {
+        let deadline = job.deadline;
+        match self.pool.submit(version, job) {
+            Err(reason) => return unobserved(refused(reason)),
+            Ok(Placed::Running) => {}
+            Ok(Placed::Waiting(number)) => {
+                // Once a worker has it, that worker watches the time.
+                if let Ok(answer) = timeout_at(deadline.into(), &mut answer).await {
+                    return answer.unwrap_or_else(|_| unobserved(cut_off()));
+                }
+                if let Some(why) = self.pool.withdraw(version, number) {
+                    return unobserved(refused(Reason::NotStarted(why)));
+                }
             }
         }
-        answer.await.unwrap_or_else(|_| Err(cut_off()))
+        answer.await.unwrap_or_else(|_| unobserved(cut_off()))
     }
 
     /// Ends the workers of versions that `is_over` says so of, each after its running calls.
     pub fn retire(&self, is_over: impl Fn(&Version) -> bool) {
         self.pool.retire(is_over);
+    }
+
+    /// How long the oldest call has waited for a worker, among the versions that `is_meant` accepts.
+    #[doc(hidden)]
+    pub fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
+        self.pool.queue_delay(is_meant)
     }
 
     /// What it is doing.

@@ -167,8 +167,12 @@ enum Inner {
     Locked(Box<locked::Locked>),
 }
 
-/// Functions that were written for Node.js 16 and older use DES, RC4 and old PKCS #12 files. TLS is not affected.
-pub(crate) const NODE_OPTION: &str = "--openssl-legacy-provider";
+pub(crate) const NODE_OPTIONS: [&str; 2] = [
+    // Functions that were written for Node.js 16 and older use DES, RC4 and old PKCS #12 files. TLS is not affected.
+    "--openssl-legacy-provider",
+    // In MiB. A larger young generation adds about 30 MiB to a busy worker, and does not make calls faster.
+    "--max-semi-space-size=4",
+];
 /// The program of every worker, in the folder of scripts.
 pub(crate) const WORKER_SCRIPT: &str = "worker.js";
 

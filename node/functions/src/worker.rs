@@ -6,6 +6,7 @@
 mod answered;
 mod calls;
 mod channel;
+mod link;
 mod output;
 pub(crate) mod scripts;
 
@@ -26,11 +27,13 @@ use tokio::time::{sleep, sleep_until, timeout};
 use self::answered::Answered;
 use self::calls::{Calls, Memory, Running};
 use self::channel::{Channel, Closed, Message, Request};
+use self::link::Link;
 use self::output::{Output, Pipes};
-use crate::call::{CallError, Completion, Ended, Invocation, Reason, Version};
+use crate::activity::Activity;
+use crate::call::{CallError, Completion, Ended, Invocation, Observed, Reason, Version};
 use crate::egress::Policy;
 use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, RunnerLimits, SHORT_DRAIN, START_MAX};
-use crate::runner::{Job, Place};
+use crate::runner::{Compiled, Gateway, Job, Place};
 use crate::sandbox::{Sandbox, SandboxError};
 
 /// What V8 writes before it ends a process whose heap is full.
@@ -117,7 +120,7 @@ fn timed_out(call: &Running) -> Reason {
 #[derive(Debug)]
 pub(crate) struct Worker {
     sandbox: Sandbox,
-    channel: Channel,
+    link: Link,
     pipes: Pipes,
     limits: Arc<RunnerLimits>,
     memory: Memory,
@@ -129,17 +132,21 @@ pub(crate) struct Worker {
 }
 
 impl Worker {
-    /// Prepares a started process.
+    /// Prepares a started process. `compiled` is the code of the packages that it loads ahead.
     pub(crate) async fn start(
         mut sandbox: Sandbox,
         start: &Start<'_>,
         limits: &Arc<RunnerLimits>,
+        gateway: Arc<dyn Gateway>,
+        compiled: Option<Compiled>,
     ) -> Result<Self, SandboxError> {
         let socket = sandbox.channel.take();
         let socket =
             socket.ok_or_else(|| SandboxError::Refused("the worker has no channel".into()))?;
+        let channel = Channel::new(socket, limits.result_bytes_max + FRAME_EXTRA_BYTES);
+        let activity = Activity::new(sandbox.gateway.is_some() && sandbox.egress.is_some());
         let mut worker = Self {
-            channel: Channel::new(socket, limits.result_bytes_max + FRAME_EXTRA_BYTES),
+            link: Link::new(channel, gateway, activity),
             pipes: Pipes::new(sandbox.stdout.take(), sandbox.stderr.take(), limits),
             sandbox,
             limits: limits.clone(),
@@ -148,8 +155,11 @@ impl Worker {
             answered: Answered::default(),
             ways: JoinSet::new(),
         };
+        if let Some(compiled) = compiled {
+            worker.link.share_code(compiled);
+        }
         worker.send_json(Request::Start, start);
-        let ready = timeout(START_MAX, worker.channel.receive()).await;
+        let ready = timeout(START_MAX, worker.link.receive()).await;
         if matches!(ready, Ok(Ok((_, Message::Ready)))) {
             return Ok(worker);
         }
@@ -167,9 +177,13 @@ impl Worker {
         )))
     }
 
+    pub(crate) fn activity(&self) -> &Arc<Activity> {
+        &self.link.activity
+    }
+
     fn send_json(&mut self, request: Request, body: &impl Serialize) {
         let body = serde_json::to_vec(body).unwrap_or_default();
-        self.channel.send(request, 0, &body, b"");
+        self.link.send(request, 0, &body, b"");
     }
 
     /// Gives it its function, once.
@@ -177,10 +191,16 @@ impl Worker {
         &mut self,
         version: &Version,
         policy: &Arc<Policy>,
+        compiled: Compiled,
     ) -> Result<(), LoadError> {
         if let Some(listener) = self.sandbox.egress.take() {
             let hosts = version.allowed_hosts.clone().into();
-            let proxy = crate::egress::serve(listener, policy.clone(), hosts);
+            let proxy = crate::egress::serve_observed(
+                listener,
+                policy.clone(),
+                hosts,
+                self.activity().clone(),
+            );
             self.ways.spawn(proxy);
         }
         let assigned = self.sandbox.assign(&version.package, version.memory_mib);
@@ -194,6 +214,7 @@ impl Worker {
             }
         }
         let folder = self.sandbox.package_path().to_owned();
+        self.link.share_code(compiled);
         self.send_json(
             Request::Assign,
             &Assign {
@@ -210,7 +231,7 @@ impl Worker {
         let mut late = pin!(sleep(LOAD_MAX));
         let problem = loop {
             let message = tokio::select! {
-                message = self.channel.receive() => message,
+                message = self.link.receive() => message,
                 () = &mut late => break Some(format!("its module did not finish loading within {LOAD_MAX:?}")),
             };
             match message {
@@ -258,7 +279,7 @@ impl Worker {
             }
             // Not in a fixed order: a flood of frames must not hide the alarm.
             let next = tokio::select! {
-                message = self.channel.receive() => match message {
+                message = self.link.receive() => match message {
                     Ok((id, message)) => self.hear(id, message, &mut calls, place),
                     Err(closed) => break Over::Gone(closed),
                 },
@@ -352,11 +373,11 @@ impl Worker {
             Some(_) => until,
             None => until.min(now + SHORT_DRAIN),
         };
-        self.channel.send(Request::Drain, 0, b"", b"");
+        self.link.send(Request::Drain, 0, b"", b"");
         let mut late = pin!(sleep_until(until.into()));
         loop {
             tokio::select! {
-                message = self.channel.receive() => match message {
+                message = self.link.receive() => match message {
                     Ok((_, Message::Drained)) | Err(_) => return,
                     Ok((id, message)) => self.print(id, &message, &mut Calls::default()),
                 },
@@ -387,28 +408,37 @@ impl Worker {
             let event = invocation.event.clone();
             let taken = Instant::now();
             self.answered.until = Some(taken + version.timeout);
+            self.activity().called(job.arrived);
             let id = calls.add(Running {
+                counters: self.activity().counters(),
                 taken,
                 until: invocation.deadline.min(taken + version.timeout),
                 output: Output::default(),
                 is_cold: calls.is_first() && job.queued < loaded,
                 job,
             });
-            self.channel.send(Request::Invoke, id, &head, &event);
+            self.link.send(Request::Invoke, id, &head, &event);
         }
     }
 
     /// Takes in a message; gives the next call if one has ended and another waits.
     fn hear(&mut self, id: u32, message: Message, calls: &mut Calls, place: &Place) -> Option<Job> {
+        let is_settled = matches!(
+            message,
+            Message::Result {
+                is_settled: true,
+                ..
+            }
+        );
         let result = match message {
             Message::Spoiled => {
                 place.crashed();
                 return None;
             }
-            Message::Result(json) if json.len() > self.limits.result_bytes_max => {
+            Message::Result { json, .. } if json.len() > self.limits.result_bytes_max => {
                 Err(Reason::BadResult("it is too large".into()))
             }
-            Message::Result(json) => Ok(json),
+            Message::Result { json, .. } => Ok(json),
             Message::BadResult(why) => Err(Reason::BadResult(why)),
             Message::Threw(thrown) => Err(Reason::Threw {
                 message: thrown.message,
@@ -421,6 +451,15 @@ impl Worker {
         };
         // A late call has been answered already.
         let mut call = calls.take(id)?;
+        self.activity().paused();
+        let (before, after) = (call.counters, self.activity().counters());
+        call.job.observed = Observed {
+            is_repeatable: is_settled
+                && result.is_ok()
+                && before.effects.is_some()
+                && before.effects == after.effects,
+            computed: (after.computed - before.computed) / (calls.len() as u32 + 1),
+        };
         // First free, then answered: who calls again at once finds this worker.
         let next = place.done();
         let (report, has_failed) = (call.job.late_output.take(), result.is_err());
@@ -458,14 +497,14 @@ impl Worker {
     async fn end(&mut self, calls: &mut Calls, is_asked: bool) -> String {
         self.memory.look(&self.sandbox);
         if is_asked {
-            self.channel.send(Request::End, 0, b"", b"");
+            self.link.send(Request::End, 0, b"", b"");
         }
         let mut grace = pin!(sleep(self.limits.kill_grace));
         let mut is_heard = true;
         let how = loop {
             tokio::select! {
                 how = self.sandbox.ended() => break how,
-                message = self.channel.receive(), if is_heard => is_heard = self.note(message, calls),
+                message = self.link.receive(), if is_heard => is_heard = self.note(message, calls),
                 () = &mut grace => {
                     self.sandbox.kill();
                     let how = self.gone().await;
@@ -474,7 +513,7 @@ impl Worker {
             }
         };
         while is_heard {
-            let message = timeout(self.limits.kill_grace, self.channel.receive()).await;
+            let message = timeout(self.limits.kill_grace, self.link.receive()).await;
             is_heard = message.is_ok_and(|message| self.note(message, calls));
         }
         let last = self.pipes.last().await;

@@ -178,6 +178,14 @@ async fn release_free_memory() {
 /// its threads, which may wait for a disk that does not answer.
 #[allow(unsafe_code)]
 pub(super) fn end_as_it_is(exit: Exit) -> ! {
+    // The build that `deploy/lib/build-shipped` trains saves its profile in an exit handler.
+    #[cfg(yunbase_instrumented)]
+    {
+        unsafe extern "C" {
+            safe fn __llvm_profile_write_file() -> libc::c_int;
+        }
+        __llvm_profile_write_file();
+    }
     // SAFETY: it takes any number and runs no code of this process.
     unsafe { libc::_exit(exit as i32) }
 }

@@ -226,7 +226,7 @@ pub const KEYS: &[Key] = &[
     key(
         "block_cache_mib",
         "64",
-        "size of the database block cache, shared by all groups",
+        "size of the database caches of blocks and documents, shared by all groups",
     ),
     key(
         "write_buffer_mib",

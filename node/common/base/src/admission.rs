@@ -1,8 +1,9 @@
 //! The interface through which files and functions ask whether an environment's policy admits a request.
 
 use futures::future::BoxFuture;
+use yunbase_load::{Late, Share, Work};
 
-use crate::call::Failure;
+use crate::call::{Failure, overloaded};
 use crate::functions::call::FunctionCall;
 
 /// Applies invoke rules and quotas. `yunbase-policy` implements it.
@@ -20,6 +21,18 @@ pub trait Admission: Send + Sync + 'static {
         env: &'a str,
         owner: Option<&'a str>,
     ) -> BoxFuture<'a, Result<UploadMeter, Failure>>;
+
+    /// The place of an operation in the queues of `env`.
+    #[doc(hidden)]
+    fn share(&self, _env: &str, _work: Work) -> Share {
+        Share::default()
+    }
+}
+
+impl From<Late> for Failure {
+    fn from(_: Late) -> Self {
+        overloaded("the environment has too many waiting requests")
+    }
 }
 
 /// Counts the bytes of one file as they arrive, and fails once they exceed a limit.

@@ -2,13 +2,57 @@
 //!
 //! A read is linearizable if its replica has passed a barrier since the client sent the request. An end user's query
 //! reads the user's session first, so the query itself needs no second round to the leader.
+//!
+//! The same holds for a function's query, if the replica has passed a barrier since the function last received news from outside.
 
 use std::cell::Cell;
+use std::time::Instant;
 
 use yunbase_consensus_types::GroupId;
 
 tokio::task_local! {
     static STATE: Cell<State>;
+    static BACKDATED: (Instant, Cell<State>);
+}
+
+/// What a backdated request has done.
+#[doc(hidden)]
+pub struct Reads {
+    /// It wrote nothing.
+    pub is_read_only: bool,
+    /// It also read only from this node's replica.
+    pub is_local: bool,
+}
+
+/// Runs a request whose sender has learned nothing from outside since `since`, as if it had been sent then.
+#[doc(hidden)]
+pub async fn backdated<F: Future>(since: Instant, request: F) -> (F::Output, Reads) {
+    let observed = async {
+        let output = request.await;
+        let state = BACKDATED.with(|(_, state)| state.get());
+        let reads = Reads {
+            is_read_only: state != State::Unshared,
+            is_local: matches!(state, State::Passed(_)),
+        };
+        (output, reads)
+    };
+    (BACKDATED.scope((since, Cell::new(State::Unshared)), observed)).await
+}
+
+/// When the current request counts as sent, if it is backdated and writes nothing.
+#[doc(hidden)]
+pub fn backdated_to() -> Option<Instant> {
+    let since = |(since, state): &(Instant, Cell<State>)| {
+        (state.get() != State::Unshared).then_some(*since)
+    };
+    BACKDATED.try_with(since).ok()?
+}
+
+/// Outside a scope, nothing is shared.
+fn set(next: State) {
+    if STATE.try_with(|state| state.set(next)).is_ok() {
+        let _ = BACKDATED.try_with(|(_, state)| state.set(next));
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,8 +69,9 @@ pub fn scope<F: Future>(request: F) -> impl Future<Output = F::Output> {
 
 /// Declares that the current request writes nothing. Otherwise its reads share no barrier, because they could miss its writes.
 pub fn declare_read_only() {
-    // Outside a scope, nothing is shared.
-    let _ = STATE.try_with(|state| state.set(State::Shared));
+    if STATE.try_with(Cell::get) == Ok(State::Unshared) {
+        set(State::Shared);
+    }
 }
 
 /// Whether the current request has passed a barrier on this node's replica of `group`.
@@ -40,7 +85,7 @@ pub fn pass(group: GroupId) {
         .try_with(Cell::get)
         .is_ok_and(|state| state != State::Unshared)
     {
-        STATE.with(|state| state.set(State::Passed(group)));
+        set(State::Passed(group));
     }
 }
 
@@ -65,5 +110,28 @@ mod tests {
             );
         }
         assert_eq!(request(true).await, [false; 3]);
+    }
+
+    #[tokio::test]
+    async fn only_a_read_only_request_is_backdated() {
+        let since = Instant::now();
+        for (is_read_only, passes) in [(false, true), (true, false), (true, true)] {
+            let request = async {
+                if is_read_only {
+                    declare_read_only();
+                }
+                if passes {
+                    pass(GroupId(1));
+                }
+                backdated_to()
+            };
+            let (seen, reads) = backdated(since, scope(request)).await;
+            assert_eq!(seen, is_read_only.then_some(since));
+            assert_eq!(
+                (reads.is_read_only, reads.is_local),
+                (is_read_only, is_read_only && passes)
+            );
+        }
+        assert_eq!(backdated_to(), None);
     }
 }

@@ -5,10 +5,15 @@ use std::fmt;
 use std::sync::Arc;
 
 use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::http::{Request, header};
+use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use tokio::net::TcpStream;
-use yunbase_functions_types::Gateway;
+use tower::ServiceExt as _;
+use yunbase_base::shared_barrier;
+use yunbase_functions_types::{Action, Gateway, Reply};
 
 use crate::http;
 
@@ -61,6 +66,34 @@ impl fmt::Debug for Inside {
 impl Gateway for Inside {
     fn public_url(&self) -> Option<String> {
         self.public_url.clone()
+    }
+
+    fn execute(&self, action: Action) -> Option<BoxFuture<'static, Reply>> {
+        let routes = self.doors.read().clone()?;
+        let request = Request::post("/admin")
+            .header(header::AUTHORIZATION, action.authorization)
+            .header("x-request-id", action.request_id)
+            .extension(self.host.clone())
+            .body(Body::from(action.body))
+            .ok()?;
+        Some(Box::pin(async move {
+            let served = shared_barrier::backdated(action.since, routes.oneshot(request));
+            let (Ok(response), reads) = served.await;
+            // The whole body is in memory.
+            let body = move || {
+                Some(
+                    to_bytes(response.into_body(), usize::MAX)
+                        .now_or_never()?
+                        .ok()?
+                        .into(),
+                )
+            };
+            Reply {
+                body: Box::new(body),
+                is_read_only: reads.is_read_only,
+                is_local: reads.is_local,
+            }
+        }))
     }
 
     fn serve(&self, connection: TcpStream) -> BoxFuture<'static, ()> {

@@ -6,6 +6,7 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::policy::names;
+use yunbase_load::{Share, Work};
 
 use crate::Enforcer;
 use crate::requests::{BYTES, REQUESTS, user_of};
@@ -14,6 +15,10 @@ use crate::tallies::take_all;
 const CALLS: [&str; 2] = [names::USER_CALLS, names::ENV_CALLS];
 
 impl Admission for Enforcer {
+    fn share(&self, env: &str, work: Work) -> Share {
+        self.shares.of(env, work)
+    }
+
     fn admit_call<'a>(
         &'a self,
         call: &'a FunctionCall,

@@ -9,14 +9,12 @@
 //! | `invoke` | who may call a function |
 //! | `tallies`, `usage` | usage in memory; what is stored, and the daily usage that nodes share |
 //! | `requests`, `admission` | the quotas of database operations; of function calls and uploads |
-//! | `shares` | turns of environments that are busy at the same time |
 //! | `service` | the gRPC service `Policies` |
 
 mod admission;
 mod invoke;
 mod requests;
 mod service;
-mod shares;
 mod tallies;
 mod usage;
 
@@ -29,6 +27,7 @@ use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::system_store::{Layout, SystemStore};
+use yunbase_load::Shares;
 
 pub use self::requests::Enforced;
 pub use self::service::PolicyService;
@@ -41,7 +40,7 @@ pub struct Enforcer {
     map: SharedMap,
     invoke_rules: invoke::InvokeRules,
     tallies: tallies::Tallies,
-    shares: shares::Shares,
+    shares: Shares,
 }
 
 impl Enforcer {
@@ -57,7 +56,7 @@ impl Enforcer {
             map: map.clone(),
             invoke_rules: invoke::InvokeRules::new(store.clone(), clock.clone()),
             tallies: tallies::Tallies::new(map, store, clock),
-            shares: shares::Shares::new(),
+            shares: Shares::default(),
         })
     }
 

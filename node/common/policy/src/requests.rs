@@ -7,6 +7,7 @@ use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Retry};
 use yunbase_base::policy::{Policy, names};
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_load::{Share, Work};
 
 use crate::Enforcer;
 use crate::tallies::{Allowance, correct_all, take_all};
@@ -36,7 +37,7 @@ impl<D: Execute> Execute for Enforced<D> {
         let (enforcer, database) = (self.enforcer.clone(), self.database.clone());
         Box::pin(async move {
             let charge = enforcer.charge(&call.env, &call.caller, &call.op).await?;
-            let (env, deadline) = (enforcer.shares.of(&call.env), call.deadline);
+            let (env, deadline) = (enforcer.shares.of(&call.env, Work::Database), call.deadline);
             run_charged(env, deadline, charge, || database.execute(call)).await
         })
     }
@@ -55,19 +56,20 @@ impl<D: Transact> Transact for Enforced<D> {
                 return database.step(call).await;
             };
             let charge = enforcer.charge(&call.env, &call.caller, op).await?;
-            let (env, deadline) = (enforcer.shares.of(&call.env), call.deadline);
+            let (env, deadline) = (enforcer.shares.of(&call.env, Work::Database), call.deadline);
             run_charged(env, deadline, charge, || database.step(call)).await
         })
     }
 }
 
 async fn run_charged(
-    share: crate::shares::Share,
+    share: Share,
     deadline: Instant,
     charge: Option<Charge>,
     begin: impl FnOnce() -> CallFuture,
 ) -> Result<OpReply, Failure> {
-    let outcome = share.in_turn(deadline, begin).await;
+    let outcome = share.run(deadline, async { begin().await }).await;
+    let outcome = outcome.unwrap_or_else(|late| Err(late.into()));
     if let Some(charge) = charge {
         charge.settle(&outcome);
     }

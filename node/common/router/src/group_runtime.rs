@@ -26,6 +26,7 @@ use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::{Budget, Database, Step, WritePlan, limits};
 use yunbase_insight::{Ran, Recorder};
 
+use crate::confirmations::Confirmations;
 use crate::cursors::{self, Cursors};
 use crate::read_cost::ReadCost;
 
@@ -74,6 +75,7 @@ pub struct GroupRuntime {
     /// The last plain query took longer than [`INLINE_TIME_MAX`], so the next one goes to a scan thread. While queries
     /// wait for the disk, they thus stay off the request threads.
     was_slow: AtomicBool,
+    confirmations: Confirmations,
     /// One at a time.
     pattern_writes: Arc<Semaphore>,
     scan_threads: ScanThreads,
@@ -106,6 +108,7 @@ impl GroupRuntime {
             applied,
             scans: Arc::new(Semaphore::new(SCANS_MAX)),
             was_slow: AtomicBool::new(false),
+            confirmations: Confirmations::default(),
             pattern_writes: Arc::new(Semaphore::new(1)),
             scan_threads,
             spill,
@@ -256,9 +259,16 @@ impl GroupRuntime {
             }
             ReadLevel::Stale => None,
             _ if shared_barrier::has_passed(self.id()) => None,
+            _ if shared_barrier::backdated_to()
+                .is_some_and(|since| self.confirmations.has(env, since)) =>
+            {
+                shared_barrier::pass(self.id());
+                None
+            }
             ReadLevel::Lease => Some(Barrier::Lease),
             ReadLevel::Linearizable => Some(Barrier::Quorum),
         };
+        let began = Instant::now();
         if let Some(barrier) = barrier
             && let Err(error) = self.group.read_barrier_by(barrier, late).await
         {
@@ -266,6 +276,7 @@ impl GroupRuntime {
         }
         if barrier == Some(Barrier::Quorum) {
             shared_barrier::pass(self.id());
+            self.confirmations.add(env, began);
         }
         let now_ms = (self.now_ms)();
         if let Some(request) = cursor {

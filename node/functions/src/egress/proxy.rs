@@ -25,6 +25,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::dialer::{Dialer, Refusal, Target};
 use super::handover::{self, Handovers};
 use super::metered::Metered;
+use crate::activity::Activity;
 
 /// After a failed `accept`, which is mostly for want of file descriptors.
 const ACCEPT_PAUSE: std::time::Duration = std::time::Duration::from_millis(100);
@@ -62,7 +63,7 @@ struct Shared {
 }
 
 /// Serves all connections of a worker; they end with this future.
-pub(super) async fn serve(listener: TcpListener, dialer: Arc<Dialer>) {
+pub(super) async fn serve(listener: TcpListener, dialer: Arc<Dialer>, activity: Arc<Activity>) {
     let limits = &dialer.limits;
     let shared = Arc::new(Shared {
         dialer: Arc::clone(&dialer),
@@ -77,7 +78,12 @@ pub(super) async fn serve(listener: TcpListener, dialer: Arc<Dialer>) {
                 Ok((stream, source)) => {
                     let _ = stream.set_nodelay(true);
                     if let Some(stream) = shared.handovers.offer(source.ip(), stream) {
-                        connections.spawn(connection(stream, source.ip(), Arc::clone(&shared)));
+                        let open = activity.connected(false);
+                        let served = connection(stream, source.ip(), Arc::clone(&shared));
+                        connections.spawn(async move {
+                            served.await;
+                            drop(open);
+                        });
                     }
                 }
                 Err(error) => {

@@ -49,7 +49,11 @@ async fn start(hosts: &[&str], limits: Limits, look_up: Arc<LookUp>) -> Proxy {
         Box::pin(async { Err(ErrorKind::NetworkUnreachable.into()) })
     });
     let dialer = Dialer::new(Arc::new(policy), &hosts, limits, look_up, connect);
-    let serving = tokio::spawn(proxy::serve(listener, Arc::new(dialer)));
+    let serving = tokio::spawn(proxy::serve(
+        listener,
+        Arc::new(dialer),
+        crate::activity::Activity::new(true),
+    ));
     Proxy {
         address,
         dialed,

@@ -242,7 +242,7 @@ async fn whatever_a_function_does_to_its_process_harms_only_its_own_call() {
     let version = Arc::new(version);
     for (event, part) in [
         ("exits", "exit status: 7"),
-        ("closes", "closed its connection"),
+        ("closes", "exit status: 1"),
         ("garbles", "closed its connection"),
         ("aborts", "signal: 6"),
         ("swells", "memory limit of 256 MiB"),

@@ -7,23 +7,29 @@ use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
 use super::Gateway;
+use crate::activity::Activity;
 use crate::limits::{GATEWAY_CONNECTIONS_MAX, START_PAUSE};
 
 /// The port that workers in a network of their own find the node at.
 pub(super) const PORT: u16 = 7600;
 
 /// Hands on the connections of a listener until it is dropped. Those that are open then end with their other end.
-pub(super) async fn accept(listener: TcpListener, gateway: Arc<dyn Gateway>) {
+pub(super) async fn accept(
+    listener: TcpListener,
+    gateway: Arc<dyn Gateway>,
+    activity: Arc<Activity>,
+) {
     let places = Arc::new(Semaphore::new(GATEWAY_CONNECTIONS_MAX));
     while let Ok(place) = places.clone().acquire_owned().await {
         match listener.accept().await {
             Ok((connection, _)) => {
                 // Many small answers: none waits for the next.
                 let _ = connection.set_nodelay(true);
+                let open = activity.connected(true);
                 let served = gateway.serve(connection);
                 tokio::spawn(async move {
                     served.await;
-                    drop(place);
+                    drop((place, open));
                 });
             }
             Err(error) => {

@@ -9,62 +9,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
+use tokio::sync::{Notify, Semaphore, SemaphorePermit, mpsc};
 use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout_at};
+use yunbase_load::Processors;
 
 use super::RunnerFacts;
 use super::crashes::Crashes;
+use super::growth::{self, Busy, Cores};
+use super::job::{Answer, Job};
 use super::prewarm::Prewarmed;
-use crate::call::{CallError, Completion, Invocation, LateOutput, Reason, Version};
+use crate::activity::Activity;
+use crate::call::{CallError, Reason, Version};
 use crate::limits::{
     FAIR_AFTER, GONE_MAX, GROW_AFTER, LOAD_FAILURES_MAX, LOAD_PAUSE, RunnerLimits, SWEEP_EVERY,
     WORKERS_PER_DRAINING,
 };
 use crate::worker::LoadError;
-
-type Answer = Result<Completion, CallError>;
-
-/// A call on its way to a worker; without an invocation it only wants the function loaded.
-#[derive(Debug)]
-pub(crate) struct Job {
-    pub(crate) invocation: Option<Invocation>,
-    pub(crate) late_output: Option<LateOutput>,
-    pub(crate) queued: Instant,
-    deadline: Instant,
-    reply: oneshot::Sender<Answer>,
-    /// Tells it from others that wait.
-    number: u64,
-    /// Whether it has come back from a worker that was gone, so that its caller does not ask for another one any more.
-    is_back: bool,
-}
-
-impl Job {
-    pub(super) fn new(
-        invocation: Option<Invocation>,
-        late_output: Option<LateOutput>,
-        deadline: Instant,
-        reply: oneshot::Sender<Answer>,
-    ) -> Self {
-        Self {
-            invocation,
-            late_output,
-            queued: Instant::now(),
-            deadline,
-            reply,
-            number: 0,
-            is_back: false,
-        }
-    }
-
-    /// Tells the caller, if there still is one.
-    pub(crate) fn answer(self, answer: Answer) {
-        let _ = self.reply.send(answer);
-    }
-
-    fn is_wanted(&self, now: Instant) -> bool {
-        !self.reply.is_closed() && self.deadline > now
-    }
-}
 
 /// What became of a call that was handed in.
 #[derive(Debug)]
@@ -81,6 +42,7 @@ struct Slot {
     id: u64,
     /// Dropping it lets the worker end after its calls.
     jobs: mpsc::Sender<Job>,
+    activity: Arc<Activity>,
     running: u32,
     calls: u64,
     since: Instant,
@@ -108,6 +70,7 @@ struct State {
     /// Versions that would have another worker if the node had room.
     hungry: VecDeque<String>,
     last_number: u64,
+    processors: Processors,
     is_closed: bool,
     tasks: JoinSet<()>,
 }
@@ -119,6 +82,8 @@ pub(super) struct Pool {
     prewarmed: Prewarmed,
     /// Workers that have left the pool and are finishing work that was not awaited.
     draining: Semaphore,
+    /// A call has begun to wait.
+    queued: Arc<Notify>,
 }
 
 /// The place of one worker in the pool.
@@ -153,11 +118,22 @@ impl Group {
 
     /// Calls that want another worker: those that have waited for a busy one long enough, or all when there is none.
     fn in_need(&self, now: Instant) -> usize {
-        let waits = |job: &&Job| job.is_back || now.duration_since(job.queued) >= GROW_AFTER;
+        let waits = |job: &&Job| now.duration_since(job.queued) >= GROW_AFTER;
         match self.workers() {
             0 => self.waiting.len(),
             _ => self.waiting.iter().filter(waits).count(),
         }
+    }
+
+    /// Whether calls need another worker, and one would help.
+    fn wants_worker(&self, cores: Cores, now: Instant) -> bool {
+        let busy = self
+            .slots
+            .iter()
+            .map(|slot| Busy::of(slot.activity.doing(), now - slot.used, slot.calls == 0, now));
+        let youngest = self.slots.iter().map(|slot| now - slot.since).min();
+        self.in_need(now) > self.starting * self.version.concurrency.max(1) as usize
+            && self.starting < growth::starts_max(busy, youngest.unwrap_or_default(), cores)
     }
 
     fn running(&self) -> usize {
@@ -245,18 +221,26 @@ impl Pool {
                     .div_ceil(WORKERS_PER_DRAINING)
                     .min(Semaphore::MAX_PERMITS),
             ),
+            queued: Arc::default(),
             limits,
             prewarmed,
         });
-        let sweeper = Arc::downgrade(&pool);
+        let (sweeper, queued) = (Arc::downgrade(&pool), pool.queued.clone());
         let every = (pool.limits.idle_max / 4).clamp(Duration::from_millis(10), SWEEP_EVERY);
         tokio::spawn(async move {
+            let (mut sweep_at, mut has_queue) = (Instant::now() + every, false);
             loop {
-                tokio::time::sleep(every).await;
+                if has_queue || timeout_at(sweep_at.into(), queued.notified()).await.is_ok() {
+                    sleep(GROW_AFTER).await;
+                }
                 let Some(pool) = sweeper.upgrade() else {
                     return;
                 };
-                pool.sweep();
+                if sweep_at <= Instant::now() {
+                    sweep_at = Instant::now() + every;
+                    pool.sweep();
+                }
+                has_queue = pool.grow();
             }
         });
         pool
@@ -318,15 +302,25 @@ impl Pool {
         }
         let number = job.number;
         group.waiting.push_back(job);
+        self.queued.notify_one();
         if group.workers() == 0 {
             self.add_workers(&mut state, &version.id);
         }
         Ok(Placed::Waiting(number))
     }
 
-    /// A call has waited for a while: starts workers for those that have, as far as the limits allow.
-    pub(super) fn grow(self: &Arc<Self>, version: &Version) {
-        self.add_workers(&mut self.state.lock(), &version.id);
+    /// Starts workers for the calls that have waited, where that helps. Returns whether any call waits.
+    fn grow(self: &Arc<Self>) -> bool {
+        let mut state = self.state.lock();
+        let queued = state
+            .groups
+            .iter()
+            .filter(|(_, group)| !group.waiting.is_empty());
+        let queued: Vec<String> = queued.map(|(id, _)| id.clone()).collect();
+        queued
+            .iter()
+            .for_each(|id| self.add_workers(&mut state, id));
+        !queued.is_empty()
     }
 
     /// Takes back a call that waits; tells why it had to. `None` = it does not wait any more.
@@ -344,13 +338,19 @@ impl Pool {
 
     fn add_workers(self: &Arc<Self>, state: &mut State, id: &str) {
         let now = Instant::now();
+        let cores = Cores {
+            all: yunbase_load::cores(),
+            idle: state
+                .processors
+                .idle_cores()
+                .map_or(0, |idle| idle.round() as usize),
+        };
         loop {
             let all = state.groups.values().map(Group::workers).sum::<usize>();
             let Some(group) = state.groups.get_mut(id) else {
                 return;
             };
-            let concurrency = group.version.concurrency.max(1) as usize;
-            if group.in_need(now) <= group.starting * concurrency
+            if !group.wants_worker(cores, now)
                 || group.workers() >= self.limits.workers_per_version_max
                 || state.is_closed
             {
@@ -425,6 +425,18 @@ impl Pool {
         self.feed(&mut state);
     }
 
+    pub(super) fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
+        let state = self.state.lock();
+        let groups = state
+            .groups
+            .values()
+            .filter(|group| is_meant(&group.version));
+        let oldest = groups
+            .filter_map(|group| Some(group.waiting.front()?.queued))
+            .min();
+        oldest.map_or(Duration::ZERO, |queued| queued.elapsed())
+    }
+
     pub(super) fn facts(&self) -> RunnerFacts {
         let state = self.state.lock();
         let sum = |of: fn(&Group) -> usize| state.groups.values().map(of).sum();
@@ -496,8 +508,9 @@ impl Place {
                     return self.failed(super::refused(reason));
                 }
             };
+            let compiled = prewarmed.compiled().of_version(&self.version.id);
             match worker
-                .load(&self.version, self.pool.prewarmed.policy())
+                .load(&self.version, prewarmed.policy(), compiled)
                 .await
             {
                 Ok(()) => break worker,
@@ -512,12 +525,12 @@ impl Place {
             }
         };
         let (jobs, receiver) = mpsc::channel(self.version.concurrency.max(1) as usize);
-        self.open(jobs);
+        self.open(jobs, worker.activity().clone());
         worker.serve(&self.version, receiver, &self).await;
     }
 
     /// The function is loaded: takes the calls that wait.
-    fn open(&self, jobs: mpsc::Sender<Job>) {
+    fn open(&self, jobs: mpsc::Sender<Job>, activity: Arc<Activity>) {
         self.is_starting.store(false, Ordering::Relaxed);
         let now = Instant::now();
         let mut state = self.pool.state.lock();
@@ -535,6 +548,7 @@ impl Place {
         group.slots.push(Slot {
             id: self.id,
             jobs,
+            activity,
             running: 0,
             calls: 0,
             since: now,
@@ -634,11 +648,11 @@ impl Place {
     }
 
     /// The worker has not begun this call: another one takes it.
-    pub(crate) fn give_back(&self, mut job: Job) {
-        job.is_back = true;
+    pub(crate) fn give_back(&self, job: Job) {
         let mut state = self.pool.state.lock();
         if let Some(group) = state.groups.get_mut(&self.version.id) {
             group.waiting.push_front(job);
+            self.pool.queued.notify_one();
             self.pool.add_workers(&mut state, &self.version.id);
         } else {
             drop(state);

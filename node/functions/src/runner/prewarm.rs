@@ -12,8 +12,10 @@ use parking_lot::Mutex;
 use tokio::sync::{Mutex as AsyncMutex, Semaphore, mpsc};
 use tokio::task::JoinSet;
 
+use super::compiled::CompiledCode;
 use super::preload::Preload;
 use super::{Gateway, RunnerOptions, gateway};
+use crate::activity::Activity;
 use crate::call::Version;
 use crate::egress::Policy;
 use crate::limits::{CRASH_PAUSE, IDLE_START_MAX, RunnerLimits, START_PAUSE};
@@ -35,6 +37,7 @@ struct Maker {
     /// Of the listener for workers that share the machine's network.
     gateway_port: u16,
     preload: Option<Preload>,
+    compiled: CompiledCode,
     /// One start at a time for each core: more would only slow each other, and the calls.
     starts: Semaphore,
     cores: usize,
@@ -103,9 +106,13 @@ impl Maker {
             log_bytes_max: self.limits.log_bytes_max,
             result_bytes_max: self.limits.result_bytes_max,
         };
-        let mut worker = Worker::start(sandbox, &start, &self.limits).await?;
-        let to = self.gateway.clone();
-        worker.open_gateway(|listener| Box::pin(gateway::accept(listener, to)));
+        let (to, compiled) = (
+            self.gateway.clone(),
+            is_ahead.then(|| self.compiled.of_packages()),
+        );
+        let mut worker = Worker::start(sandbox, &start, &self.limits, to.clone(), compiled).await?;
+        let activity = worker.activity().clone();
+        worker.open_gateway(|listener| Box::pin(gateway::accept(listener, to, activity)));
         Ok(worker)
     }
 }
@@ -173,7 +180,7 @@ impl Prewarmed {
         let listening = gateway::listen().await;
         let (listener, gateway_port) =
             listening.map_err(io("listen for connections from functions"))?;
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let cores = yunbase_load::cores();
         let policy = Arc::new(options.policy);
         let maker = Arc::new(Maker {
             policy: policy.clone(),
@@ -182,6 +189,7 @@ impl Prewarmed {
             gateway: options.gateway.clone(),
             gateway_port,
             preload,
+            compiled: CompiledCode::new(),
             starts: Semaphore::new(cores),
             cores,
         });
@@ -189,7 +197,11 @@ impl Prewarmed {
         let first = maker.make(false).await?;
 
         let mut tasks = JoinSet::new();
-        tasks.spawn(gateway::accept(listener, options.gateway));
+        tasks.spawn(gateway::accept(
+            listener,
+            options.gateway,
+            Activity::new(false),
+        ));
         let plain = Shelf::fill(&maker, false, Some(first), &mut tasks);
         let laden = maker.preload.is_some();
         let laden = laden.then(|| Shelf::fill(&maker, true, None, &mut tasks));
@@ -230,6 +242,10 @@ impl Prewarmed {
             preload.is_some_and(|preload| preload.is_wanted(&package, &version.module))
         });
         is_wanted.await.unwrap_or(false)
+    }
+
+    pub(super) fn compiled(&self) -> &CompiledCode {
+        &self.maker.compiled
     }
 
     pub(super) fn policy(&self) -> &Arc<Policy> {

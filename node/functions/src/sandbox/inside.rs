@@ -27,7 +27,7 @@ use rustix::process::{
 };
 
 use super::wire::{Assign, Found, Inbox, Said, Setup, send};
-use super::{NODE_OPTION, WORKER_SCRIPT};
+use super::{NODE_OPTIONS, WORKER_SCRIPT};
 
 /// Whom workers run as where this process is root: `nobody`, who owns nothing.
 const NOBODY: u32 = 65534;
@@ -280,7 +280,7 @@ impl Worker {
     /// On a thread that has locked itself in.
     fn spawn(self) -> io::Result<Child> {
         Command::new(self.node)
-            .arg(NODE_OPTION)
+            .args(NODE_OPTIONS)
             .arg(self.script)
             .env_clear()
             .envs(self.environment)

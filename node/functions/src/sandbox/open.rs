@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use tokio::net::UnixStream;
 use tokio::process::{Child, Command};
 
-use super::{Inner, NODE_OPTION, Sandbox, SandboxError, SandboxOptions, WORKER_SCRIPT, io_error};
+use super::{Inner, NODE_OPTIONS, Sandbox, SandboxError, SandboxOptions, WORKER_SCRIPT, io_error};
 
 #[derive(Debug)]
 pub(super) struct Open {
@@ -29,7 +29,7 @@ pub(super) fn launch(options: &SandboxOptions) -> Result<Sandbox, SandboxError> 
         .map_err(io_error("create a socket"))?;
     let channel = UnixStream::from_std(ours).map_err(io_error("create a socket"))?;
     let mut child = Command::new(&options.node)
-        .arg(NODE_OPTION)
+        .args(NODE_OPTIONS)
         .arg(options.scripts.join(WORKER_SCRIPT))
         .env_clear()
         .stdin(Stdio::from(OwnedFd::from(theirs)))

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 
 use super::output::Output;
+use crate::activity::Counters;
 use crate::call::{CallError, Completion, Ended, Reason};
 use crate::limits::{FIRST_LONG_CALL, LONG_CALL, MEMORY_LOOK_EVERY};
 use crate::runner::Job;
@@ -20,6 +21,8 @@ pub(super) struct Running {
     pub(super) until: Instant,
     pub(super) output: Output,
     pub(super) is_cold: bool,
+    /// The worker's counters when it took the call.
+    pub(super) counters: Counters,
 }
 
 /// The calls that the process has, by the numbers that the frames name them by.

@@ -29,6 +29,14 @@ pub(super) enum Request {
     End = 4,
     /// Asks for [`Message::Drained`].
     Drain = 5,
+    /// Answers [`Message::Action`], with the response body.
+    Reply = 6,
+    /// Answers it: nothing has happened, and the action is to be sent over HTTP.
+    Declined = 7,
+    /// Answers it: the response is lost.
+    Lost = 8,
+    /// Compiled code for the next `Start` or `Assign`.
+    Compiled = 9,
 }
 
 /// What a worker says.
@@ -37,13 +45,23 @@ pub(super) enum Message {
     Ready,
     Loaded,
     NotLoaded(String),
-    Result(Bytes),
+    /// `is_settled`: the call has left no work behind.
+    Result {
+        json: Bytes,
+        is_settled: bool,
+    },
     BadResult(String),
     Threw(Thrown),
     /// Something was thrown that nobody waited for: the worker is not to be used again.
     Spoiled,
     /// The process has nothing left to do.
     Drained,
+    /// A request to the cluster: a line with its id, a line with its authorization, and its body. The frame has the request's number.
+    Action(Bytes),
+    /// Its calls wait for something other than a reply.
+    Waiting,
+    /// The compiled code of the modules that it has loaded.
+    Compiled(Bytes),
     /// Bytes of output that the worker has left out.
     Cut(u64),
     Line(Level, Bytes),
@@ -86,7 +104,7 @@ impl Channel {
         }
     }
 
-    /// Sends a frame whose payload is `head` and `tail`. What does not fit now is sent by [`Channel::receive`].
+    /// Sends a frame whose payload is `head` and `tail`. What does not fit now is sent by [`Channel::advance`].
     pub(super) fn send(&mut self, request: Request, call: u32, head: &[u8], tail: &[u8]) {
         let bytes = u32::try_from(head.len() + tail.len()).unwrap_or(u32::MAX);
         self.outgoing.extend_from_slice(&bytes.to_le_bytes());
@@ -102,28 +120,36 @@ impl Channel {
             .extend_from_slice(tail.get(of_tail..).unwrap_or_default());
     }
 
-    /// The next message and its call. Loses nothing when it is dropped.
-    pub(super) async fn receive(&mut self) -> Result<(u32, Message), Closed> {
-        loop {
-            if let Some(message) = self.parse()? {
-                return Ok(message);
-            }
-            tokio::select! {
-                read = self.reader.read_buf(&mut self.incoming) => match read {
-                    Ok(0) => return Err(Closed::Gone { is_unread: false }),
-                    Ok(_) => {}
-                    Err(error) => {
-                        let is_unread = error.kind() == ErrorKind::ConnectionReset;
-                        return Err(Closed::Gone { is_unread });
-                    }
-                },
-                _ = self.writer.writable(), if !self.outgoing.is_empty() => {
-                    match self.writer.try_write(&self.outgoing) {
-                        Ok(written) => self.outgoing.advance(written),
-                        Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-                        Err(_) => return Err(Closed::Gone { is_unread: true }),
-                    }
+    /// Bytes that the socket has had no room for.
+    pub(super) fn unsent(&self) -> usize {
+        self.outgoing.len()
+    }
+
+    /// The next message and its call, or `None` after reading or writing a part of one. Loses nothing when it is dropped.
+    pub(super) async fn advance(&mut self) -> Result<Option<(u32, Message)>, Closed> {
+        if let Some(message) = self.parse()? {
+            return Ok(Some(message));
+        }
+        tokio::select! {
+            read = self.reader.read_buf(&mut self.incoming) => match read {
+                Ok(0) => Err(Closed::Gone { is_unread: false }),
+                Ok(_) => self.parse(),
+                Err(error) => {
+                    let is_unread = error.kind() == ErrorKind::ConnectionReset;
+                    Err(Closed::Gone { is_unread })
                 }
+            },
+            _ = self.writer.writable(), if !self.outgoing.is_empty() => {
+                match self.writer.try_write(&self.outgoing) {
+                    Ok(written) => self.outgoing.advance(written),
+                    Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+                    Err(_) => return Err(Closed::Gone { is_unread: true }),
+                }
+                if self.outgoing.is_empty() {
+                    // Releases the memory of a large frame.
+                    self.outgoing = BytesMut::new();
+                }
+                Ok(None)
             }
         }
     }
@@ -162,12 +188,18 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         16 => Message::Ready,
         17 => Message::Loaded,
         18 => Message::NotLoaded(text(&payload)),
-        19 => Message::Result(payload),
+        19 | 25 => Message::Result {
+            json: payload,
+            is_settled: kind == 25,
+        },
         20 => Message::BadResult(text(&payload)),
         21 => Message::Threw(serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?),
         22 => Message::Spoiled,
         23 => Message::Cut(text(&payload).parse().map_err(|_| Closed::Garbled)?),
         24 => Message::Drained,
+        26 => Message::Action(payload),
+        27 => Message::Waiting,
+        28 => Message::Compiled(payload),
         32 => Message::Line(Level::Debug, payload),
         33 => Message::Line(Level::Info, payload),
         34 => Message::Line(Level::Warn, payload),
@@ -181,6 +213,16 @@ mod tests {
     use tokio::io::AsyncWriteExt;
 
     use super::*;
+
+    impl Channel {
+        async fn receive(&mut self) -> Result<(u32, Message), Closed> {
+            loop {
+                if let Some(message) = self.advance().await? {
+                    return Ok(message);
+                }
+            }
+        }
+    }
 
     fn frame(kind: u8, call: u32, payload: &[u8]) -> Vec<u8> {
         let length = u32::try_from(payload.len()).unwrap();
@@ -208,7 +250,13 @@ mod tests {
         assert_eq!(channel.receive().await, Ok((7, line)));
         assert_eq!(
             channel.receive().await,
-            Ok((8, Message::Result(large.into())))
+            Ok((
+                8,
+                Message::Result {
+                    json: large.into(),
+                    is_settled: false
+                }
+            ))
         );
         assert_eq!(channel.receive().await, Ok((0, Message::Spoiled)));
         assert_eq!(

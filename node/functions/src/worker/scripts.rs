@@ -3,11 +3,14 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-const FILES: [(&str, &str); 15] = [
+const FILES: [(&str, &str); 19] = [
     ("advice.js", include_str!("js/advice.js")),
     ("calls.js", include_str!("js/calls.js")),
     ("children.js", include_str!("js/children.js")),
+    ("compiled.js", include_str!("js/compiled.js")),
+    ("direct.js", include_str!("js/direct.js")),
     ("egress.js", include_str!("js/egress.js")),
+    ("ejson.js", include_str!("js/ejson.js")),
     ("frames.js", include_str!("js/frames.js")),
     ("legacy.js", include_str!("js/legacy.js")),
     ("load.js", include_str!("js/load.js")),
@@ -16,6 +19,7 @@ const FILES: [(&str, &str); 15] = [
     ("packages.js", include_str!("js/packages.js")),
     ("printing.js", include_str!("js/printing.js")),
     ("root.js", include_str!("js/root.js")),
+    ("sdk.js", include_str!("js/sdk.js")),
     ("shared.js", include_str!("js/shared.js")),
     ("thread.js", include_str!("js/thread.js")),
     ("worker.js", include_str!("js/worker.js")),

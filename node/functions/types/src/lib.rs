@@ -4,6 +4,7 @@
 #![forbid(unsafe_code)]
 
 use std::fmt;
+use std::time::Instant;
 
 use futures::future::BoxFuture;
 use tokio::net::TcpStream;
@@ -17,4 +18,34 @@ pub trait Gateway: fmt::Debug + Send + Sync + 'static {
     fn public_url(&self) -> Option<String> {
         None
     }
+
+    /// Carries out an action that a worker has sent over its channel. `None`: nothing has happened, and the worker uses HTTP.
+    #[doc(hidden)]
+    fn execute(&self, _action: Action) -> Option<BoxFuture<'static, Reply>> {
+        None
+    }
+}
+
+/// The parts of a request to `POST /admin`. The worker chooses all but `since`.
+#[doc(hidden)]
+pub struct Action {
+    /// The id under which it is logged.
+    pub request_id: Vec<u8>,
+    /// The value of the `Authorization` header.
+    pub authorization: Vec<u8>,
+    /// JSON.
+    pub body: Vec<u8>,
+    /// The worker has learned nothing from outside since then, so a query need not reflect later writes.
+    pub since: Instant,
+}
+
+/// The response to an [`Action`].
+#[doc(hidden)]
+pub struct Reply {
+    /// Returns the body. Until then it counts against the node's limit on unsent responses, and may be discarded for others.
+    pub body: Box<dyn FnOnce() -> Option<Vec<u8>> + Send>,
+    /// The action has changed nothing.
+    pub is_read_only: bool,
+    /// The action has only read this node's replica, which later reads on this node never lag behind.
+    pub is_local: bool,
 }

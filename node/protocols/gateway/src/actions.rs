@@ -16,6 +16,7 @@ use std::time::Instant;
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
 use yunbase_base::ejson::{self, Dialect};
+use yunbase_base::shared_barrier;
 use yunbase_base::transact::{Step, Transact};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_net::large::LARGE_BODY_BYTES;
@@ -60,6 +61,23 @@ impl<'a> Action<'a> {
             Some(id) => transaction::step(self.context, id, Step::Run(op)).await,
             None => self.context.run(op).await,
         }
+    }
+
+    /// Like [`Self::run`], for a query that is the only operation of its request.
+    async fn query(&self, op: Op) -> Result<OpReply, Failure> {
+        if self.transaction.is_none() && !op.has_output() {
+            shared_barrier::declare_read_only();
+        }
+        self.run(op).await
+    }
+
+    /// How the documents of a list are spelt for a client of `family`. With `plainDocuments`, they are objects instead of strings of
+    /// canonical EJSON: the SDK in a function discards the types of numbers anyway.
+    fn spelling(&self, family: Family) -> Result<Family, Failure> {
+        Ok(match family {
+            Family::Ejson if self.params.flag("plainDocuments")? == Some(true) => Family::Json,
+            family => family,
+        })
     }
 }
 

@@ -5,6 +5,7 @@
 
 mod http_access;
 
+use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
 
 use axum::http::HeaderValue;
@@ -15,18 +16,20 @@ use serde_json::value::RawValue;
 pub(super) use http_access::serve;
 
 use yunbase_auth::operators::gate::Gate;
-use yunbase_base::call::{Failure, Retry};
+use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_base::ejson::write_json_string;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{FunctionBackend, FunctionCall, Source};
+use yunbase_base::functions::call::{Arrival, FunctionBackend, FunctionCall, Source};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
 use yunbase_base::roles::Action;
+use yunbase_base::shared_barrier;
 use yunbase_net::body::Members;
 use yunbase_net::client_address::ClientAddress;
 use yunbase_net::head;
 
 use crate::actions::{self, CallContext};
+use crate::bearer::Identity;
 use crate::envelope::Answer;
 use crate::handler::{DeadlineExtension, Trace};
 use crate::params::{Params, wrong};
@@ -37,8 +40,13 @@ use crate::{GatewayState, operator, wechat};
 const INVOKE: &str = "functions.invokeFunction";
 /// The longest that the gateway waits for a function: its time limit, plus time for a worker to become free.
 const CALL_MAX: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 30);
+/// The bounds of the pause in [`check_session`]. Timers are not finer than the first.
+const SESSION_PAUSE_MIN: Duration = Duration::from_millis(1);
+const SESSION_PAUSE_MAX: Duration = Duration::from_millis(20);
 /// Makes a call run once, even if any client repeats it with the same value.
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
+/// Numbers the attempts that a client makes with one key, from 1.
+const ATTEMPT: &str = "x-yunbase-attempt";
 
 /// Whether an action is about functions.
 pub(super) fn is_action(name: &str) -> bool {
@@ -77,7 +85,7 @@ pub(super) async fn dispatch(
         cloud_ids: Vec::new(),
     };
     let result = calling.call(event).await.map_err(as_actions_spell_it)?;
-    let result = String::from_utf8_lossy(&result);
+    let result = text_of(result);
     let parsed = head::query_value(parts.uri.query(), "parse") == Some("true");
     Ok(Answer::object(|out| {
         out.push_str(r#""response_data":"#);
@@ -108,9 +116,17 @@ pub(super) async fn answer(
         members: &none,
         now_unix_ms: state.clock.now_unix_ms(),
     };
-    let identity = proving.identity(request_id, deadline, trace).await?;
-    trace.name_action(INVOKE);
+    let identity = proving.unchecked_identity(trace).await?;
     let name = parts.uri.path().strip_prefix("/v1/functions/");
+    check_session(
+        state,
+        &identity,
+        name.unwrap_or_default(),
+        request_id,
+        deadline,
+    )
+    .await?;
+    trace.name_action(INVOKE);
     let name = name.filter(|name| !name.is_empty() && !name.contains('/'));
     let name = name.ok_or_else(|| {
         let message = "functions are called at `/v1/functions/{name}`";
@@ -143,7 +159,43 @@ pub(super) async fn answer(
         cloud_ids: wechat::cloud_id_members(parts)?,
     };
     let result = calling.call(Bytes::copy_from_slice(body)).await?;
-    Ok(Answer::of(String::from_utf8_lossy(&result).into_owned()))
+    Ok(Answer::of(text_of(result)))
+}
+
+/// Refuses an end user whose session has ended.
+///
+/// A call that would wait for a worker anyway spends part of that time here. Any read barrier that begins meanwhile then serves its
+/// check too, so the calls of a busy function share a few barriers instead of needing one each.
+async fn check_session(
+    state: &GatewayState,
+    identity: &Identity,
+    function: &str,
+    request_id: &str,
+    deadline: Instant,
+) -> Result<(), Failure> {
+    let (Caller::User(_), Some(functions)) = (&identity.caller, &state.functions) else {
+        return state
+            .check_session(&identity.caller, &identity.env, request_id, deadline)
+            .await;
+    };
+    let pause = functions.calls.queue_delay(&identity.env, function) / 2;
+    if pause >= SESSION_PAUSE_MIN {
+        tokio::time::sleep(pause.min(SESSION_PAUSE_MAX)).await;
+    }
+    let check = shared_barrier::scope(async {
+        shared_barrier::declare_read_only();
+        state
+            .check_session(&identity.caller, &identity.env, request_id, deadline)
+            .await
+    });
+    shared_barrier::backdated(arrival_of(state, deadline), check)
+        .await
+        .0
+}
+
+/// When the request with this deadline reached the gateway.
+fn arrival_of(state: &GatewayState, deadline: Instant) -> Instant {
+    deadline - state.limits.request_deadline
 }
 
 /// A call that the gateway makes for a client.
@@ -185,8 +237,32 @@ impl Calling<'_> {
             once: key.is_some(),
             deadline: wait_longer(self.parts),
         };
-        Ok(door.calls.call(door.on_behalf(call)).await?.result)
+        let arrival = Arrival {
+            at: arrival_of(state, context.deadline),
+            attempt: attempt_of(parts)?,
+        };
+        Ok(door
+            .calls
+            .call_as(door.on_behalf(call), arrival)
+            .await?
+            .result)
     }
+}
+
+fn attempt_of(parts: &Parts) -> Result<Option<NonZeroU32>, Failure> {
+    let parse = |value: &HeaderValue| value.to_str().unwrap_or_default().parse();
+    let number = parts.headers.get(ATTEMPT).map(parse).transpose();
+    number.map_err(|_| {
+        let message =
+            "the header `X-Yunbase-Attempt` is not a number from 1 on; correct or omit it";
+        Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
+    })
+}
+
+/// The result as text. It is copied at most once, and never parsed.
+fn text_of(result: Bytes) -> String {
+    String::from_utf8(result.into())
+        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
 /// The request id of a call with an idempotency key: the key itself where it is fit for one, else its digest. A new one would have the

@@ -119,15 +119,21 @@ impl Proving<'_> {
         deadline: Instant,
         trace: &mut Trace,
     ) -> Result<Identity, Failure> {
+        let identity = self.unchecked_identity(trace).await?;
+        self.state
+            .check_session(&identity.caller, &identity.env, request_id, deadline)
+            .await?;
+        Ok(identity)
+    }
+
+    /// Who sent it. The caller must check that an end user's session has not ended.
+    pub(super) async fn unchecked_identity(&self, trace: &mut Trace) -> Result<Identity, Failure> {
         let identity = match operator::identify(self.state, self.parts, || self.named()).await? {
             Some(identity) => identity,
             None => self.holder()?,
         };
         identity.name().clone_into(&mut trace.caller);
         trace.env.clone_from(&identity.env);
-        self.state
-            .check_session(&identity.caller, &identity.env, request_id, deadline)
-            .await?;
         Ok(identity)
     }
 

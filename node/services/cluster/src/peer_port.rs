@@ -17,7 +17,9 @@ use yunbase_faas::PeerFunctions;
 use yunbase_files::blobs::server::ChunkService;
 use yunbase_insight::PeerInsight;
 use yunbase_net::lanes::Incoming;
-use yunbase_net::peer_proto::{chunks_server, forward_server, functions_server, membership_server};
+use yunbase_net::peer_proto::{
+    chunks_server, first_attempts_server, forward_server, functions_server, membership_server,
+};
 use yunbase_net::peers::PeerAuth;
 use yunbase_net::tls::NodeCertificates;
 use yunbase_router::forward::ForwardServer;
@@ -87,12 +89,14 @@ impl PeerPort {
         let chunks = chunks_server::ChunksServer::new(chunks)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
+        let first_attempts = first_attempts_server::FirstAttemptsServer::new(functions.clone());
         let functions = functions_server::FunctionsServer::new(functions)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
         let routes = others
             .add_service(self.for_members(chunks))
             .add_service(self.for_members(functions))
+            .add_service(self.for_members(first_attempts))
             .add_service(self.for_members(insight.into_server()));
         self.serve("bulk", lane, routes)
     }

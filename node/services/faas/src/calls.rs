@@ -7,23 +7,27 @@ use futures::future::BoxFuture;
 use yunbase_base::admission::Admission;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
+use yunbase_base::functions::call::{Arrival, CallFunctions, FunctionAnswer, FunctionCall};
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::system_store::Scope;
+use yunbase_functions::call::Observed;
 use yunbase_functions::{CallError, Completion, Ended, LateOutput, Reason};
 use yunbase_insight::{EndedCall, Recorder};
+use yunbase_load::Work;
 
 use crate::engine::Engine;
+use crate::first_attempts::{FEATURE_LEVEL, FirstAttempts};
 use crate::identity::Identities;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
 use crate::peer_client::{PeerClient, Ran};
 use crate::record::LogRecord;
-use crate::registry::{Registry, Runnable};
-use crate::runs::Runs;
+use crate::registry::{Registry, Runnable, worker_prefix};
+use crate::runs::{self, Runs};
 
 /// Longest that a call waits for a worker before it begins.
 const START_MAX: Duration = Duration::from_secs(10);
@@ -39,6 +43,8 @@ pub(crate) struct Parts {
     pub(crate) engine: Engine,
     pub(crate) identities: Identities,
     pub(crate) runs: Runs,
+    pub(crate) first_attempts: FirstAttempts,
+    pub(crate) map: SharedMap,
     pub(crate) log: CallLog,
     pub(crate) metrics: CallMetrics,
     pub(crate) recorder: Arc<Recorder>,
@@ -57,7 +63,11 @@ impl Calls {
         &self.0
     }
 
-    async fn answer(&self, call: FunctionCall) -> Result<FunctionAnswer, Failure> {
+    async fn answer(
+        &self,
+        call: FunctionCall,
+        arrival: Arrival,
+    ) -> Result<FunctionAnswer, Failure> {
         if call.depth >= DEPTH_MAX {
             let message = format!(
                 "function call depth reached the limit of {DEPTH_MAX}; check for a loop of functions that call each other"
@@ -77,23 +87,57 @@ impl Calls {
             let has_triggers = !config.timers.is_empty() || !config.changes.is_empty();
             admission.admit_call(&call, has_triggers).await?;
         }
+        let run = || self.run(&call, &runnable, arrival.at);
         if !call.once {
-            return self.run(&call, &runnable).await;
+            return run().await.0;
         }
-        let run = || self.run(&call, &runnable);
+        if let Some(attempt) = arrival.attempt {
+            let key = format!("{}/{}", call.env, runs::id_of(&call));
+            let is_first = attempt.get() == 1 && self.0.map.lifecycle().level() >= FEATURE_LEVEL;
+            if is_first && let Some(first) = self.0.first_attempts.begin(&key) {
+                let environment = Incarnation::of(&self.0.map, &call.env);
+                let (outcome, observed) = run().await;
+                if !observed.is_repeatable && environment.is_current() {
+                    // The caller still gets the outcome, and repeats the call only if it loses the response too.
+                    if let Err(failure) = Box::pin(self.0.runs.keep(&scope, &call, &outcome)).await
+                    {
+                        tracing::warn!(request_id = call.request_id, %failure, "failed to store the outcome of a call");
+                    }
+                    first.recorded();
+                }
+                return outcome;
+            }
+            if let Some(outcome) = Box::pin(self.0.runs.outcome(&scope, &call)).await? {
+                return outcome;
+            }
+            let (here, elsewhere) = (
+                self.0.first_attempts.close(&key),
+                self.0.others.await_first_attempt(&key),
+            );
+            Box::pin(futures::future::join(here, elsewhere)).await;
+        }
         // The rare paths are boxed, so that each call allocates and copies a smaller task.
-        Box::pin(self.0.runs.once(&scope, &call, run)).await
+        Box::pin(self.0.runs.once(&scope, &call, || async { run().await.0 })).await
     }
 
+    /// Runs a call in its environment's turn.
     async fn run(
         &self,
         call: &FunctionCall,
         runnable: &Runnable,
-    ) -> Result<FunctionAnswer, Failure> {
-        match self.run_here(call, runnable).await {
-            Ran::Answered(outcome) => outcome,
-            Ran::Unable(why) => Box::pin(self.0.others.run(call, &why)).await,
-        }
+        arrived: Instant,
+    ) -> (Result<FunctionAnswer, Failure>, Observed) {
+        let admission = self.0.admission.get();
+        let share = admission.map(|admission| admission.share(&call.env, Work::Call));
+        let (share, mut observed) = (share.unwrap_or_default(), Observed::default());
+        let here = Box::pin(self.run_here(call, runnable, arrived, &mut observed));
+        let outcome = match share.run(Instant::now() + START_MAX, here).await {
+            Ok(Ran::Answered(outcome)) => outcome,
+            Ok(Ran::Unable(why)) => Box::pin(self.0.others.run(call, &why)).await,
+            Err(late) => Err(late.into()),
+        };
+        share.charge(observed.computed);
+        (outcome, observed)
     }
 
     /// Runs a call forwarded by another node.
@@ -105,12 +149,21 @@ impl Calls {
         let qualifier = call.qualifier.as_deref();
         let found = self.0.registry.find(&scope, &call.function, qualifier);
         match found.await {
-            Ok(runnable) => self.run_here(call, &runnable).await,
+            Ok(runnable) => {
+                self.run_here(call, &runnable, Instant::now(), &mut Observed::default())
+                    .await
+            }
             Err(failure) => Ran::Answered(Err(failure)),
         }
     }
 
-    async fn run_here(&self, call: &FunctionCall, runnable: &Runnable) -> Ran {
+    async fn run_here(
+        &self,
+        call: &FunctionCall,
+        runnable: &Runnable,
+        arrived: Instant,
+        observed: &mut Observed,
+    ) -> Ran {
         let parts = &self.0;
         let runner = match parts.engine.runner().await {
             Ok(runner) => runner,
@@ -128,9 +181,11 @@ impl Calls {
         };
         let started_at_ms = parts.clock.now_unix_ms();
         let begun = self.begun(call, runnable, started_at_ms);
-        let late_output = self.late_output(&call.env, begun.clone());
-        let outcome = runner.call_with(&runnable.worker, invocation, Some(late_output));
-        let outcome = outcome.await;
+        let environment = Incarnation::of(&parts.map, &call.env);
+        let late_output = self.late_output(environment.clone(), begun.clone());
+        let called = runner.call_observed(&runnable.worker, invocation, Some(late_output), arrived);
+        let outcome;
+        (outcome, *observed) = called.await;
         let (ended, outcome) = match outcome {
             Ok(Completion { result, ended }) => {
                 let (result, version) = (well_formed_bytes(result), runnable.version.number);
@@ -152,6 +207,9 @@ impl Calls {
                 ..completed(begun, ended, failure.code.as_ref())
             },
         };
+        if !environment.is_current() {
+            return Ran::Answered(outcome);
+        }
         parts.metrics.count(&call.env, &record);
         parts
             .recorder
@@ -180,15 +238,39 @@ impl Calls {
     }
 
     /// Logs what a call prints after its answer as further records of that call, which [`CallLog`] joins when it is read.
-    fn late_output(&self, env: &str, begun: LogRecord) -> LateOutput {
-        let (log, env) = (self.0.log.clone(), env.to_owned());
+    fn late_output(&self, environment: Incarnation, begun: LogRecord) -> LateOutput {
+        let log = self.0.log.clone();
         LateOutput::new(move |has_failed, ended| {
             let outcome = match has_failed {
                 true => ErrorCode::FunctionInvocationFailed.as_str(),
                 false => OK,
             };
-            log.add(&env, completed(begun.clone(), ended, outcome));
+            if environment.is_current() {
+                log.add(&environment.name, completed(begun.clone(), ended, outcome));
+            }
         })
+    }
+}
+
+/// The environment in which a call began. A later one of the same name must get neither its outcome nor its log.
+#[derive(Clone)]
+struct Incarnation {
+    map: SharedMap,
+    name: String,
+    identity: String,
+}
+
+impl Incarnation {
+    fn of(map: &SharedMap, name: &str) -> Self {
+        Self {
+            map: map.clone(),
+            name: name.to_owned(),
+            identity: map.env_identity(name),
+        }
+    }
+
+    fn is_current(&self) -> bool {
+        self.map.env_identity(&self.name) == self.identity
     }
 }
 
@@ -209,11 +291,26 @@ fn completed(begun: LogRecord, ended: Ended, outcome: &str) -> LogRecord {
 }
 
 impl CallFunctions for Calls {
-    fn call(&self, mut call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+    fn queue_delay(&self, env: &str, function: &str) -> Duration {
+        let (prefix, runner) = (worker_prefix(env, function), self.0.engine.started());
+        runner.map_or(Duration::ZERO, |runner| {
+            runner.queue_delay(|version| version.id.starts_with(&prefix))
+        })
+    }
+
+    fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+        self.call_as(call, Arrival::now())
+    }
+
+    fn call_as(
+        &self,
+        mut call: FunctionCall,
+        arrival: Arrival,
+    ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
         call.event = well_formed_bytes(call.event);
         // Spawned, so that a started function finishes and is logged even if its caller disconnects.
         let calls = self.clone();
-        let running = tokio::spawn(async move { calls.answer(call).await });
+        let running = tokio::spawn(async move { calls.answer(call, arrival).await });
         Box::pin(async move {
             running.await.unwrap_or_else(|error| {
                 let message = format!("the call was aborted: {error}");

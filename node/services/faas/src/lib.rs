@@ -17,6 +17,7 @@ mod cluster_clock;
 mod config;
 mod deploy;
 mod engine;
+mod first_attempts;
 mod identity;
 mod logs;
 mod metrics;

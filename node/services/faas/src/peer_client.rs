@@ -16,11 +16,14 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 use yunbase_net::lanes;
+use yunbase_net::peer_proto::first_attempts_client::FirstAttemptsClient;
+use yunbase_net::peer_proto::first_attempts_server::FirstAttempts;
 use yunbase_net::peer_proto::functions_client::FunctionsClient;
 use yunbase_net::peer_proto::functions_server::Functions;
 use yunbase_net::peer_proto::{
-    PrepareFunctionsRequest, PrepareFunctionsResponse, ReadClockRequest, ReadClockResponse,
-    RunFunctionRequest, RunFunctionResponse, SettleFunctionsRequest, SettleFunctionsResponse,
+    AwaitFirstAttemptRequest, AwaitFirstAttemptResponse, PrepareFunctionsRequest,
+    PrepareFunctionsResponse, ReadClockRequest, ReadClockResponse, RunFunctionRequest,
+    RunFunctionResponse, SettleFunctionsRequest, SettleFunctionsResponse,
 };
 use yunbase_net::peers::{EndpointFactory, PeerChannels};
 
@@ -192,6 +195,30 @@ impl PeerClient {
         futures::future::join_all(requests).await
     }
 
+    /// Waits until no reachable peer runs the first attempt of a call. An unreachable one counts as failed.
+    pub(crate) async fn await_first_attempt(&self, key: &str) {
+        let requests = self.nodes().into_iter().map(|node| async move {
+            // The second try has a new connection, in case the old one broke long ago.
+            for _ in 0..2 {
+                let began = Instant::now();
+                let Ok(mut client) = self.channels.get(node).map(FirstAttemptsClient::new) else {
+                    return;
+                };
+                let request = AwaitFirstAttemptRequest {
+                    key: key.to_owned(),
+                };
+                let Err(status) = client.await_first_attempt(request).await else {
+                    return;
+                };
+                self.channels.forget(node);
+                if is_unsent(&status) || began.elapsed() >= KEEPALIVE_TIMEOUT {
+                    return;
+                }
+            }
+        });
+        futures::future::join_all(requests).await;
+    }
+
     /// Waits until all reachable peers serve the live versions.
     pub(crate) async fn settle(&self, env: &str, functions: &[String]) {
         let requests = self.nodes().into_iter().map(|node| {
@@ -355,6 +382,7 @@ fn to_response(ran: Ran) -> RunFunctionResponse {
 }
 
 /// Serves requests from other nodes.
+#[derive(Clone)]
 pub struct PeerFunctions {
     calls: Calls,
     deployer: Deployer,
@@ -416,6 +444,21 @@ impl Functions for PeerFunctions {
     ) -> Result<Response<ReadClockResponse>, Status> {
         let unix_ms = self.clock.now_unix_ms();
         Ok(Response::new(ReadClockResponse { unix_ms }))
+    }
+}
+
+#[tonic::async_trait]
+impl FirstAttempts for PeerFunctions {
+    async fn await_first_attempt(
+        &self,
+        request: Request<AwaitFirstAttemptRequest>,
+    ) -> Result<Response<AwaitFirstAttemptResponse>, Status> {
+        self.calls
+            .parts()
+            .first_attempts
+            .close(&request.get_ref().key)
+            .await;
+        Ok(Response::new(AwaitFirstAttemptResponse {}))
     }
 }
 

@@ -61,7 +61,7 @@ struct Seen {
 
 /// The `_id` of a call. It includes the caller, because clients choose request ids and must not reach another user's result or a
 /// future timer call. The length prefix delimits the user id, whatever it contains.
-fn id_of(call: &FunctionCall) -> String {
+pub(crate) fn id_of(call: &FunctionCall) -> String {
     let who = match &call.caller {
         Caller::System => "system".to_owned(),
         // Administrators have equal rights, and a retrying function has a new key.
@@ -108,6 +108,36 @@ impl Runs {
                 }
             }
         }
+    }
+
+    /// The stored outcome of `call`, if it has one.
+    pub(crate) async fn outcome(
+        &self,
+        scope: &Scope,
+        call: &FunctionCall,
+    ) -> Result<Option<Result<FunctionAnswer, Failure>>, Failure> {
+        let found = self
+            .store
+            .get::<RunRecord>(scope, RUNS, &id_of(call))
+            .await?;
+        Ok(found.and_then(|found| found.record.outcome).map(to_result))
+    }
+
+    /// Stores the outcome of a call that ran without a claim. It does not replace the record of another attempt.
+    pub(crate) async fn keep(
+        &self,
+        scope: &Scope,
+        call: &FunctionCall,
+        outcome: &Result<FunctionAnswer, Failure>,
+    ) -> Result<(), Failure> {
+        let record = RunRecord {
+            outcome: stored(outcome),
+            ..self.record(&id_of(call), 1)
+        };
+        if record.outcome.is_some() {
+            self.store.insert(scope, RUNS, &record).await?;
+        }
+        Ok(())
     }
 
     /// Claims the call if it is free. A request that only waits for the outcome writes nothing.
@@ -198,21 +228,9 @@ impl Runs {
             outcome => outcome,
         };
         let mut ended = self.record(&claimed.id, claimed.attempt);
-        match &outcome {
-            Ok(answer) => {
-                ended.outcome = Some(RunOutcome::Returned {
-                    result: String::from_utf8_lossy(&answer.result).into_owned(),
-                    version: answer.version,
-                });
-            }
-            Err(failure) if failure.retry == Retry::Never => {
-                ended.outcome = Some(RunOutcome::Failed {
-                    code: failure.code.clone().into_owned(),
-                    message: failure.message.clone(),
-                });
-            }
-            // The call did not run, or was interrupted: the next request runs it.
-            Err(_) => ended.lease_ms = FREE,
+        ended.outcome = stored(&outcome);
+        if ended.outcome.is_none() {
+            ended.lease_ms = FREE;
         }
         match self.put(scope, &ended).await {
             Ok(true) => outcome,
@@ -230,6 +248,21 @@ impl Runs {
         self.store
             .replace(scope, RUNS, &record.id, own, record, false)
             .await
+    }
+}
+
+/// `None` if the call did not run, or was interrupted: the next request runs it.
+fn stored(outcome: &Result<FunctionAnswer, Failure>) -> Option<RunOutcome> {
+    match outcome {
+        Ok(answer) => Some(RunOutcome::Returned {
+            result: String::from_utf8_lossy(&answer.result).into_owned(),
+            version: answer.version,
+        }),
+        Err(failure) if failure.retry == Retry::Never => Some(RunOutcome::Failed {
+            code: failure.code.clone().into_owned(),
+            message: failure.message.clone(),
+        }),
+        Err(_) => None,
     }
 }
 

@@ -30,6 +30,7 @@ use crate::clock_steps::{ClockSteps, Earliest, Latest};
 use crate::cluster_clock::ClusterClock;
 use crate::deploy::{self, Deployer};
 use crate::engine::{Engine, EngineOptions};
+use crate::first_attempts::FirstAttempts;
 use crate::identity::Identities;
 use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
@@ -154,6 +155,8 @@ impl NodeFunctions {
                 Arc::new(Latest(steps.clone())),
             ),
             runs: Runs::new(store.clone(), clock.clone(), node),
+            first_attempts: FirstAttempts::default(),
+            map,
             log: log.clone(),
             metrics: CallMetrics::default(),
             recorder,

@@ -99,6 +99,8 @@ impl Kit {
             engine: engine.clone(),
             identities: Identities::new(keys, permissions, None, documents.clone()),
             runs: Runs::new(store.clone(), documents.clone(), 1),
+            first_attempts: crate::first_attempts::FirstAttempts::default(),
+            map: SharedMap::default(),
             log: CallLog::new(store.clone(), documents.clone(), 1),
             metrics: CallMetrics::default(),
             recorder: Arc::new(Recorder::new(1)),

@@ -7,20 +7,21 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::Stream;
 use tokio::io::AsyncRead;
 use tokio::sync::Semaphore;
 use yunbase_base::admission::{Admission, UploadMeter};
-use yunbase_base::call::Execute;
+use yunbase_base::call::{Execute, Failure};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::FILES;
 use yunbase_base::signed_token::TokenSigner;
 use yunbase_base::system_store::{Changes, Scope, SystemStore};
 use yunbase_chunkstore::{ChunkHash, UploadId};
+use yunbase_load::Work;
 
 use self::metered::Metered;
 use crate::blobs::collect::Collector;
@@ -32,6 +33,9 @@ use crate::manifests::Manifests;
 use crate::path::FilePath;
 use crate::record::{Content, DELETED_FILES, DeletedRecord, FileRecord};
 use crate::store;
+
+/// How long an upload waits for its turn beside other environments.
+const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// What must be so for a change to take place, in the instant in which it does.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -187,6 +191,21 @@ impl Files {
 
     /// Like [`Self::put`]. After the body has been read, `describe` adds the metadata that depends on it, such as a checksum.
     pub async fn put_described<B: AsyncRead + Send + Unpin>(
+        &self,
+        scope: &Scope,
+        new: NewFile,
+        body: B,
+        describe: impl FnOnce(&B, &mut BTreeMap<String, String>) + Send,
+    ) -> StorageResult<FileRecord> {
+        let admission = self.inner.admission.get();
+        let share = admission.map(|admission| admission.share(&scope.env, Work::Upload));
+        let upload = Box::pin(self.receive(scope, new, body, describe));
+        let deadline = Instant::now() + TURN_WAIT_MAX;
+        let stored = share.unwrap_or_default().run(deadline, upload).await;
+        stored.map_err(Failure::from)?
+    }
+
+    async fn receive<B: AsyncRead + Send + Unpin>(
         &self,
         scope: &Scope,
         mut new: NewFile,

@@ -42,6 +42,9 @@ enum Template {
     Login,
 }
 
+/// Simultaneous calls in one process. The templates keep nothing about a call in a module variable.
+const CONCURRENCY: u32 = 16;
+
 impl Template {
     fn code(self) -> &'static str {
         match self {
@@ -56,11 +59,15 @@ impl Template {
     /// `config.json` of a function of this name.
     fn config(self, name: &str) -> Value {
         match self {
-            Self::Http => json!({ "triggers": [{ "type": "http", "path": format!("/{name}") }] }),
+            Self::Http => {
+                json!({ "concurrency": CONCURRENCY, "triggers": [{ "type": "http", "path": format!("/{name}") }] })
+            }
             Self::Timer => {
                 json!({ "triggers": [{ "name": "nightly", "type": "timer", "config": "0 0 3 * * * *" }] })
             }
-            Self::Hello | Self::Database | Self::Login => json!({ "triggers": [] }),
+            Self::Hello | Self::Database | Self::Login => {
+                json!({ "concurrency": CONCURRENCY, "triggers": [] })
+            }
         }
     }
 }

@@ -1,7 +1,8 @@
 //! A function call in the form that all sources share: `callFunction`, HTTP, timers, change triggers and the command line.
 
 use std::net::IpAddr;
-use std::time::Instant;
+use std::num::NonZeroU32;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -96,6 +97,42 @@ pub trait CallFunctions: Send + Sync + 'static {
     /// `FUNCTION_NOT_FOUND`, `FUNCTION_INVOCATION_FAILED`, `FUNCTION_TIME_LIMIT_EXCEEDED`; endpoints translate them for
     /// their clients.
     fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>>;
+
+    /// The same, with what lets the node save work.
+    #[doc(hidden)]
+    fn call_as(
+        &self,
+        call: FunctionCall,
+        _arrival: Arrival,
+    ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+        self.call(call)
+    }
+
+    /// How long calls of a function are waiting for a worker on this node.
+    #[doc(hidden)]
+    fn queue_delay(&self, _env: &str, _function: &str) -> Duration {
+        Duration::ZERO
+    }
+}
+
+/// How a call reached the node.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+pub struct Arrival {
+    /// When its request arrived.
+    pub at: Instant,
+    /// Which attempt with its idempotency key it is, if the client counts them.
+    pub attempt: Option<NonZeroU32>,
+}
+
+impl Arrival {
+    /// A call that arrives now, from a client that does not count.
+    pub fn now() -> Self {
+        Self {
+            at: Instant::now(),
+            attempt: None,
+        }
+    }
 }
 
 /// The components that endpoints need to call functions.

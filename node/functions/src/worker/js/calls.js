@@ -95,4 +95,4 @@ Object.defineProperty(process, 'env', {
   set: (values) => Object.assign(environment, values),
 });
 
-module.exports = { start, current, guard, run, end, running: () => [...open] };
+module.exports = { start, current, guard, run, end, running: () => [...open], isIdle: () => open.size === 0 };

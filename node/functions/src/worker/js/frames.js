@@ -24,12 +24,12 @@ const sleeper = new Int32Array(new SharedArrayBuffer(4));
 const scratch = Buffer.allocUnsafeSlow(64 << 10);
 let socket = null;
 
-/** Sends a frame with a text. */
+/** Sends a frame with a text or a buffer. */
 function send(type, call, text) {
   // A unit of a string takes three bytes at most.
   const isSmall = HEADER + text.length * 3 <= scratch.length;
   const frame = isSmall ? scratch : Buffer.allocUnsafe(HEADER + Buffer.byteLength(text));
-  const bytes = frame.write(text, HEADER);
+  const bytes = typeof text === 'string' ? frame.write(text, HEADER) : text.copy(frame, HEADER);
   frame.writeUInt32LE(bytes, 0);
   frame[4] = type;
   frame.writeUInt32LE(call, 5);
@@ -133,6 +133,10 @@ module.exports = {
   INVOKE: 3,
   END: 4,
   DRAIN: 5,
+  REPLY: 6,
+  DECLINED: 7,
+  LOST: 8,
+  USE_COMPILED: 9,
   // To the host.
   READY: 16,
   LOADED: 17,
@@ -143,6 +147,10 @@ module.exports = {
   SPOILED: 22,
   CUT: 23,
   DRAINED: 24,
+  SETTLED_RESULT: 25,
+  ACTION: 26,
+  WAITING: 27,
+  COMPILED: 28,
   /** A printed line; its level is added: 0 debug, 1 info, 2 warn, 3 error. */
   LINE: 32,
 };

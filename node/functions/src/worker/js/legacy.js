@@ -53,7 +53,7 @@ function start() {
   supply(crypto, CRYPTO);
   supply(util, UTIL);
   // Libraries pass these arguments on to threads, which refuse an option of the whole process.
-  process.execArgv = process.execArgv.filter((option) => option !== '--openssl-legacy-provider');
+  process.execArgv = process.execArgv.filter((option) => !/^--(openssl-legacy-provider|max-semi-space-size)/.test(option));
 }
 
 module.exports = { start };

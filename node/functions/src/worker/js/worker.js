@@ -7,18 +7,23 @@
  * all of this, so the host checks each frame and each time limit again.
  */
 const calls = require('./calls');
+const compiled = require('./compiled');
+const direct = require('./direct');
 const frames = require('./frames');
 const legacy = require('./legacy');
 const { load } = require('./load');
 const network = require('./network');
 const packages = require('./packages');
 const printing = require('./printing');
+const sdk = require('./sdk');
 const shared = require('./shared');
 
 /** The function: `{ module, member }`, called as a method as the module itself would do. */
 let target = null;
 /** Bytes that a result may have. */
 let resultBytesMax = 0;
+
+const STORE_COMPILED_AFTER_MS = 1000;
 
 const isPromise = (value) => typeof value?.then === 'function';
 
@@ -30,7 +35,12 @@ function start(options) {
   printing.start(options);
   shared.start(calls.guard);
   network.start(options.network);
+  direct.start();
+  sdk.start();
+  compiled.start(options.network.proxyPort !== null, resultBytesMax);
+  const loaded = compiled.begin();
   if (options.preload !== null) packages.offer(options.preload);
+  loaded();
   frames.send(frames.READY, 0, process.version);
 }
 
@@ -40,15 +50,18 @@ async function assign(options) {
   calls.start(options.concurrency, options.timeoutMs);
   try {
     process.chdir(options.folder);
+    const loaded = compiled.begin();
     target = await load(options);
     frames.send(frames.LOADED, 0, '');
+    // The first calls do not wait for this.
+    setTimeout(loaded, STORE_COMPILED_AFTER_MS).unref();
   } catch (error) {
     frames.send(frames.NOT_LOADED, 0, error.message);
   }
 }
 
 /** Ends a call with a result, unless it has ended. */
-function succeed(call, value) {
+function succeed(call, value, isAwaited) {
   if (call.isOver) return;
   let json;
   let problem = '';
@@ -66,6 +79,7 @@ function succeed(call, value) {
   printing.finish(call);
   calls.end(call);
   if (problem) frames.send(frames.BAD_RESULT, call.id, problem);
+  else if (isAwaited) direct.afterTurn(() => frames.send(direct.isSettled(call) ? frames.SETTLED_RESULT : frames.RESULT, call.id, json));
   else frames.send(frames.RESULT, call.id, json);
 }
 
@@ -93,7 +107,7 @@ function invoke(id, payload) {
   const contextEnd = identityEnd + payload.readUInt32LE(4);
   const environment = payload.toString('utf8', 8, identityEnd);
   const identity = JSON.parse(environment);
-  calls.run({ id, identity, printed: 0, cut: 0, isOver: false }, (call) => {
+  calls.run({ id, identity, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false }, (call) => {
     try {
       const context = JSON.parse(payload.toString('utf8', identityEnd, contextEnd));
       context.environment = environment;
@@ -102,13 +116,14 @@ function invoke(id, payload) {
       const { module, member } = target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value));
       const returned = module[member](event, context, answer);
-      if (isPromise(returned)) returned.then((value) => succeed(call, value), (error) => fail(call, error));
+      if (isPromise(returned)) returned.then((value) => succeed(call, value, true), (error) => fail(call, error));
       // Only who asks for the callback is waited for.
       else if (returned !== undefined || module[member].length < 3) succeed(call, returned);
     } catch (error) {
       fail(call, error);
     }
   });
+  direct.reportWaiting();
 }
 
 /** The host wants this process to end: whoever listens may tidy up for a moment, as with any other service. */
@@ -131,6 +146,8 @@ process.on('unhandledRejection', (error) => console.error('Unhandled rejection:'
 
 frames.listen((type, id, payload) => {
   if (type === frames.INVOKE) invoke(id, payload);
+  else if (type >= frames.REPLY && type <= frames.LOST) direct.receive(type, id, payload);
+  else if (type === frames.USE_COMPILED) compiled.receive(payload);
   else if (type === frames.START) start(JSON.parse(payload.toString()));
   else if (type === frames.ASSIGN) assign(JSON.parse(payload.toString()));
   else if (type === frames.DRAIN) frames.whenIdle(() => frames.send(frames.DRAINED, 0, ''));

@@ -20,13 +20,14 @@ pub(super) async fn aggregate(action: &Action<'_>) -> Result<Answer, Failure> {
         },
         seed: rand::random(),
     };
-    let OpReply::Found { documents, .. } = action.run(op).await? else {
+    let OpReply::Found { documents, .. } = action.query(op).await? else {
         return Err(unexpected_reply());
     };
     // The older clients parse each document once more, whatever family they are of otherwise.
     let spelling = match action.family {
         Family::Rest => Family::Rest,
-        Family::Ejson | Family::Json => Family::Ejson,
+        Family::Json => Family::Ejson,
+        Family::Ejson => action.spelling(Family::Ejson)?,
     };
     let list = list_of(&documents, spelling, params.limits.answer_bytes_max)?;
     let mut data = String::with_capacity(list.len() + 16);

@@ -29,7 +29,7 @@ pub(super) async fn find(action: &Action<'_>) -> Result<Answer, Failure> {
         limit: Some(limit),
         after: Vec::new(),
     };
-    let OpReply::Found { documents, next } = action.run(Op::Find { collection, find }).await?
+    let OpReply::Found { documents, next } = action.query(Op::Find { collection, find }).await?
     else {
         return Err(unexpected_reply());
     };
@@ -43,7 +43,7 @@ pub(super) async fn find(action: &Action<'_>) -> Result<Answer, Failure> {
     let mut data = String::from("{\"list\":");
     data.push_str(&list_of(
         &documents,
-        action.family,
+        action.spelling(action.family)?,
         params.limits.answer_bytes_max,
     )?);
     data.push_str(&format!(",\"offset\":{offset},\"limit\":{limit}"));
@@ -94,7 +94,7 @@ pub(super) async fn count(action: &Action<'_>) -> Result<Answer, Failure> {
         collection: params.collection()?,
         filter: query(params)?,
     };
-    match action.run(op).await? {
+    match action.query(op).await? {
         OpReply::Counted { count } => Ok(Answer::of(format!("{{\"total\":{count}}}"))),
         _ => Err(unexpected_reply()),
     }

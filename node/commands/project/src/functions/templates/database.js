@@ -19,8 +19,8 @@ async function withCollection(name, operation) {
 
 // Adds a note for the calling user and returns that user's newest notes. Try { "name": "Ann" } or { "text": "Buy tea" }.
 exports.main = async (event) => {
-  // Calls from the command line and the console have no user, so their notes have no owner.
-  const { OPENID = '' } = cloud.getWXContext()
+  // Only WeChat users have an OPENID; others have TCB_UUID. Notes from the command line and the console have no owner.
+  const { OPENID = process.env.TCB_UUID || '' } = cloud.getWXContext()
   const notes = db.collection('notes')
   const text = event.text || (event.name && `Hello from ${event.name}`)
   if (text) {

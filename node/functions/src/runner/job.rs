@@ -1,0 +1,51 @@
+//! A call on its way to a worker, and the way back for its answer.
+
+use std::time::Instant;
+
+use tokio::sync::oneshot;
+
+use crate::call::{CallError, Completion, Invocation, LateOutput, Observed};
+
+pub(super) type Answer = Result<Completion, CallError>;
+
+/// Without an invocation it only wants the function loaded.
+#[derive(Debug)]
+pub(crate) struct Job {
+    pub(crate) invocation: Option<Invocation>,
+    pub(crate) late_output: Option<LateOutput>,
+    /// When its request reached the node.
+    pub(crate) arrived: Instant,
+    pub(crate) queued: Instant,
+    /// Sent with the answer.
+    pub(crate) observed: Observed,
+    pub(super) deadline: Instant,
+    reply: oneshot::Sender<(Answer, Observed)>,
+    /// Distinguishes it from others that wait.
+    pub(super) number: u64,
+}
+
+impl Job {
+    pub(super) fn new(deadline: Instant) -> (Self, oneshot::Receiver<(Answer, Observed)>) {
+        let ((reply, answer), now) = (oneshot::channel(), Instant::now());
+        let job = Self {
+            invocation: None,
+            late_output: None,
+            arrived: now,
+            queued: now,
+            observed: Observed::default(),
+            deadline,
+            reply,
+            number: 0,
+        };
+        (job, answer)
+    }
+
+    /// Answers the caller, if there still is one.
+    pub(crate) fn answer(self, answer: Answer) {
+        let _ = self.reply.send((answer, self.observed));
+    }
+
+    pub(super) fn is_wanted(&self, now: Instant) -> bool {
+        !self.reply.is_closed() && self.deadline > now
+    }
+}

@@ -1,0 +1,141 @@
+'use strict';
+// Requests to the cluster over the worker's channel, and the reports from which the node learns what calls are waiting for.
+
+const { createHook } = require('node:async_hooks');
+
+/**
+ * @typedef {object} Call
+ * @property {number} requests Those that are not answered.
+ * @property {boolean} hasOtherWork It has started something that can call back later, such as a timer or a hash in the thread pool.
+ */
+
+/** @type {(name: string) => any} These modules have no types. */
+const load = require;
+const calls = load('./calls');
+const frames = load('./frames');
+
+/** The node's `DIRECT_REQUESTS_MAX`. */
+const REQUESTS_MAX = 64;
+// A function may replace the globals, for example with fake timers.
+const { clearTimeout, queueMicrotask, setTimeout } = globalThis;
+const { getActiveResourcesInfo, nextTick } = process;
+
+/**
+ * @typedef {object} Request
+ * @property {string} frame
+ * @property {Call} call
+ * @property {NodeJS.Timeout} [timer] Keeps the process running. It is unset once the request has timed out.
+ * @property {(body: string | undefined) => void} resolve
+ * @property {(error: Error) => void} reject
+ */
+
+/** @type {Map<number, Request>} */
+const sent = new Map();
+/** @type {Set<Request>} */
+const queued = new Set();
+let lastNumber = 0;
+let timers = 0;
+let isReportDue = false;
+let isOwnTimer = false;
+
+/** These run within the current turn. Older releases of Node.js also report promises. */
+const IMMEDIATE_TYPES = new Set(['PROMISE', 'TickObject', 'Microtask']);
+
+/** Begins to note which calls start other work. */
+function start() {
+  /** @type {(id: number, type: string) => void} */
+  const init = (_id, type) => {
+    const call = isOwnTimer || IMMEDIATE_TYPES.has(type) ? undefined : calls.current();
+    if (call) call.hasOtherWork = true;
+  };
+  const options = { init, trackPromises: false };
+  createHook(options).enable();
+}
+
+/**
+ * Calls `callback` once all promises that can continue now have done so.
+ * @param {() => void} callback
+ */
+const afterTurn = (callback) => queueMicrotask(() => nextTick(callback));
+
+/** @param {Request} request */
+function transmit(request) {
+  lastNumber = (lastNumber + 1) >>> 0;
+  sent.set(lastNumber, request);
+  frames.send(frames.ACTION, lastNumber, request.frame);
+}
+
+/** @param {Request} request */
+function stopTimer(request) {
+  if (request.timer === undefined) return;
+  clearTimeout(request.timer);
+  request.timer = undefined;
+  timers -= 1;
+}
+
+/**
+ * Sends a request to `POST /admin`.
+ * @param {Call} call
+ * @param {string} frame A line with the request's id, a line with its authorization, and its body.
+ * @param {number} timeoutMs
+ * @param {() => Error} timeoutError
+ * @returns {Promise<string | undefined>} The response body, or `undefined` if the request must be sent over HTTP.
+ */
+function send(call, frame, timeoutMs, timeoutError) {
+  return new Promise((resolve, reject) => {
+    /** @type {Request} */
+    const request = { frame, call, resolve, reject };
+    isOwnTimer = true;
+    request.timer = setTimeout(() => {
+      stopTimer(request);
+      if (queued.delete(request)) call.requests -= 1;
+      reject(timeoutError());
+    }, timeoutMs);
+    isOwnTimer = false;
+    timers += 1;
+    call.requests += 1;
+    if (sent.size < REQUESTS_MAX) transmit(request);
+    else queued.add(request);
+  });
+}
+
+/**
+ * Takes the node's answer to a request.
+ * @param {number} type
+ * @param {number} number
+ * @param {Buffer} payload
+ */
+function receive(type, number, payload) {
+  const request = sent.get(number);
+  if (request === undefined) return;
+  sent.delete(number);
+  stopTimer(request);
+  request.call.requests -= 1;
+  if (type === frames.LOST) request.reject(Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' }));
+  else request.resolve(type === frames.REPLY ? payload.toString() : undefined);
+  const [next] = queued;
+  if (queued.delete(next)) transmit(next);
+  reportWaiting();
+}
+
+function report() {
+  isReportDue = false;
+  if (sent.size === 0 && !calls.isIdle()) frames.send(frames.WAITING, 0, '');
+}
+
+/** Tells the node if, after this turn, calls wait for something other than its replies. */
+function reportWaiting() {
+  if (!isReportDue) afterTurn(report);
+  isReportDue = true;
+}
+
+/**
+ * Whether nothing is left that could do further work for an answered call.
+ * @param {Call} call
+ */
+function isSettled(call) {
+  // Timers and threads from before the call may work for it too. The channel is a pipe.
+  return call.requests === 0 && !call.hasOtherWork && getActiveResourcesInfo().filter((kind) => kind !== 'PipeWrap').length <= timers;
+}
+
+module.exports = { afterTurn, isSettled, receive, reportWaiting, send, start };

@@ -1,0 +1,202 @@
+//! A worker's channel, with the services that the worker may use at any time: requests to the cluster, and storing compiled code.
+//!
+//! A request carries its own key and is served by the same handler as one over HTTP, so a function that writes such frames itself gains
+//! nothing.
+
+use std::sync::Arc;
+
+use tokio::task::JoinSet;
+use yunbase_functions_types::{Action, Gateway, Reply};
+
+use super::channel::{Channel, Closed, Message, Request};
+use crate::activity::Activity;
+use crate::limits::{DIRECT_REQUESTS_MAX, UNREAD_BYTES_MAX};
+use crate::runner::Compiled;
+
+pub(super) struct Link {
+    channel: Channel,
+    gateway: Arc<dyn Gateway>,
+    pub(super) activity: Arc<Activity>,
+    /// Requests in progress, by number. They are cancelled with the worker.
+    requests: JoinSet<(u32, Option<Reply>)>,
+    /// Whether the last frame sent was a reply, which the worker may have left unread while it ran a call.
+    has_replied_last: bool,
+    /// Where the code goes that the worker has yet to send.
+    compiled: Option<Compiled>,
+}
+
+impl std::fmt::Debug for Link {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Link").finish_non_exhaustive()
+    }
+}
+
+impl Link {
+    pub(super) fn new(
+        channel: Channel,
+        gateway: Arc<dyn Gateway>,
+        activity: Arc<Activity>,
+    ) -> Self {
+        Self {
+            channel,
+            gateway,
+            activity,
+            requests: JoinSet::new(),
+            has_replied_last: false,
+            compiled: None,
+        }
+    }
+
+    pub(super) fn send(&mut self, request: Request, call: u32, head: &[u8], tail: &[u8]) {
+        self.has_replied_last =
+            matches!(request, Request::Reply | Request::Declined | Request::Lost);
+        self.channel.send(request, call, head, tail);
+    }
+
+    /// Sends the code of the modules that are loaded next. If there is none, the worker may send it later.
+    pub(super) fn share_code(&mut self, compiled: Compiled) {
+        let code = compiled.get();
+        self.send(Request::Compiled, 0, b"", &code);
+        self.compiled = code.is_empty().then_some(compiled);
+    }
+
+    /// The next message that is not served here, and its call. Loses nothing when it is dropped.
+    pub(super) async fn receive(&mut self) -> Result<(u32, Message), Closed> {
+        loop {
+            let has_room = self.channel.unsent() < UNREAD_BYTES_MAX;
+            let received = tokio::select! {
+                received = self.channel.advance() => received,
+                Some(done) = self.requests.join_next(), if has_room => {
+                    let (number, reply) = done.map_err(|_| Closed::Gone { is_unread: false })?;
+                    self.reply(number, reply);
+                    continue;
+                }
+            };
+            match received {
+                Ok(None) => {}
+                Ok(Some((number, Message::Action(frame)))) => self.start(number, &frame)?,
+                Ok(Some((_, Message::Waiting))) => self.activity.paused(),
+                Ok(Some((_, Message::Compiled(code)))) => {
+                    if let Some(compiled) = self.compiled.take() {
+                        compiled.set(&code);
+                    }
+                }
+                Ok(Some(message)) => return Ok(message),
+                Err(Closed::Gone { .. }) if self.has_replied_last => {
+                    return Err(Closed::Gone { is_unread: false });
+                }
+                Err(closed) => return Err(closed),
+            }
+        }
+    }
+
+    fn start(&mut self, number: u32, frame: &[u8]) -> Result<(), Closed> {
+        let mut parts = frame.splitn(3, |byte| *byte == b'\n').map(<[u8]>::to_vec);
+        let (Some(request_id), Some(authorization), Some(body)) =
+            (parts.next(), parts.next(), parts.next())
+        else {
+            return Err(Closed::Garbled);
+        };
+        if self.requests.len() >= DIRECT_REQUESTS_MAX {
+            return Err(Closed::Garbled);
+        }
+        let served = self.gateway.execute(Action {
+            request_id,
+            authorization,
+            body,
+            since: self.activity.requested(),
+        });
+        self.requests.spawn(async move {
+            match served {
+                Some(served) => (number, Some(served.await)),
+                None => (number, None),
+            }
+        });
+        Ok(())
+    }
+
+    fn reply(&mut self, number: u32, reply: Option<Reply>) {
+        let Some(reply) = reply else {
+            self.activity.replied(true, true);
+            return self.send(Request::Declined, number, b"", b"");
+        };
+        self.activity.replied(reply.is_read_only, reply.is_local);
+        match (reply.body)() {
+            Some(body) => self.send(Request::Reply, number, b"", &body),
+            None => self.send(Request::Lost, number, b"", b""),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::BoxFuture;
+    use tokio::io::AsyncWriteExt as _;
+    use tokio::net::{TcpStream, UnixStream};
+
+    use super::*;
+
+    /// Replies with as many bytes as the body says.
+    #[derive(Debug)]
+    struct Zeros;
+
+    impl Gateway for Zeros {
+        fn serve(&self, _: TcpStream) -> BoxFuture<'static, ()> {
+            Box::pin(async {})
+        }
+
+        fn execute(&self, action: Action) -> Option<BoxFuture<'static, Reply>> {
+            let bytes = String::from_utf8(action.body).unwrap().parse().unwrap();
+            Some(Box::pin(std::future::ready(Reply {
+                body: Box::new(move || Some(vec![0; bytes])),
+                is_read_only: true,
+                is_local: true,
+            })))
+        }
+    }
+
+    fn link() -> (Link, UnixStream) {
+        let (ours, theirs) = UnixStream::pair().unwrap();
+        (
+            Link::new(
+                Channel::new(ours, 1000),
+                Arc::new(Zeros),
+                Activity::new(true),
+            ),
+            theirs,
+        )
+    }
+
+    fn action(payload: &str) -> Vec<u8> {
+        [
+            &[payload.len() as u8, 0, 0, 0, 26, 1, 0, 0, 0],
+            payload.as_bytes(),
+        ]
+        .concat()
+    }
+
+    #[tokio::test]
+    async fn a_worker_that_reads_no_replies_is_cut_off_within_bounded_memory() {
+        let (mut link, mut theirs) = link();
+        let flood = async {
+            loop {
+                theirs.write_all(&action("id\nkey\n100000")).await.unwrap();
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::select! {
+            () = flood => {}
+            received = link.receive() => assert_eq!(received, Err(Closed::Garbled)),
+        }
+        assert!(link.channel.unsent() < 2 * UNREAD_BYTES_MAX);
+    }
+
+    #[tokio::test]
+    async fn an_unread_reply_does_not_make_a_call_count_as_unread() {
+        let (mut link, mut theirs) = link();
+        theirs.write_all(&action("id\nkey\n1")).await.unwrap();
+        let dies = async move { theirs.readable().await.unwrap() };
+        let (received, ()) = tokio::join!(link.receive(), dies);
+        assert_eq!(received, Err(Closed::Gone { is_unread: false }));
+    }
+}

@@ -1,0 +1,256 @@
+'use strict';
+// The database requests of functions over the worker's channel: the same outcomes as over HTTP, each caller's own identity, fresh reads,
+// and what follows for repeated calls and for the number of workers.
+
+const test = require('node:test');
+const assert = require('node:assert/strict');
+const { readFileSync, writeFileSync } = require('node:fs');
+const http = require('node:http');
+const path = require('node:path');
+
+require('../js/own-cluster')({ portOffset: 1300, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: '127.0.0.2/32' } });
+const { call, cli, collection, db, dev, eventually, folderOf, install, newName, packages, pause, together } = require('./harness');
+const { newWechatUser } = require('./callers');
+const { listen } = require('./network-servers');
+
+/** The node provides the first two. Together they contain every release in `sdk.js`. */
+const PROVIDED = ['wx-server-sdk', '@cloudbase/node-sdk'];
+const OWN = ['wx-server-sdk-2', 'node-sdk-2', 'node-sdk-2.4', 'node-sdk-2.9'];
+
+/** The function runs the code that it is sent, with `cloud`, `db` and `event`. */
+const RUNS_CODE = `const cloud = require('wx-server-sdk');
+cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
+const db = cloud.database();
+exports.main = async (event) => eval(event.code)(event);`;
+/* global cloud */
+const run = (code, data, { name = 'single', ...options } = {}) => call(name, { code: String(code), ...data }, options);
+const attempt = (key, number) => ({ 'idempotency-key': key, 'x-yunbase-attempt': String(number) });
+
+const named = async (documents) => (await collection(documents))();
+
+async function outside(handle) {
+  return `http://127.0.0.2:${await listen(http.createServer(handle), '127.0.0.2')}`;
+}
+
+test.before(async () => {
+  const cases = readFileSync(path.join(__dirname, 'transport-cases.js'), 'utf8');
+  const helpers = Array.from({ length: 3000 }, (_, n) => `exports.f${n} = (function () { return ${n}; });`).join('\n');
+  const folder = folderOf({
+    cases: { source: cases, timeout: 60, memorySize: 512 },
+    single: { source: RUNS_CODE, timeout: 60 },
+    shared: { source: RUNS_CODE, timeout: 60, concurrency: 16 },
+    overHttp: { source: RUNS_CODE, envVariables: { DATABASE_TRANSPORT: 'http' } },
+    waits: { source: RUNS_CODE, timeout: 60 },
+    computes: 'exports.main = async () => { for (const end = Date.now() + 2; Date.now() < end;); return (exports.id ??= Math.random()); }',
+    large: `${helpers}
+      const folder = require('module').getCompileCacheDir();
+      const entries = require('fs').readdirSync(folder).length;
+      exports.main = async (exits) => (exits ? process.exit() : [entries, require('fs').existsSync(folder)]);`,
+  });
+  writeFileSync(path.join(folder, 'cases/package.json'), JSON.stringify({ dependencies: Object.fromEntries(OWN.map((name) => [name, '2'])) }));
+  install(path.join(folder, 'cases'));
+  cli('deploy', folder);
+  cli('env', 'alias', 'add', 'former');
+  const typed = [{ $oid: '0123456789abcdef01234567' }, { $numberLong: '9007199254740993' }, { $binary: { base64: 'YWI=', subType: '00' } },
+    { $regularExpression: { pattern: 'a.b', options: 'i' } }, { $timestamp: { t: 1, i: 2 } }];
+  writeFileSync(path.join(folder, 'typed.jsonl'), typed.map((value, _id) => JSON.stringify({ _id: `t${_id}`, value, n: _id })).join('\n'));
+  await db().createCollection('typed');
+  cli('db', 'import', 'typed', path.join(folder, 'typed.jsonl'));
+});
+
+for (const sdk of [...PROVIDED, ...OWN]) {
+  test(`${sdk} gives the same results and errors over both transports`, async () => {
+    const through = (transport) => call('cases', { sdk, transport, name: newName() }, { node: dev.http[0] });
+    const [plain, direct] = [await through('http'), await through('direct')];
+    assert.deepEqual(direct.outcomes, plain.outcomes);
+    assert.match(direct.outcomes.readsItsWrite, /value: 8\b/);
+    assert.match(direct.outcomes.all, /2023-11-14T22:13:20\.123Z/);
+    assert.match(direct.outcomes.otherEnvironment, /the key is for environment/);
+    // `wx-server-sdk` ignores a key in a later `init`.
+    assert.deepEqual(direct.overHttp, sdk.startsWith('wx-') ? ['large'] : ['large', 'wrongKey']);
+    assert.ok(plain.overHttp.length > 20, String(plain.overHttp));
+  });
+}
+
+test('the faster parser of documents agrees with that of the bson package', (t) => {
+  // The package gives the current time for a date that it cannot read.
+  t.mock.timers.enable({ apis: ['Date'] });
+  const original = packages('bson').EJSON.parse;
+  const EJSON = { parse: original };
+  require('../../functions/src/worker/js/ejson').acceptObjects(EJSON);
+  const names = ['a', '', '__proto__', '$date', '$numberInt', '$numberLong', '$numberDouble', '$undefined', '$ref', '$id', '$regex', '$x'];
+  const leaves = ['1', '-1.5', 'null', 'true', '"7"', '"-0"', '"NaN"', '""', '"9007199254740993"', '"2020-01-01T00:00:00Z"', '[]', '{}'];
+  const objects = (values) => names.flatMap((name) => values.flatMap((value) => [`{"${name}":${value}}`, `{"b":[${value}],"${name}":${value}}`]));
+  const outcome = (parse, text) => {
+    try {
+      return require('node:util').inspect(parse(text), { depth: null });
+    } catch (error) {
+      return `throws ${error.message}`;
+    }
+  };
+  for (const text of [...objects(leaves), ...objects(objects(leaves))]) {
+    for (const parse of [EJSON.parse, (json) => EJSON.parse(JSON.parse(json))]) assert.equal(outcome(parse, text), outcome(original, text), text);
+  }
+});
+
+test('concurrent calls in one worker keep their own identity across requests', async () => {
+  const users = await Promise.all([1, 2, 3, 4].map(newWechatUser));
+  const name = (await named()).name;
+  const code = async ({ name, n }) => {
+    const notes = db.collection(name);
+    const seen = [];
+    for (let step = 0; step < 3; step++) {
+      await notes.add({ data: { n, by: cloud.getWXContext().OPENID } });
+      const { data } = await notes.where({ n }).get();
+      seen.push(cloud.getWXContext().OPENID, ...data.map(({ by }) => by));
+    }
+    const { requestId } = await require('@cloudbase/node-sdk').init({ env: process.env.TCB_ENV }).database().collection(name).count();
+    return { seen: [...new Set(seen)], isOwnRequest: requestId.startsWith(process.env.TCB_SEQID) };
+  };
+  await together(80, 16, async (n) => {
+    const { token, openid } = users[n % users.length];
+    assert.deepEqual(await run(code, { name, n }, { name: 'shared', token, node: dev.http[0] }), { seen: [openid], isOwnRequest: true });
+  });
+});
+
+test('a query reflects a write that the function has just heard of, on every node', async () => {
+  const counters = await named([{ _id: 'c', n: 0 }]);
+  let n = 0;
+  const url = await outside(async (_, response) => {
+    await counters.doc('c').update({ n: ++n });
+    response.setHeader('connection', 'close').end(String(n));
+  });
+  const code = async ({ name, url }) => {
+    const counter = db.collection(name).doc('c');
+    await counter.get();
+    const announced = Number(await (await fetch(url)).text());
+    return (await counter.get()).data.n - announced;
+  };
+  for (let round = 0; round < 30; round++) assert.equal(await run(code, { name: counters.name, url }), 0);
+});
+
+test('a revoked session is refused while the calls of a function are queued', async () => {
+  const [busy, revoked] = [await newWechatUser(), await newWechatUser()];
+  let isOver = false;
+  const load = together(12, 12, async () => {
+    while (!isOver) await call('computes', {}, { token: busy.token, node: dev.http[2] });
+  });
+  try {
+    await call('computes', {}, { token: revoked.token, node: dev.http[2] });
+    const headers = { 'content-type': 'application/json' };
+    await fetch(`${dev.http[0]}/auth/v1/revoke`, { method: 'POST', headers, body: JSON.stringify({ token: revoked.token }) });
+    await assert.rejects(call('computes', {}, { token: revoked.token, node: dev.http[2] }), /session has ended/);
+  } finally {
+    isOver = true;
+    await load;
+  }
+});
+
+test('a request that takes too long fails as over HTTP', async () => {
+  const { name } = await named([{ _id: 'a' }]);
+  const code = ({ name, transport }) => {
+    process.env.DATABASE_TRANSPORT = transport;
+    const slow = require('@cloudbase/node-sdk').init({ env: process.env.TCB_ENV, timeout: 5 }).database().collection(name).aggregate();
+    const sum = (input) => ({ $sum: { $map: { input: { $range: [0, 1000] }, in: input } } });
+    return slow.project({ n: sum(sum('$$this')) }).end().then(() => 'finished', ({ code, message }) => `${code} ${message}`)
+      .finally(() => delete process.env.DATABASE_TRANSPORT);
+  };
+  assert.equal(await run(code, { name, transport: 'direct' }), 'ESOCKETTIMEDOUT request timeout');
+  assert.match(await run(code, { name, transport: 'http' }), /^E(SOCKET)?TIMEDOUT (request|connect) timeout$/);
+});
+
+test('a function that waits one second for an outside server serves 20 calls at once', async () => {
+  let [open, most] = [0, 0];
+  const url = await outside(async (_, response) => {
+    most = Math.max(most, ++open);
+    await pause(1000);
+    open -= 1;
+    response.end();
+  });
+  const deadline = Date.now() + 90_000;
+  await together(20, 20, async () => {
+    while (most < 20 && Date.now() < deadline) {
+      // A call may wait too long for its worker on a slow machine.
+      await run(({ url }) => fetch(url).then(() => 0), { url }, { name: 'waits', node: dev.http[0] })
+        .catch((error) => assert.equal(error.code, 'FUNCTION_EXCEED_RESOURCE_LIMIT'));
+    }
+  });
+  assert.equal(most, 20);
+  cli('fn', 'delete', 'waits', '--yes');
+});
+
+test('a function that only computes does not get a worker for each caller', async () => {
+  const workers = new Set();
+  await together(600, 32, async () => workers.add(await call('computes', {}, { node: dev.http[1] })));
+  assert.ok(workers.size <= Math.min(19, 2 * require('node:os').availableParallelism() + 2), `${workers.size} workers`);
+});
+
+test('a later attempt of a call gets the outcome of the first, on any node and at any time', async () => {
+  const journal = await named();
+  const effects = {
+    awaited: async ({ name, key }) => (await db.collection(name).add({ data: { key } })) && Math.random(),
+    slow: async ({ name, key }) => (await new Promise((done) => setTimeout(done, 300, true))) && (await db.collection(name).add({ data: { key } })) && Math.random(),
+    unawaited: async ({ name, key }) => db.collection(name).add({ data: { key } }) && Math.random(),
+    later: async ({ name, key }) => setTimeout(() => db.collection(name).add({ data: { key } }), 50) && Math.random(),
+    threadPool: async ({ name, key }) => require('zlib').gzip(key, () => db.collection(name).add({ data: { key } })) ?? Math.random(),
+    unreferenced: async ({ name, key }) => setTimeout(() => db.collection(name).add({ data: { key } }), 20).unref() && Math.random(),
+    nested: ({ name, key }) => cloud.callFunction({ name: 'shared', data: { code: `() => db.collection('${name}').add({ data: { key: '${key}' } })` } }).then(Math.random),
+  };
+  for (const [title, code] of Object.entries(effects)) {
+    const send = (key, number, node) => run(code, { name: journal.name, key }, { headers: attempt(key, number), node: dev.http[node] });
+    const [raced, overtaken] = [newName(), newName()];
+    const results = [...await Promise.all([send(raced, 1, 0), send(raced, 2, 1), send(raced, 3, 2)]), await send(raced, 4, 1)];
+    assert.equal(new Set(results).size, 1, title);
+    assert.equal(await send(overtaken, 2, 1), await send(overtaken, 1, 0), title);
+    const after = newName();
+    const first = await send(after, 1, 0);
+    assert.deepEqual([await send(after, 1, 0), await send(after, 2, 2)], [first, first], title);
+    for (const key of [raced, overtaken, after]) await eventually(1, async () => assert.equal((await journal.where({ key }).count()).total, 1));
+  }
+});
+
+test('a first attempt that only queries stores nothing, and one that calls outside or fails does', async () => {
+  const [{ name }, url] = [await named(), await outside((_, response) => response.setHeader('connection', 'close').end())];
+  const isRepeated = async (code, headers = attempt, fn = 'single') => {
+    const key = newName();
+    const send = (number) => run(code, { name, url }, { name: fn, headers: headers(key, number), node: dev.http[2] }).catch(({ message }) => message);
+    return await send(1) !== await send(2);
+  };
+  const queries = ({ name }) => db.collection(name).count().then(Math.random);
+  // Until the connections and timers of earlier tests have ended, the node cannot rule out an effect.
+  await eventually(1, async () => assert.equal(await isRepeated(queries), true), 30_000);
+  assert.equal(await isRepeated(queries, (key) => ({ 'idempotency-key': key })), false);
+  assert.equal(await isRepeated(queries, attempt, 'overHttp'), false);
+  assert.equal(await isRepeated(({ url }) => fetch(url).then(Math.random)), false);
+  assert.equal(await isRepeated(() => Promise.reject(new Error(Math.random()))), false);
+  await assert.rejects(run(queries, { name }, { headers: attempt('key', 0) }), /X-Yunbase-Attempt/);
+});
+
+test('the next worker of a function gets the compiled code of the first', async () => {
+  const node = dev.http[0];
+  // The cache's folder is removed when the code has been sent.
+  await eventually(1, async () => assert.deepEqual(await call('large', false, { node }), [0, false]));
+  await assert.rejects(call('large', true, { node }), /exited/);
+  assert.ok((await call('large', false, { node }))[0] > 0);
+});
+
+// This is last, because calls that name no environment need there to be only one.
+test('a call from a purged environment leaves neither its outcome nor its log in a new one of the same name', async () => {
+  let respond;
+  const waiting = new Promise((resolve) => (respond = resolve));
+  const url = await outside((_, response) => respond(response));
+  const folder = folderOf({ late: { source: RUNS_CODE, timeout: 60 } });
+  const create = () => [cli('env', 'create', 'reused'), cli('deploy', folder, '--env', 'reused')];
+  const send = (number, code) => run(code, { url }, { name: 'late?env=reused', headers: attempt('key', number), node: dev.http[0] });
+  create();
+  const first = send(1, async ({ url }) => console.log('old secret') ?? (await fetch(url)).text());
+  const response = await waiting;
+  cli('env', 'delete', 'reused', '--yes');
+  cli('env', 'purge', 'reused', '--yes');
+  create();
+  response.end('old');
+  assert.equal(await first, 'old');
+  assert.equal(await send(2, () => console.log('new line') ?? 'new'), 'new');
+  await eventually(1, () => assert.match(cli('fn', 'logs', 'late', '--env', 'reused'), /new line/));
+  assert.doesNotMatch(cli('fn', 'logs', 'late', '--env', 'reused'), /old secret/);
+});
