@@ -88,6 +88,11 @@ impl Session {
         }
     }
 
+    /// The name of its environment.
+    pub(crate) fn env(&self) -> &str {
+        &self.access.env
+    }
+
     /// The same session in another environment.
     pub fn in_env(&self, env: &str) -> yunbase_client::Result<Self> {
         let mut access = self.access.clone();

@@ -9,6 +9,7 @@ mod bank;
 mod counter;
 mod dedup;
 mod files;
+mod function_reads;
 mod functions;
 mod index;
 mod index_build;
@@ -17,6 +18,7 @@ mod long_fork;
 mod monotonic;
 mod register;
 mod rw_register;
+mod sessions;
 mod set;
 mod timers;
 mod transaction;
@@ -125,6 +127,8 @@ pub fn all() -> Vec<Box<dyn Workload>> {
         Box::<timers::Timers>::default(),
         Box::<triggers::Triggers>::default(),
         Box::<backup::Backup>::default(),
+        Box::<sessions::Sessions>::default(),
+        Box::new(function_reads::FunctionReads),
     ]
 }
 

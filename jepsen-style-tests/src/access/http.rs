@@ -1,4 +1,4 @@
-//! The door of the official packages, as far as workloads need it: transactions.
+//! The HTTP API of the official packages, as far as workloads need it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -21,6 +21,8 @@ const FINAL_CODES: [&str; 3] = [
     "DATABASE_TRANSACTION_NOT_EXIST",
     "DATABASE_DUPLICATE_WRITE",
 ];
+/// A part of the message for a revoked session, whose code is that of any invalid token.
+const SESSION_ENDED: &str = "session has ended";
 
 /// Why a request did not do what it should.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,13 +70,54 @@ impl Http {
         path: &str,
         body: Option<Value>,
     ) -> Result<Value, Failed> {
+        let (path, headers) = (
+            format!("{PREFIX}{path}"),
+            [("authorization", self.authorization.as_str())],
+        );
+        self.request(method, &path, &headers, body).await
+    }
+
+    /// Calls a function once, as the administrator.
+    pub(crate) async fn invoke(&self, function: &str, event: Value) -> Result<Value, Failed> {
+        let (path, headers) = (
+            format!("/v1/functions/{function}"),
+            [("authorization", self.authorization.as_str())],
+        );
+        self.request("POST", &path, &headers, Some(event)).await
+    }
+
+    /// Whether a node accepts the session of an end user's access token for a query.
+    pub(crate) async fn accepts(&self, token: &str, collection: &str) -> Result<bool, Failed> {
+        let (path, bearer) = (
+            format!("{PREFIX}/collections/{collection}/documents"),
+            format!("Bearer {token}"),
+        );
+        match self
+            .request("GET", &path, &[("authorization", &bearer)], None)
+            .await
+        {
+            Err(Failed::Refused(why)) if why == SESSION_ENDED => Ok(false),
+            outcome => outcome.map(|_| true),
+        }
+    }
+
+    /// One request to any path, never repeated.
+    pub(crate) async fn request(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: Option<Value>,
+    ) -> Result<Value, Failed> {
         let at = self.at.load(Ordering::Relaxed);
         let url = &self.urls[at % self.urls.len()];
         let body = body.map(|body| body.to_string()).unwrap_or_default();
-        let request = http::Request::builder()
+        let with = |request: http::request::Builder, (name, value): &(&str, &str)| {
+            request.header(*name, *value)
+        };
+        let request = (headers.iter().fold(http::Request::builder(), with))
             .method(method)
-            .uri(format!("{url}{PREFIX}{path}"))
-            .header("authorization", &self.authorization)
+            .uri(format!("{url}{path}"))
             .header("content-type", "application/json")
             .body(Full::new(Bytes::from(body)))
             .map_err(|error| Failed::Refused(error.to_string()))?;
@@ -87,6 +130,13 @@ impl Http {
         };
         let failed = match tokio::time::timeout(ANSWER_MAX, answered).await {
             Ok(Ok((true, body))) => return Ok(body),
+            Ok(Ok((false, body)))
+                if body["message"]
+                    .as_str()
+                    .is_some_and(|text| text.contains(SESSION_ENDED)) =>
+            {
+                return Err(Failed::Refused(SESSION_ENDED.to_owned()));
+            }
             Ok(Ok((false, body))) => match Failed::of_code(body["code"].as_str()) {
                 refused @ Failed::Refused(_) => return Err(refused),
                 unknown => unknown,

@@ -11,7 +11,7 @@ use crate::access::{Outcome, Session};
 use crate::check::{Checker, linearizable};
 use crate::history::Value;
 
-const COLLECTION: &str = "registers";
+pub(super) const COLLECTION: &str = "registers";
 /// Keys that are in use at one time.
 const KEYS: i64 = 4;
 /// Steps until the next keys, so that no history of a key is too long to judge.
@@ -21,7 +21,7 @@ const VALUES: i64 = 5;
 /// See the module.
 pub(super) struct Register;
 
-fn id(key: i64) -> String {
+pub(super) fn id(key: i64) -> String {
     format!("r{key}")
 }
 
