@@ -37,6 +37,7 @@ jobs:
         # The packages carry the time of the commit, and the checkout belongs to another user than the container's.
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          rustup component add llvm-tools
           deploy/package --out dist
       - uses: actions/upload-artifact@v6
         with:

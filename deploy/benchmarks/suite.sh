@@ -63,6 +63,9 @@ retry() {
   done
 }
 
+# Prints the Node.js program that workers run on. Call `ensure_functions_runtime` first.
+worker_node() { echo "${YUNBASE_FUNCTIONS_NODE:-$(compgen -G "$YUNBASE_FUNCTIONS_RUNTIME/node_modules/node-linux-*/bin/node" || echo node)}"; }
+
 bench() { "$yunbase" bench "$@" --target "$dev" -o jsonl; }
 
 # Prints a JavaScript expression of `it`, the JSON value on standard input.

@@ -80,7 +80,7 @@ lint_while_compiling() { RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) && 
 # conda-forge's has no hardware CRC32, and a binary that links it runs only on this machine.
 compile() (
   ensure_target
-  if [[ " $* " == *" --release "* || " $* " == *" -r "* || $1 == bench ]]; then
+  if [[ " $* " == *" --release "* || " $* " == *" -r "* || " $* " == *" --profile dist "* || $1 == bench ]]; then
     unset RUSTC_WORKSPACE_WRAPPER
     [[ ${ROCKSDB_LIB_DIR:-} ]] || use_static_rocksdb
   else
@@ -107,6 +107,9 @@ link_programs() {
 
 # Builds and links the programs of the named packages.
 install_programs() { build "${@/#/--package=}" --bins && link_programs "$@"; }
+
+# Sets `yunbase` to the binary that is shipped. It takes much longer to build than that of `build_yunbase`.
+build_shipped() { yunbase=$("$root/deploy/lib/build-shipped"); }
 
 build_yunbase() {
   say "building yunbase"

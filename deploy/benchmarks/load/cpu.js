@@ -1,4 +1,4 @@
-// The CPU time of servers, from /proc.
+// The CPU time and memory of servers, from /proc.
 'use strict';
 
 const fs = require('node:fs');
@@ -21,15 +21,33 @@ function processes() {
 }
 
 /**
- * The CPU time of some processes and their descendants, such as function workers.
+ * Some processes and their descendants, such as function workers.
  * @param {(number | string)[]} pids
  */
-function cpuUs(pids) {
+function treeOf(pids) {
   const all = processes();
   const tree = all.filter(({ pid }) => pids.map(Number).includes(pid));
   if (tree.length < pids.length) throw new Error(`one of the server processes ${pids.join(', ')} has exited`);
   for (const { pid } of tree) tree.push(...all.filter(({ parent }) => parent === pid));
-  return TICK_US * tree.reduce((sum, { ticks }) => sum + ticks, 0);
+  return tree;
+}
+
+/** @param {(number | string)[]} pids Their descendants are included. */
+const cpuUs = (pids) => TICK_US * treeOf(pids).reduce((sum, { ticks }) => sum + ticks, 0);
+
+/**
+ * The proportional set size of some processes and their descendants, which counts a shared page once.
+ * @param {(number | string)[]} pids
+ */
+function memoryMib(pids) {
+  const sizes = treeOf(pids).map(({ pid }) => {
+    try {
+      return Number(/^Pss: +(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1] ?? 0);
+    } catch {
+      return 0;
+    }
+  });
+  return sizes.reduce((sum, kib) => sum + kib) / 1024;
 }
 
 /**
@@ -45,4 +63,4 @@ async function awaitIdle(pids) {
   console.error(`warning: the databases are still busy after ${IDLE_WAIT_SECONDS_MAX} s`);
 }
 
-module.exports = { awaitIdle, cpuUs };
+module.exports = { awaitIdle, cpuUs, memoryMib };

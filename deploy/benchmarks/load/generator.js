@@ -16,6 +16,9 @@ const { cpuUs } = require('./cpu');
 
 const RESPONSE_TIMEOUT_MS = 30_000;
 
+/** The member of a request that holds its own header lines. It is not part of the body. */
+const HEADERS = Symbol('headers');
+
 /**
  * @param {string} route
  * @param {string[]} headers
@@ -24,9 +27,9 @@ const RESPONSE_TIMEOUT_MS = 30_000;
 function httpPost(route, headers = []) {
   const head = [`POST ${route} HTTP/1.1`, 'host: localhost', 'content-type: application/json', ...headers].join('\r\n');
   return {
-    encode(request) {
+    encode(/** @type {{[HEADERS]?: string}} */ request) {
       const body = JSON.stringify(request);
-      return `${head}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
+      return `${head}\r\n${request[HEADERS] ?? ''}content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
     },
     length(received) {
       const end = received.indexOf('\r\n\r\n');
@@ -92,4 +95,4 @@ async function load({ protocol, ports, pids }, next, connections, seconds) {
   return { ops_per_s: (count * 1000) / tookMs, server_cpu_us_per_op: usedUs / count, p50_us, p99_us, errors: 0 };
 }
 
-module.exports = { httpPost, load };
+module.exports = { HEADERS, httpPost, load };

@@ -1,14 +1,14 @@
-// Loads the same orders into yunbase and MongoDB, and runs each operation on them in turn.
+// Loads the same orders into yunbase and MongoDB, and runs each operation on them in turn. Without --uri, there is no MongoDB.
 'use strict';
 
-const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const { writeBson } = require('../query-benchmark/data');
-const { BSON, MongoClient } = require('../query-benchmark/driver');
+const { BSON } = require('../query-benchmark/driver');
 const { Yunbase } = require('../query-benchmark/yunbase');
 const { compare, parseOptions } = require('./compare');
 const { awaitIdle } = require('./cpu');
 const { httpPost } = require('./generator');
+const { ORDERS_PER_USER, PAGE, id, loadMongoDb, loadYunbase, order, random } = require('./shop');
 
 /**
  * @typedef {import('./generator').Exchange} Exchange
@@ -16,8 +16,6 @@ const { httpPost } = require('./generator');
  * @typedef {{ours: (position: number) => Exchange, theirs: (position: number) => Exchange}} Operation
  */
 
-const ORDERS_PER_USER = 50;
-const PAGE = 20;
 const CLIENTS = 64;
 const OP_MSG = 2013;
 
@@ -32,24 +30,8 @@ const MONGODB = {
   length: (received) => (received.length < 4 ? Infinity : received.readInt32LE(0)),
 };
 
-/** @param {number} position */
-const id = (position) => position.toString(16).padStart(32, '0');
-/** @param {number} limit */
-const random = (limit) => Math.floor(Math.random() * limit);
 /** @type {(field: object) => Buffer} The bytes of one BSON field. */
 const bsonField = (field) => BSON.serialize(field).subarray(4, -1);
-
-/**
- * An order without `_id` and `_openid`; about 450 bytes with them.
- * @param {number} n
- */
-const order = (n) => ({
-  createdAt: n,
-  status: ['paid', 'sent', 'done'][n % 3],
-  amount: n % 9973,
-  address: { city: `city ${n % 300}`, street: `${n % 977} Long Street, Building ${n % 31}`, phone: String(13_800_000_000 + n) },
-  items: [1, 2, 3].map((k) => ({ sku: (n * k) % 20_011, name: `product ${(n * k) % 20_011}`, count: k, price: (n * k) % 499 })),
-});
 
 /**
  * @param {number} users
@@ -82,40 +64,6 @@ function operations(users, owner) {
   };
 }
 
-/**
- * Loads the orders of a BSON file into MongoDB and reads them into its cache.
- * @param {Record<string, string>} options
- * @param {string} file
- * @returns {Promise<number>} The port of the primary.
- */
-async function loadMongoDb({ uri, mongorestore }, file) {
-  execFileSync(mongorestore, ['--quiet', '--uri', uri, '--db', 'shop', '--collection', 'orders', file]);
-  const client = new MongoClient(uri);
-  try {
-    const database = client.db('shop');
-    await database.collection('orders').createIndex({ _openid: 1, createdAt: -1 });
-    await database.collection('orders').countDocuments({ amount: -1 });
-    return Number((await database.command({ hello: 1 })).primary.split(':')[1]);
-  } finally {
-    await client.close();
-  }
-}
-
-/**
- * Loads the orders of a BSON file into yunbase and reads them into the cache of each node.
- * @param {Yunbase} yunbase
- * @param {string} program
- * @param {string} file
- */
-async function loadYunbase(yunbase, program, file) {
-  const [collection, fields] = ['orders', [{ path: '_openid' }, { path: 'createdAt', descending: true }]];
-  await yunbase.execute({ createCollection: { collection } });
-  await yunbase.execute({ createIndex: { collection, name: 'newest', fields } });
-  execFileSync(program, ['db', 'import', collection, file, '--target', yunbase.folder], { stdio: 'pipe' });
-  await awaitIdle(yunbase.pids);
-  for (const node of yunbase.pids.keys()) await new Yunbase(yunbase.folder, node).run({ op: 'count', filter: { amount: -1 } });
-}
-
 async function main() {
   const options = parseOptions(['orders', 'end-user', 'dev', 'file', 'yunbase', 'mongorestore', 'uri', 'mongod-pids']);
   const orders = Number(options.orders);
@@ -127,7 +75,7 @@ async function main() {
   const owner = (/** @type {number} */ n) => (n % users === 0 ? endUser.openid : `openid-${String(n % users).padStart(21, '0')}`);
   const { file } = options;
   writeBson(file, orders, (n) => ({ _id: id(n), _openid: owner(n), ...order(n) }));
-  const members = { protocol: MONGODB, ports: [await loadMongoDb(options, file)], pids: options['mongod-pids'].split(' ').map(Number) };
+  const members = options.uri && { protocol: MONGODB, ports: [await loadMongoDb(options, file)], pids: options['mongod-pids'].split(' ').map(Number) };
   await loadYunbase(yunbase, options.yunbase, file);
   fs.rmSync(file);
   const nodes = { protocol: httpPost('/web'), ports: dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)), pids };
@@ -140,9 +88,9 @@ async function main() {
       Object.assign(exchange.request, { env: dev.env, collectionName: 'orders', access_token: token });
       return exchange;
     }];
-    await awaitIdle([...nodes.pids, ...members.pids]);
+    await awaitIdle([...nodes.pids, ...(members ? members.pids : [])]);
     const labels = { workload, orders, clients: CLIENTS };
-    await compare({ yunbase: as(key, anyOrder), peer: [members, () => theirs(anyOrder())] }, labels, options);
+    await compare({ yunbase: as(key, anyOrder), ...(members && { peer: [members, () => theirs(anyOrder())] }) }, labels, options);
     if (options['end-user'] !== 'yes') continue;
     const shorter = { ...options, seconds: Number(options.seconds) / 3, 'warmup-seconds': 0 };
     await compare({ user: as(endUser.token, ownOrder), administrator: as(key, ownOrder) }, labels, shorter);

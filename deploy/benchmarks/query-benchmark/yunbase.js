@@ -33,10 +33,11 @@ class Yunbase {
    * @param {string} route
    * @param {string} token
    * @param {object} [body] Sent by POST; without it the request is a GET.
+   * @param {Record<string, string>} [more] Further headers.
    * @returns {Promise<any>}
    */
-  async request(route, token, body) {
-    const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  async request(route, token, body, more) {
+    const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }), ...more };
     const options = { method: body ? 'POST' : 'GET', agent: this.agent, headers };
     const text = await new Promise((resolve, reject) => {
       const request = http.request(this.url + route, options, (response) => {

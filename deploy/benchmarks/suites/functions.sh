@@ -6,8 +6,7 @@ source "$(dirname "$0")/../suite.sh"
 timing=(--seconds "$seconds" --warmup-seconds "${BENCH_WARMUP_SECONDS:-$seconds}")
 ensure_functions_runtime
 [[ ! ${BENCH_HOSTILE:-} ]] || packages=$(npm_packages "$root/node/tests/functions")
-worker_node=${YUNBASE_FUNCTIONS_NODE:-$(compgen -G "$YUNBASE_FUNCTIONS_RUNTIME/node_modules/node-linux-*/bin/node" || echo node)}
-"$worker_node" "$benchmarks/load/echo-server.js" $((port + 100)) &
+"$(worker_node)" "$benchmarks/load/echo-server.js" $((port + 100)) &
 echo_pid=$!
 mkdir "$work/echo"
 echo 'exports.main = async (event) => event' >"$work/echo/index.js"

@@ -22,13 +22,18 @@ flood() {
     "$(node -p "($flooded / $alone).toFixed(1)")"
 }
 
-start_yunbase 3
-"$yunbase" env create busy --target "$dev" >/dev/null
-printf '| Flood | Its rate, /s | p99 alone, µs | p99 beside it, µs | Ratio |\n|---|--:|--:|--:|--:|\n'
-flood "1,024 clients insert" insert --clients 1024
-flood "256 clients query" query --clients 256
-flood "64 clients upload 16 KiB" small-files --clients 64
-flood "64 clients call a function" invoke --clients 64
+for nodes in 1 3; do
+  start_yunbase "$nodes"
+  "$yunbase" env create busy --target "$dev" >/dev/null
+  printf '| Flood, %d node(s) | Its rate, /s | p99 alone, µs | p99 beside it, µs | Ratio |
+|---|--:|--:|--:|--:|
+' "$nodes"
+  flood "1,024 clients insert" insert --clients 1024
+  flood "256 clients query" query --clients 256
+  flood "64 clients upload 16 KiB" small-files --clients 64
+  flood "64 clients call a function" invoke --clients 64
+  echo
+done
 stop_yunbase
 
 YUNBASE_GROUPS=1 YUNBASE_FUNCTIONS_WORKERS_MAX=1 YUNBASE_CONNECTIONS_MAX=30000 start_yunbase 1

@@ -1,0 +1,83 @@
+// Calls the functions of `../shop` as signed-in users of a Mini Program do, and sends the peer the same requests.
+// Without --uri, there is no peer.
+'use strict';
+
+const { execFileSync } = require('node:child_process');
+const { writeBson } = require('../query-benchmark/data');
+const { Yunbase } = require('../query-benchmark/yunbase');
+const { compare, parseOptions } = require('./compare');
+const { awaitIdle, memoryMib } = require('./cpu');
+const { HEADERS, httpPost } = require('./generator');
+const { ORDERS_PER_USER, PAGE, id, loadMongoDb, loadYunbase, order, random } = require('./shop');
+
+/** @typedef {{openid: string, token: string}} User */
+
+/** Enough that none of them reaches a quota of the `production` policy. */
+const USERS = 400;
+const ORDERS = USERS * ORDERS_PER_USER;
+const FIRST_ORDER_MS = Date.UTC(2026, 0, 1);
+
+/** @type {{workload: string, name: string, exchange: (position: number) => {request: object, marker: string}}[]} */
+const WORKLOADS = [
+  { workload: "A user's newest 20", name: 'newest', exchange: (n) => ({ request: {}, marker: id((n % USERS) + (ORDERS_PER_USER - PAGE) * USERS) }) },
+  { workload: 'Get, update and add', name: 'pay', exchange: (n) => ({ request: { order: id(n) }, marker: '"updated":1' }) },
+];
+
+/**
+ * Uses the development sign-in, which stands in for WeChat.
+ * @param {Yunbase} yunbase
+ * @param {number} n
+ * @returns {Promise<User>}
+ */
+async function signIn(yunbase, n) {
+  /** @type {(route: string, body: object) => Promise<any>} */
+  const post = (route, body) => yunbase.request(`/auth/v1/${route}`, '', { client_id: yunbase.dev.env, ...body }, { 'x-device-id': `user${n}` });
+  const { provider_token } = await post('provider/token', { provider_id: 'touristappid', provider_code: 'code', development: true });
+  const token = (await post('signin/with/provider', { provider_token })).access_token;
+  return { token, openid: JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()).openid };
+}
+
+async function main() {
+  const options = parseOptions(['dev', 'file', 'yunbase', 'mongorestore', 'uri', 'peer-port', 'peer-pids']);
+  const yunbase = new Yunbase(options.dev);
+  /** @type {User[]} */
+  const users = [];
+  while (users.length < USERS) users.push(await signIn(yunbase, users.length));
+  const cli = (/** @type {string[]} */ ...words) => execFileSync(options.yunbase, [...words, '--target', options.dev], { stdio: 'pipe' });
+  cli('policy', 'preset', 'production');
+
+  writeBson(options.file, ORDERS, (n) => ({ _id: id(n), _openid: users[n % USERS].openid, ...order(n), createdAt: new Date(FIRST_ORDER_MS + n * 1000) }));
+  await loadYunbase(yunbase, options.yunbase, options.file);
+  await yunbase.execute({ createCollection: { collection: 'payments' } });
+  const nodes = { ports: yunbase.dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)), pids: yunbase.pids };
+  /** @type {Record<string, typeof nodes>} */
+  const servers = { yunbase: nodes };
+  if (options.uri) {
+    await loadMongoDb(options, options.file);
+    servers.peer = { ports: [Number(options['peer-port'])], pids: options['peer-pids'].split(' ').map(Number) };
+  }
+
+  let calls = 0;
+  for (const { workload, name, exchange } of WORKLOADS) {
+    const protocol = httpPost(`/v1/functions/${name}`, ['x-yunbase-attempt: 1']);
+    const next = () => {
+      const position = random(ORDERS);
+      const [{ request, marker }, { token, openid }] = [exchange(position), users[position % USERS]];
+      const headers = `authorization: Bearer ${token}\r\nidempotency-key: call-${++calls}\r\nx-openid: ${openid}\r\n`;
+      return { request: { ...request, [HEADERS]: headers }, marker };
+    };
+    const sides = Object.entries(servers).map(([side, server]) => [side, [{ protocol, ...server }, next]]);
+    // Workers that are still starting must not slow the other side.
+    const settle = () => awaitIdle(Object.values(servers).flatMap(({ pids }) => pids));
+    await compare(Object.fromEntries(sides), { workload, clients: 32 }, options, settle);
+    await compare(Object.fromEntries(sides), { workload, clients: 1 }, { ...options, 'warmup-seconds': 0 }, settle);
+    for (const [side, { pids }] of Object.entries(servers)) console.log(JSON.stringify({ name: `${side}_mib`, workload, value: memoryMib(pids) }));
+    // Its workers would count as memory of the next workload.
+    cli('fn', 'delete', name, '--yes');
+  }
+}
+
+main().catch((error) => {
+  console.error(`error: ${error.message}`);
+  process.exitCode = 1;
+});

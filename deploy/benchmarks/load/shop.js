@@ -1,0 +1,63 @@
+// The orders of a shop, and how they are loaded into yunbase and MongoDB.
+'use strict';
+
+const { execFileSync } = require('node:child_process');
+const { MongoClient } = require('../query-benchmark/driver');
+const { Yunbase } = require('../query-benchmark/yunbase');
+const { awaitIdle } = require('./cpu');
+
+const ORDERS_PER_USER = 50;
+const PAGE = 20;
+
+/** @param {number} position */
+const id = (position) => position.toString(16).padStart(32, '0');
+/** @param {number} limit */
+const random = (limit) => Math.floor(Math.random() * limit);
+
+/**
+ * An order without `_id` and `_openid`; about 450 bytes with them.
+ * @param {number} n
+ */
+const order = (n) => ({
+  createdAt: n,
+  status: ['paid', 'sent', 'done'][n % 3],
+  amount: n % 9973,
+  address: { city: `city ${n % 300}`, street: `${n % 977} Long Street, Building ${n % 31}`, phone: String(13_800_000_000 + n) },
+  items: [1, 2, 3].map((k) => ({ sku: (n * k) % 20_011, name: `product ${(n * k) % 20_011}`, count: k, price: (n * k) % 499 })),
+});
+
+/**
+ * Loads the orders of a BSON file into MongoDB and reads them into its cache.
+ * @param {Record<string, string>} options
+ * @param {string} file
+ * @returns {Promise<number>} The port of the primary.
+ */
+async function loadMongoDb({ uri, mongorestore }, file) {
+  execFileSync(mongorestore, ['--quiet', '--uri', uri, '--db', 'shop', '--collection', 'orders', file]);
+  const client = new MongoClient(uri);
+  try {
+    const database = client.db('shop');
+    await database.collection('orders').createIndex({ _openid: 1, createdAt: -1 });
+    await database.collection('orders').countDocuments({ amount: -1 });
+    return Number((await database.command({ hello: 1 })).primary.split(':')[1]);
+  } finally {
+    await client.close();
+  }
+}
+
+/**
+ * Loads the orders of a BSON file into yunbase and reads them into the cache of each node.
+ * @param {Yunbase} yunbase
+ * @param {string} program
+ * @param {string} file
+ */
+async function loadYunbase(yunbase, program, file) {
+  const [collection, fields] = ['orders', [{ path: '_openid' }, { path: 'createdAt', descending: true }]];
+  await yunbase.execute({ createCollection: { collection } });
+  await yunbase.execute({ createIndex: { collection, name: 'newest', fields } });
+  execFileSync(program, ['db', 'import', collection, file, '--target', yunbase.folder], { stdio: 'pipe' });
+  await awaitIdle(yunbase.pids);
+  for (const node of yunbase.pids.keys()) await new Yunbase(yunbase.folder, node).run({ op: 'count', filter: { amount: -1 } });
+}
+
+module.exports = { ORDERS_PER_USER, PAGE, id, loadMongoDb, loadYunbase, order, random };
