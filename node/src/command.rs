@@ -36,6 +36,8 @@ fn command() -> Command {
         .subcommand(deploy::DeployCommand::augment_args(Command::new("deploy").about("Deploy the functions, collections, indexes and rules of a project")))
         .subcommand(storage::StorageCommand::augment_args(Command::new("storage").about("Manage the files of an environment")))
         .subcommand(site::SiteCommand::augment_args(Command::new("site").about("Publish the static site of an environment")))
+        .subcommand(yunbase_cli::upstreams::ServiceCommand::augment_args(Command::new("service").about("Manage the services that apps reach with callContainer")))
+        .subcommand(yunbase_cli::upstreams::AiCommand::augment_args(Command::new("ai").about("Manage AI providers, and show their usage")))
         .subcommand(users::UserCommand::augment_args(Command::new("user").about("Manage the end users of an environment")))
         .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("Configure sign-in for end users")))
         .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("Manage security rules for end-user access")))

@@ -105,7 +105,7 @@ impl Node {
             &node,
             opened,
             files,
-            checked.connections_max,
+            (checked.connections_max, checked.streams_max),
         )?);
         // Before the groups open: they may need their peers to elect a leader.
         tasks::serve_peers(&node, &services, peer_port, opened)?;

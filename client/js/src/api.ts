@@ -15,6 +15,9 @@ export function holdResults(until: typeof hold): void {
   hold = until;
 }
 
+/** Resolves when results are not held. */
+export const held = (): Promise<void> => Promise.resolve(hold?.());
+
 /** Calls a function of the app. An exception reaches `App.onError` and does not disturb the client. */
 export function callApp<T>(callback: ((value: T) => void) | undefined, value: T): void {
   try {
@@ -43,7 +46,7 @@ export function taskApi<P extends IAPIParam, R extends object, Task>(
     const options: Partial<P> = given ?? {};
     const task = createTask();
     const outcome = new Promise<R>((resolve) => resolve(work(options, task))).then(
-      (result) => Promise.resolve(hold?.()).then(() => ({ ...result, errMsg: `${name}:ok` })),
+      (result) => held().then(() => ({ ...result, errMsg: `${name}:ok` })),
       (error: unknown) => Promise.reject(nativeError(name, error)),
     );
     if (!hasCallback(options)) return outcome;

@@ -1,14 +1,14 @@
 // The object that replaces `wx.cloud`.
 
-import { api, callable } from './api';
+import { createModel } from './ai/model';
+import { callable } from './api';
 import type { Client, SessionOf } from './client';
 import { createDatabase, type DatabaseConfig } from './database/database';
 import { unsupported } from './errors';
 import { fileApis } from './files';
 import { Cdn, CloudId, functionApis } from './functions';
+import { serverApis } from './servers';
 import type { Views } from './views/state';
-
-const refusedCall = (name: string) => api<IAPIParam, never>(`cloud.${name}`, () => Promise.reject(unsupported(`wx.cloud.${name}`)));
 
 const refused = (name: string) => (): never => {
   throw unsupported(`wx.cloud.${name}`);
@@ -20,6 +20,7 @@ function services(sessionOf: SessionOf): Omit<WxCloud, 'init'> & { config: { env
   return {
     ...functionApis(sessionOf),
     ...fileApis(sessionOf),
+    ...serverApis(sessionOf),
     database: (config?: DatabaseConfig) => createDatabase(sessionOf, config ?? {}),
     // `@cloudbase/wx-cloud-client-sdk` does not start without it.
     config: {
@@ -29,12 +30,11 @@ function services(sessionOf: SessionOf): Omit<WxCloud, 'init'> & { config: { env
     },
     CloudID: callable(CloudId),
     CDN: callable(Cdn),
-    callContainer: refusedCall('callContainer'),
-    connectContainer: refusedCall('connectContainer'),
     services: { Gateway: refused('services.Gateway') },
     extend: {
       AI: {
-        createModel: refused('extend.AI.createModel'),
+        // The typings say that `generateText` gives a string; the native API gives the provider's response.
+        createModel: (definition) => createModel(sessionOf, definition) as unknown as ICloud.ICloudAIModel,
         bot: {
           get: bot,
           list: bot,

@@ -56,6 +56,7 @@ const NUMBERS: Record<string, number | undefined> = {
   STORAGE_EXCEED_AUTHORITY: -503002,
   STORAGE_FILE_NONEXIST: -503003,
   FUNCTION_TIME_LIMIT_EXCEEDED: -504003,
+  UPSTREAM_TIMEOUT: -501002,
 };
 
 /** For codes without a number of their own, by their first word. */

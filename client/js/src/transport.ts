@@ -101,9 +101,7 @@ export class Transport {
           await untilShown();
           continue;
         }
-        const following = this.urls[(this.urls.indexOf(base) + 1) % count] ?? base;
-        if (this.next === base) this.next = following;
-        base = following;
+        base = this.avoid(base);
         if (wasHidden()) {
           if (++triedHidden % count === 0) await untilShown();
           continue;
@@ -112,6 +110,13 @@ export class Transport {
         if (tried % count === 0) await pause(FIRST_PAUSE_MS * 2 ** (tried / count - 1));
       }
     }
+  }
+
+  /** Makes later calls begin with the address after `base`, and returns that. */
+  avoid(base: string): string {
+    const following = this.urls[(this.urls.indexOf(base) + 1) % this.urls.length] ?? base;
+    if (this.next === base) this.next = following;
+    return following;
   }
 
   private answered(base: string): void {

@@ -10,6 +10,7 @@
 //! | `call` | a version, an invocation and what comes of it |
 //! | `runner` | workers: prewarmed, assigned, reused, recycled; queues and their bounds |
 //! | `worker` | one worker: the frames between it and this process |
+//! | `server` | a worker that runs an HTTP server, and its open requests |
 //! | `activity` | what a worker is doing, and its contacts with the outside |
 //! | `sandbox` | how a worker is started and locked in, and what of it this machine can do |
 //! | `probes` | attacks that each node tries inside its own sandbox |
@@ -42,6 +43,9 @@ pub mod probes;
 pub mod runner;
 #[cfg(target_os = "linux")]
 pub mod sandbox;
+#[cfg(target_os = "linux")]
+#[doc(hidden)]
+pub mod server;
 #[cfg(target_os = "linux")]
 mod worker;
 

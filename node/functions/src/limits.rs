@@ -116,3 +116,17 @@ pub(crate) const START_PAUSE: Duration = Duration::from_secs(1);
 pub(crate) const GATEWAY_CONNECTIONS_MAX: usize = 256;
 /// How often idle workers are looked for, at most.
 pub(crate) const SWEEP_EVERY: Duration = Duration::from_secs(1);
+/// After this long a server takes no more requests, so that its key need not last for ever.
+pub(crate) const SERVER_AGE_MAX: Duration = Duration::from_secs(6 * 3600);
+/// Longest that a replaced server may finish its open requests: the longest timeout of a function.
+pub(crate) const SERVER_DRAIN_MAX: Duration = Duration::from_secs(900);
+/// The same while the node has no room for another process that has left the pool.
+pub(crate) const SERVER_SHORT_DRAIN: Duration = Duration::from_secs(10);
+/// How often a server's output is passed to the log.
+pub(crate) const SERVER_OUTPUT_EVERY: Duration = Duration::from_millis(500);
+/// Shorter than the keep-alive time of common servers (gunicorn: 2 s), so that a pooled connection is still open.
+pub(crate) const SERVER_CONNECTION_IDLE_MAX: Duration = Duration::from_secs(1);
+/// The buffer of a connection to a server, which also limits the head of a response.
+pub(crate) const SERVER_BUFFER_BYTES_MAX: usize = 64 << 10;
+/// Last lines of a server's output that the error of a failed start repeats.
+pub(crate) const SERVER_LAST_LINES: usize = 12;

@@ -38,6 +38,7 @@ use crate::call::{CallError, Completion, Invocation, LateOutput, Observed, Reaso
 use crate::egress::Policy;
 use crate::limits::RunnerLimits;
 use crate::sandbox::{Launcher, SandboxError};
+use crate::server::{Host, Lease};
 
 /// What a runner needs.
 #[derive(Debug)]
@@ -151,6 +152,20 @@ impl Runner {
     ) -> Result<(), CallError> {
         let (job, answer) = Job::new(deadline);
         self.run(version, job, answer).await.0.map(|_| ())
+    }
+
+    /// A place for one request in a server of the HTTP function `version`, which is started if none has room.
+    #[doc(hidden)]
+    pub async fn lease(
+        &self,
+        version: &Arc<Version>,
+        host: Arc<dyn Host>,
+        deadline: Instant,
+    ) -> Result<Lease, CallError> {
+        let ((mut job, answer), (sender, lease)) = (Job::new(deadline), oneshot::channel());
+        job.request = Some((host, sender));
+        self.run(version, job, answer).await.0?;
+        lease.await.map_err(|_| cut_off())
     }
 
     async fn run(

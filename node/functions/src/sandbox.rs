@@ -11,18 +11,23 @@
 //! | `wire` | what these two say to each other |
 //! | `groups`, `tree` | its memory, processes and processor time: limited, or watched |
 //! | `memory` | its memory limit, and the files in its `/tmp` |
+//! | `connector` | connections to a server in it |
+//! | `python` | the interpreter that it may use beside Node.js |
 //! | `protections` | how far each protection goes here, and what would help |
 
 mod bounds;
+mod connector;
 mod groups;
 mod inside;
 mod locked;
 mod memory;
 mod open;
 mod protections;
+mod python;
 mod tree;
 mod wire;
 
+pub(crate) use connector::Connector;
 pub use inside::inside;
 use inside::root::SHARED;
 pub(crate) use locked::open_to_workers;
@@ -143,6 +148,9 @@ pub struct Launcher {
     isolation: Isolation,
     protections: Vec<Protection>,
     groups: Arc<Groups>,
+    python: Option<PathBuf>,
+    /// What workers must see of the machine to run `python`.
+    python_folders: Vec<PathBuf>,
 }
 
 /// A started worker. Dropping it kills its whole process tree.
@@ -209,6 +217,8 @@ impl Launcher {
             isolation: Isolation::None,
             protections: Vec::new(),
             groups: Arc::new(groups),
+            python: None,
+            python_folders: Vec::new(),
             options,
         };
         let mut refused = None;
@@ -237,7 +247,7 @@ impl Launcher {
         for level in levels {
             let namespaces = *level == Isolation::Namespaces;
             for groups in [Arc::clone(&self.groups), Arc::default()] {
-                match locked::launch(&self.options, &groups, namespaces, Priority::Normal).await {
+                match locked::launch(self, &groups, namespaces, Priority::Normal).await {
                     Ok((_, found)) => {
                         let is_full = namespaces && groups.has(Controller::Memory);
                         self.isolation = if is_full { Isolation::Full } else { *level };
@@ -287,8 +297,7 @@ impl Launcher {
             return open::launch(&self.options);
         }
         let namespaces = self.isolation >= Isolation::Namespaces;
-        let (sandbox, _) =
-            locked::launch(&self.options, &self.groups, namespaces, priority).await?;
+        let (sandbox, _) = locked::launch(self, &self.groups, namespaces, priority).await?;
         Ok(sandbox)
     }
 

@@ -9,6 +9,7 @@ mod channel;
 mod link;
 mod output;
 pub(crate) mod scripts;
+mod server;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -34,7 +35,8 @@ use crate::call::{CallError, Completion, Ended, Invocation, Observed, Reason, Ve
 use crate::egress::Policy;
 use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, RunnerLimits, SHORT_DRAIN, START_MAX};
 use crate::runner::{Compiled, Gateway, Job, Place};
-use crate::sandbox::{Sandbox, SandboxError};
+use crate::sandbox::{Connector, Sandbox, SandboxError};
+use crate::server::Host;
 
 /// What V8 writes before it ends a process whose heap is full.
 const HEAP_IS_FULL: &str = "JavaScript heap out of memory";
@@ -46,6 +48,7 @@ pub(crate) struct Start<'a> {
     pub(crate) environment: BTreeMap<&'a str, String>,
     pub(crate) network: Network,
     pub(crate) preload: Option<StartPreload<'a>>,
+    pub(crate) python: Option<&'a Path>,
     pub(crate) line_bytes_max: usize,
     pub(crate) log_bytes_max: usize,
     pub(crate) result_bytes_max: usize,
@@ -83,6 +86,8 @@ struct Assign<'a> {
     environment: &'a BTreeMap<String, String>,
     concurrency: u32,
     timeout_ms: u128,
+    allowed_hosts: &'a [String],
+    server: Option<server::Settings>,
 }
 
 /// Why a worker does not serve a function.
@@ -186,13 +191,14 @@ impl Worker {
         self.link.send(request, 0, &body, b"");
     }
 
-    /// Gives it its function, once.
+    /// Gives it its function, once. With a `host`, it starts the function's server and returns the way to it.
     pub(crate) async fn load(
         &mut self,
         version: &Version,
         policy: &Arc<Policy>,
         compiled: Compiled,
-    ) -> Result<(), LoadError> {
+        host: Option<&dyn Host>,
+    ) -> Result<Option<Connector>, LoadError> {
         if let Some(listener) = self.sandbox.egress.take() {
             let hosts = version.allowed_hosts.clone().into();
             let proxy = crate::egress::serve_observed(
@@ -214,6 +220,8 @@ impl Worker {
             }
         }
         let folder = self.sandbox.package_path().to_owned();
+        let connector = host.map(|_| self.sandbox.connector()).transpose();
+        let connector = connector.map_err(|error| LoadError::Gone(error.to_string()))?;
         self.link.share_code(compiled);
         self.send_json(
             Request::Assign,
@@ -224,6 +232,8 @@ impl Worker {
                 environment: &version.environment,
                 concurrency: version.concurrency,
                 timeout_ms: version.timeout.as_millis(),
+                allowed_hosts: &version.allowed_hosts,
+                server: host.zip(connector.as_ref()).map(server::Settings::of),
             },
         );
 
@@ -235,7 +245,7 @@ impl Worker {
                 () = &mut late => break Some(format!("its module did not finish loading within {LOAD_MAX:?}")),
             };
             match message {
-                Ok((_, Message::Loaded)) => return Ok(()),
+                Ok((_, Message::Loaded)) => return Ok(connector),
                 Ok((_, Message::NotLoaded(why))) => break Some(why),
                 Err(Closed::Gone { is_unread: true }) => {
                     return Err(LoadError::Gone("the worker had already exited".into()));
@@ -246,6 +256,8 @@ impl Worker {
         };
         let how = self.end(&mut Calls::default(), problem.is_some()).await;
         let reason = match (problem, self.why_gone(how, version)) {
+            (Some(_), reason @ Reason::OutOfMemory(_)) if host.is_some() => reason,
+            (Some(why), _) if host.is_some() => Reason::NotLoaded(self.with_last_lines(why)),
             (Some(why), _) => Reason::NotLoaded(why),
             (None, Reason::Exited(how)) => {
                 Reason::NotLoaded(format!("its process exited while loading ({how})"))

@@ -12,6 +12,8 @@ const FIRST_STEPS: [&str; 5] = [
 ];
 
 const EXAMPLES: &[&str] = &[
+    "ai set deepseek --base-url https://api.deepseek.com --key-file key.txt --model deepseek-chat",
+    "ai usage --days 7",
     "alert set ops --url-file webhook.txt --format wecom --language zh",
     "alert test ops",
     "audit --since 2h",
@@ -61,6 +63,7 @@ const EXAMPLES: &[&str] = &[
     "operator list",
     "policy preset production",
     "rules get todos",
+    "service set orders --url http://10.0.0.5:8080",
     "serve --config /etc/yunbase/yunbase.toml",
     "site deploy dist",
     "status --check",

@@ -287,6 +287,11 @@ pub const KEYS: &[Key] = &[
         "",
         "Node.js binary for functions, version 20 or later; empty = the one in `functions_runtime`, otherwise the one on the PATH",
     ),
+    key(
+        "functions_python",
+        "",
+        "absolute path of the Python interpreter for HTTP functions, such as /usr/bin/python3 or that of a virtual environment; empty = none",
+    ),
     // Less than namespaces leaves the network of the machine open to functions.
     key(
         "functions_isolation",

@@ -2,6 +2,7 @@
 
 use std::num::NonZeroU32;
 use std::ops::Deref;
+use std::path::PathBuf;
 
 use yunbase_https::acme::ExternalAccount;
 use yunbase_net::cors::is_origin;
@@ -21,6 +22,7 @@ const OWN_KEYS: &[&str] = &[
     "alert_delay_s",
     "bootstrap_preset",
     "connections_per_address_max",
+    "functions_python",
     "master_key_file",
     "metrics_address",
     "metrics_token",
@@ -51,6 +53,8 @@ pub struct NodeConfig {
     pub user_documents_examined_max: u64,
     /// Whether a leader on a silent node is replaced before the election timeout.
     pub raft_fast_failover: bool,
+    /// The interpreter of HTTP functions that are written in Python.
+    pub(crate) functions_python: Option<PathBuf>,
     /// The credentials for an ACME authority that requires external account binding.
     pub(crate) acme_external_account: Option<ExternalAccount>,
 }
@@ -75,8 +79,17 @@ impl NodeConfig {
             );
             return Err(layers.invalid("public_url", reason));
         }
+        let functions_python = layers.optional("functions_python").map(PathBuf::from);
+        if functions_python
+            .as_ref()
+            .is_some_and(|path| !path.is_absolute())
+        {
+            let reason = "use an absolute path, such as /usr/bin/python3";
+            return Err(layers.invalid("functions_python", reason));
+        }
         Ok(Self {
             base,
+            functions_python,
             public_url,
             development_sign_in: false,
             security,

@@ -27,6 +27,8 @@ pub(crate) struct Misconfigured(&'static str, String);
 pub(super) struct Checked {
     /// The client connections that leave storage its files.
     pub(super) connections_max: usize,
+    /// The same for connections to HTTP functions, services and AI providers.
+    pub(super) streams_max: usize,
     /// What `yunbase doctor` reports about this node.
     pub(super) issues: Vec<Issue>,
 }
@@ -73,8 +75,12 @@ pub(super) fn run(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Checked
     }
     // These are normal on a developer's machine, so they are not logged.
     issues.extend(exposure(config));
+    // Streams get the files that clients leave, and under a low limit still a few.
+    let clients = connections_max.min(config.connections_max);
+    let streams_max = (connections_max - clients).clamp(clients / 8, clients / 2);
     Ok(Checked {
-        connections_max,
+        connections_max: connections_max.saturating_sub(streams_max).max(clients),
+        streams_max: streams_max.max(1),
         issues,
     })
 }

@@ -45,6 +45,7 @@ use yunbase_policy::{Enforced, PolicyService};
 use yunbase_realtime as realtime;
 use yunbase_s3 as s3;
 use yunbase_s3::S3Service;
+use yunbase_upstreams::Upstreams;
 
 use super::ports::Ports;
 use super::replication::Replication;
@@ -136,17 +137,26 @@ fn routes(
     let files = FileService::new(services.files.clone(), links, access);
     let members = MemberOrigins::new(node.map.clone());
     let authenticator = Authenticator::new(services.keys.clone(), services.operators.clone());
-    let app_routes = app_routes(node, services, files.clone())?;
+    let backends = backends(node, services);
+    let upstreams =
+        yunbase_upstreams::grpc_routes(backends.upstreams.clone(), authenticator.clone());
+    let app_routes = app_routes(node, services, files.clone())?.layer(axum::Extension(backends));
     let wechat = wechat::mount(node, services, authenticator.clone(), app_routes);
-    services
-        .inside
-        .open(with_public_url(node, wechat.routes.clone()));
+    let inside = gateway::with_named_errors(wechat.routes.clone());
+    services.inside.open(with_public_url(node, inside));
     let for_apps = (wechat.routes)
         .merge(services.realtime.routes())
         .merge(crate::sdk::router());
     let app_cors = cors::for_apps(&node.config.cors_origins, members.clone());
-    let for_apps = own_cors::with_default(for_apps, app_cors);
-    let sites = sites::mount(node, services, authenticator.clone(), for_apps)?;
+    let without_cors = gateway::with_named_errors(for_apps);
+    let for_apps = own_cors::with_default(without_cors.clone(), app_cors);
+    let sites = sites::mount(node, services, authenticator.clone(), for_apps.clone())?;
+    let for_apps = gateway::with_function_hosts(
+        sites.routes,
+        [without_cors, for_apps].map(|routes| routes.with_state(())),
+        services.functions.http(),
+        Arc::new(node.map.clone()),
+    );
     let transfers = Transfers::new(
         authenticator.clone(),
         node.data.spill(),
@@ -162,6 +172,7 @@ fn routes(
                 .grpc
                 .merge(sites.grpc)
                 .merge(alerts)
+                .merge(upstreams)
                 .merge(policies.reset_fallback()),
         )?
         .merge(transfers.into_routes())
@@ -172,8 +183,23 @@ fn routes(
     let map = node.map.clone();
     let console = console::pages(members, Box::new(move |env| map.has_env(env)));
     // The last router answers unknown paths, and apps must be able to read that response.
-    let routes = for_operators.merge(console).merge(sites.routes);
+    let routes = for_operators.merge(console).merge(for_apps);
     Ok(with_public_url(node, routes))
+}
+
+fn backends(node: &Replication, services: &Services) -> Arc<gateway::Backends> {
+    let upstreams = Upstreams::new(
+        (node.fail_fast(), node.config.request_timeout),
+        node.map.clone(),
+        services.enforcer.clone(),
+        services.functions.http(),
+        Arc::new(SystemClock),
+    );
+    Arc::new(gateway::Backends {
+        functions: services.functions.http(),
+        upstreams,
+        streams: services.streams.clone(),
+    })
 }
 
 fn with_public_url(node: &Replication, routes: axum::Router) -> axum::Router {

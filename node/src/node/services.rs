@@ -54,6 +54,7 @@ pub(super) struct Services {
     /// `None` = plain HTTP.
     pub(super) https: Option<Arc<Https>>,
     pub(super) connections: Arc<Connections>,
+    pub(super) streams: Arc<Connections>,
     pub(super) port_metrics: PortMetrics,
     pub(super) reachability: watch::Sender<Reachability>,
     /// The system collections of all environments.
@@ -70,7 +71,7 @@ impl Services {
         node: &Replication,
         opened: &mut Opened,
         certificate_files: Option<CertificateFiles>,
-        connections_max: usize,
+        (connections_max, streams_max): (usize, usize),
     ) -> anyhow::Result<Self> {
         let Replication {
             config,
@@ -107,6 +108,9 @@ impl Services {
         );
         let inside = Inside::with_public_url(&config.http_advertise, config.public_url.clone());
         let functions = functions(node, &files, &auth, &inside)?;
+        if let Some(python) = &config.functions_python {
+            functions.use_python(python.clone());
+        }
         peers.tell_of(functions.clone());
         let enforcer = Enforcer::new(map.clone(), execute.clone(), clock.clone(), timeout);
         files.admit_with(enforcer.clone());
@@ -160,6 +164,7 @@ impl Services {
             enforcer,
             https,
             connections: Connections::new(connections_max, per_address_max),
+            streams: Connections::new(streams_max, per_address_max.min(streams_max.div_ceil(2))),
             port_metrics: PortMetrics::default(),
             reachability: watch::Sender::default(),
             key_is_settled: Arc::default(),

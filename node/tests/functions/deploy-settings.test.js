@@ -54,8 +54,8 @@ test('the function plugin of CloudBase Framework is applied, and a path that nee
   const { value: rows, stderr } = await yunbase.ok('deploy', folder);
   assert.equal(rows.find((row) => row.function === 'report').next_runs.length, 3);
   assert.deepEqual(await (await get('/report/day')).json(), { ms: 30000, mib: 256, a: 'tea', path: '/report/day' });
-  assert.equal((await get('/admin')).status, 404);
-  assert.match(stderr, /httpPathEnableAuth[^]*yunbase site deploy/);
+  assert.equal((await get('/admin')).status, 401);
+  assert.match(stderr, /yunbase site deploy/);
 
   write({ 'yunbase.json': { httpPaths: 'relative' } }, folder);
   await yunbase.ok('deploy', folder);

@@ -30,7 +30,7 @@ const sent = (wx, pattern) => wx.phone.requests.filter(({ url }) => pattern.test
 test('the build needs nothing that a phone lacks', () => {
   const script = readFileSync(`${harness.DIST}/wx-cloud.js`, 'utf8');
   assert.match(script, /^\/\*! yunbase wx-cloud \d+\.\d+\.\d+ \*\/\n/);
-  assert.ok(Buffer.byteLength(script) <= 61000);
+  assert.ok(Buffer.byteLength(script) <= 70000);
   assert.doesNotMatch(script, /\b(async |regenerator|eval\(|Function\(["']|require\(|window\b|globalThis\b|process\.)|=>/);
 });
 
@@ -234,9 +234,7 @@ test('CDN content reaches the function as a URL, and is deleted afterwards', asy
 
 test('what yunbase does not have is refused by name', async () => {
   const { cloud, db } = launch();
-  await fails(cloud.callContainer({ path: '/' }), -1, /wx\.cloud\.callContainer is not supported/);
-  await fails(cloud.connectContainer({ service: 'a' }), -1, /connectContainer is not supported/);
-  assert.throws(() => cloud.extend.AI.createModel('a'), /extend\.AI\.createModel is not supported/);
+  assert.throws(() => cloud.extend.AI.bot.sendMessage({}), /extend\.AI\.bot is not supported/);
   assert.throws(() => cloud.services.Gateway({}), /services\.Gateway is not supported/);
   await assert.rejects(db.runTransaction(), /db\.runTransaction outside a cloud function is not supported/);
 });

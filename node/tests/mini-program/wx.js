@@ -5,6 +5,7 @@
 // * Five seconds after `phone.hide()`, requests fail with `interrupted` and sockets close. None starts until `phone.show()`.
 //   Unlike on a phone, the app's timers keep running.
 // * `phone.setNetwork()` ends all connections, and on `none` no new one succeeds.
+// * With `enableChunked`, a response arrives in pieces that are cut anywhere, and its result has no data.
 // * In single-page mode (scene 1154), `wx.login` fails.
 
 const fs = require('node:fs');
@@ -20,6 +21,8 @@ const SOCKETS_MAX = 5;
 const TIMEOUT_MS = 60000;
 const BACKGROUND_MS = 5000;
 const SINGLE_PAGE_SCENE = 1154;
+/** Not a multiple of three, so that Chinese characters are split. */
+const PIECE_BYTES = 7;
 const UPLOAD_CHUNK_BYTES = 64 << 10;
 /** Calls that only show something. They succeed, and are recorded in `wx.phone.calls`. */
 const RECORDED = [
@@ -54,7 +57,7 @@ function settle(name, options, work) {
 function createTask() {
   const controller = new AbortController();
   /** @type {Record<string, Function[]>} */
-  const listeners = { progress: [], headers: [] };
+  const listeners = { progress: [], headers: [], chunk: [] };
   return {
     signal: controller.signal,
     emit: (/** @type {string} */ event, /** @type {Members} */ value) => listeners[event].forEach((listener) => listener(value)),
@@ -62,6 +65,7 @@ function createTask() {
       abort: () => controller.abort(),
       onProgressUpdate: (/** @type {Function} */ listener) => void listeners.progress.push(listener),
       onHeadersReceived: (/** @type {Function} */ listener) => void listeners.headers.push(listener),
+      onChunkReceived: (/** @type {Function} */ listener) => void listeners.chunk.push(listener),
     },
   };
 }
@@ -167,10 +171,10 @@ function createWx({
    * @param {string} api
    * @param {Members} options
    * @param {ReturnType<typeof createTask>} control
-   * @param {{method: string, header?: Members, body?: Buffer}} request
+   * @param {{method: string, url?: string, header?: Members, body?: Buffer}} request
    * @returns {Promise<Reply>}
    */
-  async function exchange(api, options, { signal, emit }, { method, header, body = Buffer.alloc(0) }) {
+  async function exchange(api, options, { signal, emit }, { method, url = options.url, header, body = Buffer.alloc(0) }) {
     if (!METHODS.includes(method)) throw new Error(`invalid method ${method}`);
     if (!/^https?:\/\/[!-~]+$/.test(options.url)) throw new Error(`invalid url "${options.url}"`);
     if (obstacle()) {
@@ -189,14 +193,15 @@ function createWx({
     const progress = (/** @type {number} */ done, /** @type {number} */ total) => Math.floor((100 * done) / total);
     try {
       return await new Promise((resolve, reject) => {
-        const request = (options.url.startsWith('https:') ? https : http).request(options.url, { method, headers, agent: false }, (response) => {
-          emit('headers', { header: response.headers });
+        const request = (options.url.startsWith('https:') ? https : http).request(url, { method, headers, agent: false }, (response) => {
+          emit('headers', { header: response.headers, statusCode: response.statusCode, cookies: response.headers['set-cookie'] ?? [] });
           const total = Number(response.headers['content-length']);
           /** @type {Buffer[]} */
           const chunks = [];
           let done = 0;
           response.on('data', (chunk) => {
-            chunks.push(chunk);
+            if (!options.enableChunked) chunks.push(chunk);
+            else for (let at = 0; at < chunk.length; at += PIECE_BYTES) emit('chunk', { data: new Uint8Array(chunk.subarray(at, at + PIECE_BYTES)).buffer });
             done += chunk.length;
             if (api === 'downloadFile') emit('progress', { progress: progress(done, total), totalBytesWritten: done, totalBytesExpectedToWrite: total });
           });
@@ -261,10 +266,13 @@ function createWx({
       },
     },
 
-    request: network('request', async ({ method = 'GET', data = '', dataType = 'json', responseType }, send) => {
+    request: network('request', async ({ url, method = 'GET', data = '', dataType = 'json', responseType }, send) => {
       const isRaw = typeof data === 'string' || Object.prototype.toString.call(data) === '[object ArrayBuffer]';
-      const { status, header, body } = await send({ method, header: { 'content-type': 'application/json' }, body: bytesOf(isRaw ? data : JSON.stringify(data)) });
-      const result = { statusCode: status, header, cookies: [] };
+      const sent = method === 'GET' && !isRaw
+        ? { url: `${url}${url.includes('?') ? '&' : '?'}${new URLSearchParams({ ...data })}` }
+        : { body: bytesOf(isRaw ? data : JSON.stringify(data)) };
+      const { status, header, body } = await send({ method, header: { 'content-type': 'application/json' }, ...sent });
+      const result = { statusCode: status, header, cookies: header['set-cookie'] ?? [] };
       if (responseType === 'arraybuffer') return { ...result, data: new Uint8Array(body).buffer };
       try {
         return { ...result, data: dataType === 'json' ? JSON.parse(body.toString()) : body.toString() };
@@ -299,7 +307,7 @@ function createWx({
       const WebSocket = createRequire(path.resolve(process.env.YUNBASE_MINI_PROGRAM_DIR || __dirname, 'package.json'))('ws');
       if (obstacle()) phone.refused++;
       const refusal = obstacle() ?? (phone.sockets.size < SOCKETS_MAX ? undefined : 'exceed max task count');
-      const socket = refusal ? undefined : new WebSocket(options.url, { headers: options.header });
+      const socket = refusal ? undefined : new WebSocket(options.url, options.protocols, { headers: options.header });
       settle('connectSocket', { complete() {}, ...options }, () => (socket ? {} : Promise.reject(new Error(refusal))));
       if (socket) phone.sockets.add(socket.on('error', () => {}).on('close', () => phone.sockets.delete(socket)));
       const on = (/** @type {string} */ event, /** @type {(...args: any[]) => Members} */ describe) => (/** @type {Function} */ listener) =>

@@ -13,6 +13,7 @@ use yunbase_client::proto::operators_client::OperatorsClient;
 use yunbase_client::proto::wechat_client::WechatClient;
 use yunbase_proto::message_push_client::MessagePushClient;
 use yunbase_proto::payments_client::PaymentsClient;
+use yunbase_proto::upstreams_client::UpstreamsClient;
 
 use crate::connect;
 use crate::environment::Environment;
@@ -191,4 +192,15 @@ calls! {
     set_push_app("SetPushApp"): SetPushAppRequest => SetPushAppResponse;
     list_push_apps("ListPushApps"): ListPushAppsRequest => ListPushAppsResponse;
     remove_push_app("RemovePushApp"): RemovePushAppRequest => RemovePushAppResponse;
+}
+
+calls! {
+    Connection, pub(crate), CliError, "Upstreams", UpstreamsClient, yunbase_proto;
+    set_service("SetService"): SetServiceRequest => OutsideService;
+    list_services("ListServices"): ListServicesRequest => ListServicesResponse;
+    remove_service("RemoveService"): RemoveUpstreamRequest => RemoveUpstreamResponse;
+    set_ai_provider("SetAiProvider"): SetAiProviderRequest => AiProvider;
+    list_ai_providers("ListAiProviders"): ListAiProvidersRequest => ListAiProvidersResponse;
+    remove_ai_provider("RemoveAiProvider"): RemoveUpstreamRequest => RemoveUpstreamResponse;
+    get_ai_usage("GetAiUsage"): GetAiUsageRequest => GetAiUsageResponse;
 }

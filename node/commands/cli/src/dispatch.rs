@@ -20,6 +20,8 @@ pub fn run(name: &str, matches: &ArgMatches) -> Exit {
         "status" => parsed(matches, status::StatusCommand::run),
         "doctor" => parsed(matches, doctor::DoctorCommand::run),
         "alert" => parsed(matches, alert::AlertCommand::run),
+        "service" => parsed(matches, crate::upstreams::ServiceCommand::run),
+        "ai" => parsed(matches, crate::upstreams::AiCommand::run),
         "policy" => parsed(matches, policy::PolicyCommand::run),
         "backup" => parsed(matches, backup::BackupCommand::run),
         "cluster" => parsed(matches, cluster::ClusterCommand::run),

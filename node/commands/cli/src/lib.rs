@@ -40,6 +40,7 @@ pub mod rules;
 pub mod status;
 pub mod storage;
 pub mod target;
+pub mod upstreams;
 pub mod users;
 
 pub use users::secret::read as read_secret;

@@ -32,9 +32,11 @@ pub(crate) enum Task {
 impl Task {
     fn of(kind: &str) -> Self {
         match kind {
-            "ai" | "build" | "container" | "environment" | "function" | "image" | "install"
-            | "module" | "openapi" | "order" | "rich-text" | "shared-environment" | "style"
-            | "vendor-url" | "view" => Self::EditCode,
+            "ai" | "container" => Self::Configure,
+            "build" | "environment" | "function" | "image" | "install" | "module" | "openapi"
+            | "order" | "rich-text" | "shared-environment" | "style" | "vendor-url" | "view" => {
+                Self::EditCode
+            }
             "aliases" | "collection" => Self::EditProjectFile,
             "library" | "plugin" | "seed" | "skipped" | "syntax" => Self::Check,
             _ => Self::Copy,

@@ -29,6 +29,23 @@ pub trait Admission: Send + Sync + 'static {
     }
 }
 
+/// Applies the rule of an AI provider, and the token quotas. `yunbase-policy` implements it.
+pub trait ModelAdmission: Admission {
+    /// Checks the syntax of a rule, and explains what is wrong with it.
+    fn check_rule(&self, rule: &str) -> Result<(), String>;
+
+    /// Admits a request to the provider that `call` names while any tokens are left, and reserves `tokens` for it.
+    fn admit_tokens<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+        rule: &'a str,
+        tokens: u64,
+    ) -> BoxFuture<'a, Result<TokenMeter, Failure>>;
+}
+
+/// Replaces a reservation with the tokens that were used.
+pub type TokenMeter = Box<dyn FnOnce(u64) + Send>;
+
 impl From<Late> for Failure {
     fn from(_: Late) -> Self {
         overloaded("the environment has too many waiting requests")

@@ -98,6 +98,8 @@ error_codes! {
     StorageRequestFail = "STORAGE_REQUEST_FAIL",
     SysErr = "SYS_ERR",
     Unavailable = "UNAVAILABLE",
+    UpstreamFailed = "UPSTREAM_FAILED",
+    UpstreamTimeout = "UPSTREAM_TIMEOUT",
     WatchInterrupted = "WATCH_INTERRUPTED",
 }
 

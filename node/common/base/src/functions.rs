@@ -4,3 +4,4 @@ pub mod call;
 pub mod keys;
 pub mod limits;
 pub mod paths;
+pub mod server;

@@ -114,11 +114,13 @@ settings! {
     USER_DOCUMENTS = "user.documents_per_day", Count, "10000";
     USER_REQUESTS = "user.requests_per_minute", Count, "3000";
     USER_CALLS = "user.calls_per_day", Count, "20000";
+    USER_TOKENS = "user.ai_tokens_per_day", Count, "200000";
     ENV_FILE_BYTES = "env.file_bytes", Bytes, UNLIMITED;
     ENV_BYTES = "env.stored_bytes", Bytes, UNLIMITED;
     ENV_DOCUMENTS = "env.documents", Count, UNLIMITED;
     ENV_REQUESTS = "env.requests_per_minute", Count, UNLIMITED;
     ENV_CALLS = "env.calls_per_day", Count, UNLIMITED;
+    ENV_TOKENS = "env.ai_tokens_per_day", Count, UNLIMITED;
 }
 
 /// The policy of one environment, as it is stored.

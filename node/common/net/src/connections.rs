@@ -58,6 +58,20 @@ impl Connections {
         address: Option<IpAddr>,
         reserved: OwnedSemaphorePermit,
     ) -> Option<Counted> {
+        let _slot = self.count(address, reserved)?;
+        Some(Counted { stream, _slot })
+    }
+
+    /// Counts a connection that is opened on behalf of `address`. `None` if either limit is reached.
+    pub fn try_admit(self: &Arc<Self>, address: Option<IpAddr>) -> Option<Slot> {
+        self.count(address, self.free.clone().try_acquire_owned().ok()?)
+    }
+
+    fn count(
+        self: &Arc<Self>,
+        address: Option<IpAddr>,
+        reserved: OwnedSemaphorePermit,
+    ) -> Option<Slot> {
         let address = address.filter(|_| self.per_address_max > 0).map(network_of);
         if let Some(address) = address {
             let mut by_address = self.by_address.lock();
@@ -67,8 +81,7 @@ impl Connections {
             }
             *count += 1;
         }
-        Some(Counted {
-            stream,
+        Some(Slot {
             connections: self.clone(),
             address,
             _reserved: reserved,
@@ -87,12 +100,17 @@ fn network_of(address: IpAddr) -> IpAddr {
 /// A socket that counts against the limits until it is dropped.
 pub(crate) struct Counted {
     pub(crate) stream: TcpStream,
+    _slot: Slot,
+}
+
+/// Counts as one connection until it is dropped.
+pub struct Slot {
     connections: Arc<Connections>,
     address: Option<IpAddr>,
     _reserved: OwnedSemaphorePermit,
 }
 
-impl Drop for Counted {
+impl Drop for Slot {
     fn drop(&mut self) {
         let Some(address) = self.address else { return };
         if let Entry::Occupied(mut count) = self.connections.by_address.lock().entry(address) {

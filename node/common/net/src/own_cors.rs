@@ -20,6 +20,11 @@ pub fn keep(response: &mut Response) {
     }
 }
 
+/// Whether [`keep`] has found CORS headers in `response`.
+pub fn is_kept(response: &Response) -> bool {
+    response.extensions().get::<OwnHeaders>().is_some()
+}
+
 /// Applies `cors` to all responses of `routes` that [`keep`] has not marked.
 pub fn with_default(routes: Router, cors: CorsLayer) -> Router {
     routes.layer((MapResponseLayer::new(restore), cors))

@@ -13,7 +13,9 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
         Some(ErrorCode::InvalidParam | ErrorCode::DatabaseInvalidOperrator) => {
             Code::InvalidArgument
         }
-        Some(ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist) => Code::NotFound,
+        Some(
+            ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist | ErrorCode::PathNotFound,
+        ) => Code::NotFound,
         Some(ErrorCode::ObjectAlreadyExist | ErrorCode::DatabaseCollectionAlreadyExist) => {
             Code::AlreadyExists
         }

@@ -1,18 +1,19 @@
-//! Applies invoke rules and quotas to function calls and uploads.
+//! Applies invoke rules and quotas to function calls, uploads and requests to AI providers.
 
 use futures::future::BoxFuture;
-use yunbase_base::admission::{Admission, UploadMeter};
+use yunbase_base::admission::{Admission, ModelAdmission, TokenMeter, UploadMeter};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::policy::names;
 use yunbase_load::{Share, Work};
 
-use crate::Enforcer;
 use crate::requests::{BYTES, REQUESTS, user_of};
-use crate::tallies::take_all;
+use crate::tallies::{correct_all, take_all};
+use crate::{Enforcer, invoke};
 
 const CALLS: [&str; 2] = [names::USER_CALLS, names::ENV_CALLS];
+const TOKENS: [&str; 2] = [names::USER_TOKENS, names::ENV_TOKENS];
 
 impl Admission for Enforcer {
     fn share(&self, env: &str, work: Work) -> Share {
@@ -71,6 +72,40 @@ impl Admission for Enforcer {
                 }
                 take_all(&allowances, bytes)
             }))
+        })
+    }
+}
+
+impl ModelAdmission for Enforcer {
+    fn check_rule(&self, rule: &str) -> Result<(), String> {
+        invoke::compile(rule).map(drop)
+    }
+
+    fn admit_tokens<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+        rule: &'a str,
+        tokens: u64,
+    ) -> BoxFuture<'a, Result<TokenMeter, Failure>> {
+        Box::pin(async move {
+            let policy = self.map.policy(&call.env).unwrap_or_default();
+            let who = (call.env.as_str(), user_of(&call.caller));
+            self.count(&policy, who, REQUESTS).await?;
+            if let (Caller::User(user), 0) = (&call.caller, call.depth)
+                && !self.invoke_rules.holds(rule, user, call).await?
+            {
+                let provider = &call.function;
+                let message = format!(
+                    "the rule of AI provider `{provider}` does not allow this user to call it; an administrator can change it with `yunbase ai set {provider} --rule RULE`"
+                );
+                let code = ErrorCode::PermissionDenied;
+                return Err(Failure::new(code, message, Retry::Never));
+            }
+            let allowances = self.tallies.allowances(&policy, who, TOKENS).await?;
+            // The reservation may exceed the limit. It then keeps further requests out until this one is settled.
+            take_all(&allowances, 1)?;
+            correct_all(&allowances, 1, tokens);
+            Ok(Box::new(move |used| correct_all(&allowances, tokens, used)) as TokenMeter)
         })
     }
 }

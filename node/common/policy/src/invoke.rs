@@ -75,7 +75,7 @@ impl InvokeRules {
         }
         let caller = user.map_or("a caller who is not signed in", |_| "this user");
         let message = format!(
-            "the rule `{setting}` does not allow {caller} to call function `{function}`; an administrator can set the function's rule with `yunbase policy set {INVOKE_PREFIX}{function}=RULE`"
+            "the rule `{setting}` does not allow {caller} to call `{function}`; an administrator can set its rule with `yunbase policy set {INVOKE_PREFIX}{function}=RULE`"
         );
         Err(Failure::new(
             ErrorCode::PermissionDenied,
@@ -84,7 +84,7 @@ impl InvokeRules {
         ))
     }
 
-    async fn holds(
+    pub(crate) async fn holds(
         &self,
         rule: &str,
         user: &EndUser,

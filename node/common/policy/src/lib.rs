@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `invoke` | who may call a function |
 //! | `tallies`, `usage` | usage in memory; what is stored, and the daily usage that nodes share |
-//! | `requests`, `admission` | the quotas of database operations; of function calls and uploads |
+//! | `requests`, `admission` | the quotas of database operations; of function calls, uploads and AI tokens |
 //! | `service` | the gRPC service `Policies` |
 
 mod admission;

@@ -50,6 +50,7 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Storage/Stat',
   'Storage/Usage',
   'Upgrades/GetUpgradeStatus',
+  'Upstreams/GetAiUsage',
   'Wechat/VerifyAppSecret',
 ]);
 

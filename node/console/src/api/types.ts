@@ -33,6 +33,68 @@ export interface Aggregate {
   pipeline?: BsonDocument[] | undefined;
 }
 
+export interface AiModel {
+  /** The name that apps give; `*` for all others. */
+  name: string;
+  /** The provider's name for it. Empty = the same. */
+  upstream: string;
+}
+
+export interface AiModelInput {
+  /** The name that apps give; `*` for all others. */
+  name?: string | undefined;
+  /** The provider's name for it. Empty = the same. */
+  upstream?: string | undefined;
+}
+
+export interface AiProvider {
+  /** The name that apps give to `createModel`. */
+  name: string;
+  /** The URL before `/chat/completions`. */
+  baseUrl: string;
+  /** The models that apps may use. Empty = all. */
+  models: AiModel[];
+  /** Which end users may call it, as an invoke rule. Empty = `auth.loginType != 'ANONYMOUS'`. */
+  rule: string;
+  /** Most tokens of one answer. 0 = the provider's limit. */
+  maxTokens: number;
+  /** Seconds that the provider may be silent, 1 to 900. 0 = 120. */
+  timeoutS: number;
+  /** Set by the cluster. */
+  hasKey: boolean;
+  /** Set by the cluster. */
+  updatedAtMs: number;
+}
+
+export interface AiProviderInput {
+  /** The name that apps give to `createModel`. */
+  name?: string | undefined;
+  /** The URL before `/chat/completions`. */
+  baseUrl?: string | undefined;
+  /** The models that apps may use. Empty = all. */
+  models?: AiModelInput[] | undefined;
+  /** Which end users may call it, as an invoke rule. Empty = `auth.loginType != 'ANONYMOUS'`. */
+  rule?: string | undefined;
+  /** Most tokens of one answer. 0 = the provider's limit. */
+  maxTokens?: number | undefined;
+  /** Seconds that the provider may be silent, 1 to 900. 0 = 120. */
+  timeoutS?: number | undefined;
+  /** Set by the cluster. */
+  hasKey?: boolean | undefined;
+  /** Set by the cluster. */
+  updatedAtMs?: number | undefined;
+}
+
+export interface AiUsage {
+  /** In UTC, such as 2026-12-29. */
+  day: string;
+  /** `PROVIDER/MODEL`, or the openid of a user. */
+  subject: string;
+  requests: number;
+  promptTokens: number;
+  completionTokens: number;
+}
+
 export interface Alert {
   /**
    * `quorum_lost`, `node_lost`, `disk_low`, `disk_failed`, `certificate_missing`, `certificate_expiring`,
@@ -1185,6 +1247,19 @@ export interface GetAccess {
   collection?: string | undefined;
 }
 
+export interface GetAiUsageRequest {
+  env?: string | undefined;
+  /** 1 to 90, including today. 0 = 30. */
+  days?: number | undefined;
+}
+
+export interface GetAiUsageResponse {
+  /** The newest first; at most 1,000. */
+  models: AiUsage[];
+  /** The 20 users with the most tokens today. */
+  users: AiUsage[];
+}
+
 export type GetBackupScheduleRequest = Record<string, never>;
 
 export interface GetBackupScheduleResponse {
@@ -1329,6 +1404,14 @@ export interface LinkFileResponse {
   pathAndQuery: string;
   /** Seconds since 1970. */
   untilS: number;
+}
+
+export interface ListAiProvidersRequest {
+  env?: string | undefined;
+}
+
+export interface ListAiProvidersResponse {
+  providers: AiProvider[];
 }
 
 export type ListAlertReceiversRequest = Record<string, never>;
@@ -1561,6 +1644,14 @@ export interface ListRestoresResponse {
   restores: RestoreJob[];
 }
 
+export interface ListServicesRequest {
+  env?: string | undefined;
+}
+
+export interface ListServicesResponse {
+  services: OutsideService[];
+}
+
 export interface ListSessionsRequest {
   env?: string | undefined;
   uid?: string | undefined;
@@ -1737,6 +1828,28 @@ export interface OperatorSession {
   createdAtMs: number;
   refreshedAtMs: number;
   expiresAtMs: number;
+}
+
+export interface OutsideService {
+  /** The name that apps give in `X-WX-SERVICE` or `name`. */
+  name: string;
+  /** An http or https URL, which may have a path. */
+  url: string;
+  /** Seconds that a request may pass no byte, 1 to 900. 0 = 60. */
+  timeoutS: number;
+  /** Set by the cluster. */
+  updatedAtMs: number;
+}
+
+export interface OutsideServiceInput {
+  /** The name that apps give in `X-WX-SERVICE` or `name`. */
+  name?: string | undefined;
+  /** An http or https URL, which may have a path. */
+  url?: string | undefined;
+  /** Seconds that a request may pass no byte, 1 to 900. 0 = 60. */
+  timeoutS?: number | undefined;
+  /** Set by the cluster. */
+  updatedAtMs?: number | undefined;
 }
 
 export interface PayItemRequest {
@@ -2118,6 +2231,15 @@ export interface RemovePushAppResponse {
   removed: boolean;
 }
 
+export interface RemoveUpstreamRequest {
+  env?: string | undefined;
+  name?: string | undefined;
+  /** Only checks that it exists. */
+  dryRun?: boolean | undefined;
+}
+
+export type RemoveUpstreamResponse = Record<string, never>;
+
 export interface Removed {
   removed: number;
 }
@@ -2495,6 +2617,15 @@ export interface SetAccess {
   access?: BsonDocument | undefined;
 }
 
+export interface SetAiProviderRequest {
+  env?: string | undefined;
+  provider?: AiProviderInput | undefined;
+  /** Empty keeps the stored key, which requires the stored base URL. */
+  key?: string | undefined;
+  /** Only checks the settings. */
+  dryRun?: boolean | undefined;
+}
+
 export interface SetAlertReceiverRequest {
   /** Up to 64 letters, digits, `-` and `_`. */
   name?: string | undefined;
@@ -2602,6 +2733,13 @@ export interface SetPushAppRequest {
 }
 
 export type SetPushAppResponse = Record<string, never>;
+
+export interface SetServiceRequest {
+  env?: string | undefined;
+  service?: OutsideServiceInput | undefined;
+  /** Only checks the settings. */
+  dryRun?: boolean | undefined;
+}
 
 export interface SetUserDisabledRequest {
   env?: string | undefined;
@@ -3436,6 +3574,20 @@ export interface Methods {
   'Upgrades/GetUpgradeStatus': { request: GetUpgradeStatusRequest; answer: UpgradeStatus };
   /** Raises the feature level to the highest that all nodes support. No node can return to an earlier release afterwards. */
   'Upgrades/FinalizeUpgrade': { request: FinalizeUpgradeRequest; answer: UpgradeStatus };
+  /** Adds a service, or replaces its settings. */
+  'Upstreams/SetService': { request: SetServiceRequest; answer: OutsideService };
+  /** Returns all services. */
+  'Upstreams/ListServices': { request: ListServicesRequest; answer: ListServicesResponse };
+  /** Removes a service. Open requests finish. */
+  'Upstreams/RemoveService': { request: RemoveUpstreamRequest; answer: RemoveUpstreamResponse };
+  /** Adds an AI provider, or replaces its settings. */
+  'Upstreams/SetAiProvider': { request: SetAiProviderRequest; answer: AiProvider };
+  /** Returns all AI providers, without their keys. */
+  'Upstreams/ListAiProviders': { request: ListAiProvidersRequest; answer: ListAiProvidersResponse };
+  /** Removes an AI provider and its key. Open requests finish. */
+  'Upstreams/RemoveAiProvider': { request: RemoveUpstreamRequest; answer: RemoveUpstreamResponse };
+  /** Returns the tokens used, by day and model, and by the heaviest users of today. */
+  'Upstreams/GetAiUsage': { request: GetAiUsageRequest; answer: GetAiUsageResponse };
   /** Asks WeChat whether it accepts an AppSecret. Stores nothing, and answers within about three seconds. */
   'Wechat/VerifyAppSecret': { request: VerifyAppSecretRequest; answer: VerifyAppSecretResponse };
   /** Stores the WeChat Pay API v3 credentials of a merchant, encrypted. Replaces any previous ones of that merchant. */

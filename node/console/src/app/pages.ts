@@ -14,6 +14,7 @@ import {
   ScrollText,
   ShieldCheck,
   SlidersHorizontal,
+  Sparkles,
   Stethoscope,
   Users,
   Zap,
@@ -44,6 +45,7 @@ export type PageId =
   | 'site'
   | 'users'
   | 'wechat'
+  | 'services'
   | 'policy'
   | 'logs'
   | 'metrics'
@@ -67,6 +69,7 @@ const listed: Omit<PageEntry, 'Component'>[] = [
   { id: 'site', icon: Globe, key: 'i', needs: 'schema.view', load: withWords(() => import('@/pages/site')) },
   { id: 'users', icon: Users, key: 'u', needs: 'user.view', load: withWords(() => import('@/pages/users')) },
   { id: 'wechat', icon: MessageCircle, key: 'w', needs: 'user.view', load: withWords(() => import('@/pages/wechat')) },
+  { id: 'services', icon: Sparkles, key: 'v', needs: 'data.read', load: withWords(() => import('@/pages/services')) },
   { id: 'policy', icon: LockKeyhole, key: 'p', needs: 'schema.view', load: withWords(() => import('@/pages/policy')) },
   { id: 'logs', icon: ScrollText, key: 'l', needs: 'cluster.view', load: withWords(() => import('@/pages/logs')) },
   { id: 'metrics', icon: ChartLine, key: 'm', needs: 'cluster.view', load: withWords(() => import('@/pages/metrics')) },

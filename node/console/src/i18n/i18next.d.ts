@@ -24,6 +24,7 @@ declare module 'i18next' {
       logs: typeof import('./en/logs.json');
       metrics: typeof import('./en/metrics.json');
       policy: typeof import('./en/policy.json');
+      services: typeof import('./en/services.json');
       settings: typeof import('./en/settings.json');
       shell: typeof import('./en/shell.json');
       site: typeof import('./en/site.json');

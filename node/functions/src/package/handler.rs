@@ -13,8 +13,13 @@ const ENDINGS: [&str; 3] = ["js", "cjs", "mjs"];
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 
 /// Whether the package in `folder` has the module that a handler names: `index` for `index.main`. That is `index.js`, `index.cjs`
-/// or `index.mjs`, or else what `main` in `package.json` says.
+/// or `index.mjs`, or else what `main` in `package.json` says. The module of an HTTP function is its script `scf_bootstrap`.
 pub fn check_function(folder: &Path, module: &str) -> Result<(), PackageError> {
+    if module == "scf_bootstrap" {
+        let missing = "an HTTP function needs the script scf_bootstrap in the package root";
+        let found = folder.join(module).is_file().then_some(());
+        return found.ok_or_else(|| PackageError::Refused(missing.to_owned()));
+    }
     let module = names::path(module.as_bytes())?;
     let mut looked_for: Vec<String> = ENDINGS
         .iter()

@@ -1,18 +1,22 @@
 //! A call on its way to a worker, and the way back for its answer.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use tokio::sync::oneshot;
 
 use crate::call::{CallError, Completion, Invocation, LateOutput, Observed};
+use crate::server::{Host, Lease};
 
 pub(super) type Answer = Result<Completion, CallError>;
 
-/// Without an invocation it only wants the function loaded.
+/// Without an invocation or a request it only wants the function loaded.
 #[derive(Debug)]
 pub(crate) struct Job {
     pub(crate) invocation: Option<Invocation>,
     pub(crate) late_output: Option<LateOutput>,
+    /// For an HTTP function: its host, and who waits for the lease.
+    pub(crate) request: Option<(Arc<dyn Host>, oneshot::Sender<Lease>)>,
     /// When its request reached the node.
     pub(crate) arrived: Instant,
     pub(crate) queued: Instant,
@@ -30,6 +34,7 @@ impl Job {
         let job = Self {
             invocation: None,
             late_output: None,
+            request: None,
             arrived: now,
             queued: now,
             observed: Observed::default(),

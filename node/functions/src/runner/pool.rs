@@ -3,17 +3,19 @@
 //! Within a version calls are served in order. Between versions: when all workers that the node may have are busy, a version that waits
 //! for one gets it from a version that has more.
 
+mod place;
+
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use tokio::sync::{Notify, Semaphore, SemaphorePermit, mpsc};
+use tokio::sync::{Notify, Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout_at};
 use yunbase_load::Processors;
 
+pub(crate) use self::place::Place;
 use super::RunnerFacts;
 use super::crashes::Crashes;
 use super::growth::{self, Busy, Cores};
@@ -22,10 +24,9 @@ use super::prewarm::Prewarmed;
 use crate::activity::Activity;
 use crate::call::{CallError, Reason, Version};
 use crate::limits::{
-    FAIR_AFTER, GONE_MAX, GROW_AFTER, LOAD_FAILURES_MAX, LOAD_PAUSE, RunnerLimits, SWEEP_EVERY,
-    WORKERS_PER_DRAINING,
+    FAIR_AFTER, GROW_AFTER, LOAD_FAILURES_MAX, RunnerLimits, SWEEP_EVERY, WORKERS_PER_DRAINING,
 };
-use crate::worker::LoadError;
+use crate::server::Host;
 
 /// What became of a call that was handed in.
 #[derive(Debug)]
@@ -43,6 +44,8 @@ struct Slot {
     /// Dropping it lets the worker end after its calls.
     jobs: mpsc::Sender<Job>,
     activity: Arc<Activity>,
+    /// A server keeps sessions and sockets, so its worker decides when it is old.
+    is_server: bool,
     running: u32,
     calls: u64,
     since: Instant,
@@ -53,6 +56,8 @@ struct Slot {
 #[derive(Debug)]
 struct Group {
     version: Arc<Version>,
+    /// Set for an HTTP function.
+    host: Option<Arc<dyn Host>>,
     slots: Vec<Slot>,
     /// Workers that are being loaded.
     starting: usize,
@@ -86,22 +91,11 @@ pub(super) struct Pool {
     queued: Arc<Notify>,
 }
 
-/// The place of one worker in the pool.
-#[derive(Debug)]
-pub(crate) struct Place {
-    pool: Arc<Pool>,
-    version: Arc<Version>,
-    id: u64,
-    /// Whether its function is still to be loaded.
-    is_starting: AtomicBool,
-    /// Whether its version was in a crash loop: it gives way to everybody, and so is replaced when it has survived a call.
-    is_on_probation: bool,
-}
-
 impl Group {
     fn new(version: &Arc<Version>) -> Self {
         Self {
             version: version.clone(),
+            host: None,
             slots: Vec::new(),
             starting: 0,
             waiting: VecDeque::new(),
@@ -275,6 +269,7 @@ impl Pool {
             return Err(stopping().reason);
         };
         group.is_retired = false;
+        group.host = job.request.as_ref().map(|(host, _)| host.clone());
         let Some(job) = group.run(job, now) else {
             return Ok(Placed::Running);
         };
@@ -367,13 +362,7 @@ impl Pool {
             };
             group.starting += 1;
             state.last_number += 1;
-            let place = Place {
-                pool: self.clone(),
-                version: group.version.clone(),
-                id: state.last_number,
-                is_starting: AtomicBool::new(true),
-                is_on_probation: group.crashes.are_a_loop(now),
-            };
+            let place = Place::new(self.clone(), group, state.last_number, now);
             state.tasks.spawn(place.employ());
         }
     }
@@ -487,192 +476,7 @@ impl State {
 
 impl Slot {
     fn is_worn(&self, limits: &RunnerLimits, now: Instant) -> bool {
-        self.calls >= limits.calls_max || now.duration_since(self.since) >= limits.age_max
-    }
-}
-
-impl Place {
-    /// The life of a worker, from when it gets its function.
-    async fn employ(self) {
-        let mut attempts = 0;
-        let worker = loop {
-            let prewarmed = &self.pool.prewarmed;
-            let taken = match self.is_on_probation {
-                true => prewarmed.start_on_probation(&self.version).await,
-                false => prewarmed.take(&self.version).await,
-            };
-            let mut worker = match taken {
-                Ok(worker) => worker,
-                Err(error) => {
-                    let reason = Reason::Unavailable(error.to_string());
-                    return self.failed(super::refused(reason));
-                }
-            };
-            let compiled = prewarmed.compiled().of_version(&self.version.id);
-            match worker
-                .load(&self.version, prewarmed.policy(), compiled)
-                .await
-            {
-                Ok(()) => break worker,
-                Err(LoadError::Failed(error)) => return self.failed(error),
-                Err(LoadError::Gone(why)) => {
-                    attempts += 1;
-                    if attempts >= GONE_MAX {
-                        let why = format!("function workers keep exiting: {why}");
-                        return self.failed(super::refused(Reason::Unavailable(why)));
-                    }
-                }
-            }
-        };
-        let (jobs, receiver) = mpsc::channel(self.version.concurrency.max(1) as usize);
-        self.open(jobs, worker.activity().clone());
-        worker.serve(&self.version, receiver, &self).await;
-    }
-
-    /// The function is loaded: takes the calls that wait.
-    fn open(&self, jobs: mpsc::Sender<Job>, activity: Arc<Activity>) {
-        self.is_starting.store(false, Ordering::Relaxed);
-        let now = Instant::now();
-        let mut state = self.pool.state.lock();
-        let Some(group) = state.groups.get_mut(&self.version.id) else {
-            return;
-        };
-        group.starting = group.starting.saturating_sub(1);
-        group.failures = 0;
-        group.failure = None;
-        // One on probation is not left lying for a later call, which may have done nothing to deserve it.
-        if (group.is_retired || self.is_on_probation) && group.waiting.is_empty() {
-            self.pool.feed(&mut state);
-            return;
-        }
-        group.slots.push(Slot {
-            id: self.id,
-            jobs,
-            activity,
-            running: 0,
-            calls: 0,
-            since: now,
-            used: now,
-        });
-        while let Some(job) = group.next(now) {
-            if let Some(job) = group.run(job, now) {
-                group.waiting.push_front(job);
-                return;
-            }
-        }
-    }
-
-    /// The function is not loaded.
-    fn failed(&self, error: CallError) {
-        self.is_starting.store(false, Ordering::Relaxed);
-        let mut state = self.pool.state.lock();
-        if let Some(group) = state.groups.get_mut(&self.version.id) {
-            group.starting = group.starting.saturating_sub(1);
-            // Others may serve the calls that wait.
-            if group.slots.is_empty() {
-                group.refuse(&error);
-            }
-            // That this node has no workers says nothing about the function: another node may run it, and this one soon.
-            if !matches!(error.reason, Reason::Unavailable(_)) {
-                group.failures += 1;
-                group.failure = Some((error.reason, Instant::now() + LOAD_PAUSE));
-            }
-        }
-        self.pool.feed(&mut state);
-    }
-
-    /// A call is over. Gives the next one, if the worker is to take one.
-    pub(crate) fn done(&self) -> Option<Job> {
-        let now = Instant::now();
-        let mut state = self.pool.state.lock();
-        let is_hungry = !state.hungry.is_empty();
-        let workers = state.groups.get(&self.version.id)?.workers();
-        let is_unfair = is_hungry && state.is_unfair(workers, now);
-        let group = state.groups.get_mut(&self.version.id)?;
-        let at = group.slots.iter().position(|slot| slot.id == self.id)?;
-        let slot = group.slots.get_mut(at)?;
-        slot.running = slot.running.saturating_sub(1);
-        slot.calls += 1;
-        group.crashes = Crashes::default();
-        slot.used = now;
-        let is_over = slot.is_worn(&self.pool.limits, now) || is_unfair || self.is_on_probation;
-        if is_over || (group.is_retired && group.waiting.is_empty()) {
-            group.slots.remove(at);
-            // First those that have waited for room, then the calls that this worker does not take.
-            self.pool.feed(&mut state);
-            self.pool.add_workers(&mut state, &self.version.id);
-            return None;
-        }
-        let next = group.next(now);
-        if next.is_some() {
-            if let Some(slot) = group.slots.get_mut(at) {
-                slot.running += 1;
-            }
-        } else if is_hungry {
-            // This worker may be the idle one that makes room.
-            self.pool.feed(&mut state);
-        }
-        next
-    }
-
-    /// The worker has died, hangs or is of no use any more, by what its function did.
-    pub(crate) fn crashed(&self) {
-        if !self.is_on_probation
-            && let Some(group) = self.pool.state.lock().groups.get_mut(&self.version.id)
-            && let Some(slot) = group.slots.iter().find(|slot| slot.id == self.id)
-            && slot.calls == 0
-            && slot.running > 0
-        {
-            group.crashes.add(Instant::now());
-        }
-        self.close();
-    }
-
-    /// The worker takes no more calls.
-    pub(crate) fn close(&self) {
-        let mut state = self.pool.state.lock();
-        if let Some(group) = state.groups.get_mut(&self.version.id) {
-            let before = group.slots.len();
-            group.slots.retain(|slot| slot.id != self.id);
-            if group.slots.len() == before {
-                return;
-            }
-        }
-        self.pool.feed(&mut state);
-        self.pool.add_workers(&mut state, &self.version.id);
-    }
-
-    /// Whether the node has room for a worker that stays after it has left the pool.
-    pub(crate) fn permit_to_drain(&self) -> Option<SemaphorePermit<'_>> {
-        self.pool.draining.try_acquire().ok()
-    }
-
-    /// The worker has not begun this call: another one takes it.
-    pub(crate) fn give_back(&self, job: Job) {
-        let mut state = self.pool.state.lock();
-        if let Some(group) = state.groups.get_mut(&self.version.id) {
-            group.waiting.push_front(job);
-            self.pool.queued.notify_one();
-            self.pool.add_workers(&mut state, &self.version.id);
-        } else {
-            drop(state);
-            job.answer(Err(stopping()));
-        }
-    }
-}
-
-/// Whatever breaks the task of one worker, its place is free again.
-impl Drop for Place {
-    fn drop(&mut self) {
-        // Only then: at the end of the runtime no task can be started in its place.
-        if !std::thread::panicking() {
-            return;
-        }
-        if self.is_starting.load(Ordering::Relaxed) {
-            let why = "the worker task ended unexpectedly".to_owned();
-            self.failed(super::refused(Reason::Unavailable(why)));
-        } else {
-            self.close();
-        }
+        let is_old = now.duration_since(self.since) >= limits.age_max;
+        !self.is_server && (self.calls >= limits.calls_max || is_old)
     }
 }

@@ -102,6 +102,7 @@ impl Maker {
                 names: &preload.names,
                 is_ahead,
             }),
+            python: self.launcher.python(),
             line_bytes_max: self.limits.line_bytes_max,
             log_bytes_max: self.limits.log_bytes_max,
             result_bytes_max: self.limits.result_bytes_max,
@@ -220,6 +221,11 @@ impl Prewarmed {
             Some(laden) if self.wants_packages(version).await => laden.take().await,
             _ => self.plain.take().await,
         }
+    }
+
+    /// A worker for an HTTP function, whose server loads packages in a process of its own.
+    pub(super) async fn take_plain(&self) -> Ready {
+        self.plain.take().await
     }
 
     /// A worker for a version in a crash loop: see `crashes`.

@@ -26,7 +26,7 @@ use rustix::process::{
     set_dumpable_behavior, set_parent_process_death_signal,
 };
 
-use super::wire::{Assign, Found, Inbox, Said, Setup, send};
+use super::wire::{Found, Inbox, Order, Said, Setup, send};
 use super::{NODE_OPTIONS, WORKER_SCRIPT};
 
 /// Whom workers run as where this process is root: `nobody`, who owns nothing.
@@ -225,17 +225,23 @@ fn serve(
         None => send(control, &Said::Ready(found), &[]).map_err(lost)?,
     }
     loop {
-        let order: Assign = match inbox.receive(control) {
-            Ok(order) => order,
+        match inbox.receive(control) {
+            Ok(Order::Assign(package)) => {
+                if setup.namespaces {
+                    root::assign(&package)?;
+                    confine::give_up_rights(user)?;
+                    die_with_keeper()?;
+                }
+                send(control, &Said::Assigned, &[]).map_err(lost)?;
+            }
+            Ok(Order::Socket) => {
+                let socket = network::socket();
+                let socket = socket.map_err(|error| Refusal::new("create a socket", error))?;
+                send(control, &Said::Socket, &[socket.as_fd()]).map_err(lost)?;
+            }
             // The host is gone, or has let go of the worker.
             Err(_) => end(setup.namespaces),
-        };
-        if setup.namespaces {
-            root::assign(&order.package)?;
-            confine::give_up_rights(user)?;
-            die_with_keeper()?;
         }
-        send(control, &Said::Assigned, &[]).map_err(lost)?;
     }
 }
 

@@ -1,7 +1,7 @@
 //! A worker that is locked in: the host's side. What happens on the other is in `inside`.
 
 use std::io::{self, ErrorKind};
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -20,8 +20,8 @@ use tokio::task::JoinHandle;
 use super::groups::{Controller, Group, Groups};
 use super::inside::root::PACKAGE;
 use super::memory::{self, Watched};
-use super::wire::{Assign, Found, Inbox, Said, Setup, send};
-use super::{Inner, Priority, Sandbox, SandboxError, SandboxOptions, bounds, io_error, tree};
+use super::wire::{Found, Inbox, Order, Said, Setup, send};
+use super::{Inner, Launcher, Priority, Sandbox, SandboxError, bounds, io_error, tree};
 
 #[derive(Debug)]
 pub(super) struct Locked {
@@ -61,12 +61,12 @@ impl Tree {
 
 /// Starts a worker; tells also what the machine could not do for it.
 pub(super) async fn launch(
-    options: &SandboxOptions,
+    launcher: &Launcher,
     groups: &Arc<Groups>,
     namespaces: bool,
     priority: Priority,
 ) -> Result<(Sandbox, Found), SandboxError> {
-    let start = start(options, groups, namespaces, priority);
+    let start = start(launcher, groups, namespaces, priority);
     match tokio::time::timeout(bounds::START_TIMEOUT, start).await {
         Ok(started) => started,
         Err(_) => Err(io_error("start a sandbox")(ErrorKind::TimedOut.into())),
@@ -74,12 +74,12 @@ pub(super) async fn launch(
 }
 
 async fn start(
-    options: &SandboxOptions,
+    launcher: &Launcher,
     groups: &Arc<Groups>,
     namespaces: bool,
     priority: Priority,
 ) -> Result<(Sandbox, Found), SandboxError> {
-    let socket = io_error("create a socket");
+    let (options, socket) = (&launcher.options, io_error("create a socket"));
     let (control, inside) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
     let (channel, input) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
     let control = into_tokio(control).map_err(socket)?;
@@ -100,6 +100,7 @@ async fn start(
         scripts: options.scripts.clone(),
         packages: options.packages.clone(),
         shared: options.shared.clone(),
+        interpreters: launcher.python_folders.clone(),
         tmp: tmp.as_ref().map(|tmp| tmp.path().to_owned()),
         groups: group.entrances(),
         processes: (namespaces && super::protections::counts_processes_by_namespace())
@@ -194,13 +195,13 @@ pub(super) async fn blocking<T: Send + 'static>(
     tokio::task::spawn_blocking(work).await?
 }
 
-fn into_tokio(socket: std::os::unix::net::UnixStream) -> io::Result<UnixStream> {
+pub(super) fn into_tokio(socket: std::os::unix::net::UnixStream) -> io::Result<UnixStream> {
     socket.set_nonblocking(true)?;
     UnixStream::from_std(socket)
 }
 
 /// Waits for the next message of the inside.
-async fn hear<T: DeserializeOwned>(
+pub(super) async fn hear<T: DeserializeOwned>(
     control: &UnixStream,
     inbox: &mut Inbox,
 ) -> Result<T, SandboxError> {
@@ -264,9 +265,7 @@ impl Locked {
             .map(|group| group.limit_memory(memory_mib));
         let limited = limited.transpose().map_err(io_error("limit memory"))?;
         self.watch = self.watch_memory(memory_mib, limited == Some(true));
-        let order = Assign {
-            package: PathBuf::from(package),
-        };
+        let order = Order::Assign(PathBuf::from(package));
         send(&self.control, &order, &[]).map_err(io_error("assign a package"))?;
         let answer = hear(&self.control, &mut self.inbox);
         let answer = tokio::time::timeout(Sandbox::ASSIGN_TIMEOUT, answer).await;
@@ -293,6 +292,11 @@ impl Locked {
             memory::exceeded(keeper, tmp.unwrap_or_default(), memory_mib, watched).await;
             tree.kill();
         }))
+    }
+
+    /// The socket to the inside, if the worker has a network of its own. Nothing else reads it after `assign`.
+    pub(super) fn control(&self) -> Option<BorrowedFd<'_>> {
+        matches!(self.tree, Tree::Init(_)).then(|| self.control.as_fd())
     }
 
     pub(super) fn package_path(&self) -> &Path {

@@ -24,6 +24,8 @@ pub(super) struct Setup {
     pub(super) scripts: PathBuf,
     pub(super) packages: PathBuf,
     pub(super) shared: Option<PathBuf>,
+    /// Further folders that it may read, at their own paths.
+    pub(super) interpreters: Vec<PathBuf>,
     /// The folder for its temporary files, where it has no namespaces.
     pub(super) tmp: Option<PathBuf>,
     /// The `cgroup.procs` of the control groups that it belongs to.
@@ -34,10 +36,13 @@ pub(super) struct Setup {
     pub(super) nice: Option<i32>,
 }
 
-/// Shows the worker one package.
+/// What the host asks of a running sandbox.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Assign {
-    pub(super) package: PathBuf,
+pub(super) enum Order {
+    /// Show the worker this package.
+    Assign(PathBuf),
+    /// Send a new TCP socket of the worker's network.
+    Socket,
 }
 
 /// What the inside says.
@@ -49,6 +54,8 @@ pub(super) enum Said {
     Ready(Found),
     /// The package is there, and no other.
     Assigned,
+    /// With the socket that was ordered.
+    Socket,
     /// It ends, for this reason.
     Failed(String),
 }

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-const FILES: [(&str, &str); 19] = [
+const FILES: [(&str, &str); 22] = [
     ("advice.js", include_str!("js/advice.js")),
     ("calls.js", include_str!("js/calls.js")),
     ("children.js", include_str!("js/children.js")),
@@ -20,8 +20,11 @@ const FILES: [(&str, &str); 19] = [
     ("printing.js", include_str!("js/printing.js")),
     ("root.js", include_str!("js/root.js")),
     ("sdk.js", include_str!("js/sdk.js")),
+    ("server-node.js", include_str!("js/server-node.js")),
+    ("server.js", include_str!("js/server.js")),
     ("shared.js", include_str!("js/shared.js")),
     ("thread.js", include_str!("js/thread.js")),
+    ("vendor.js", include_str!("js/vendor.js")),
     ("worker.js", include_str!("js/worker.js")),
 ];
 

@@ -86,7 +86,7 @@ pub(super) fn identify(
     })
 }
 
-fn is_access_token(token: &str) -> bool {
+pub(super) fn is_access_token(token: &str) -> bool {
     // `{"` in base64.
     token.starts_with("eyJ") && token.bytes().filter(|byte| *byte == b'.').count() == 2
 }

@@ -33,6 +33,14 @@ impl Named {
         }
     }
 
+    /// For a request whose path names the environment.
+    pub(super) fn stating(env: String) -> Self {
+        Self {
+            stated: Some(env),
+            by_host: None,
+        }
+    }
+
     /// The environment meant, with credentials that are made for `own` (`None` = for all, or they do not say).
     pub(super) fn settle(
         self,

@@ -3,7 +3,8 @@
 //!
 //! A call can last as long as its function, which may be minutes. The gateway waits that long for no other request.
 
-mod http_access;
+pub(crate) mod http_access;
+mod http_event;
 
 use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
@@ -12,8 +13,6 @@ use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use bytes::Bytes;
 use serde_json::value::RawValue;
-
-pub(super) use http_access::serve;
 
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, Retry};
@@ -129,7 +128,7 @@ pub(super) async fn answer(
     trace.name_action(INVOKE);
     let name = name.filter(|name| !name.is_empty() && !name.contains('/'));
     let name = name.ok_or_else(|| {
-        let message = "functions are called at `/v1/functions/{name}`";
+        let message = "functions are called at `/v1/functions/{name}`; for a path of an HTTP function, add `?webfn=true`";
         Failure::new(ErrorCode::PathNotFound, message, Retry::Never)
     })?;
     if method(parts) != "POST" {
@@ -276,14 +275,14 @@ fn request_id_of(key: &HeaderValue, bytes_max: usize) -> String {
     }
 }
 
-fn door(state: &GatewayState) -> Result<&FunctionBackend, Failure> {
+pub(crate) fn door(state: &GatewayState) -> Result<&FunctionBackend, Failure> {
     state.functions.as_ref().ok_or_else(|| {
         let message = "functions are not available on this node; use another node, or retry after this one has started";
         Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
     })
 }
 
-fn address_of(parts: &Parts) -> Option<std::net::IpAddr> {
+pub(crate) fn address_of(parts: &Parts) -> Option<std::net::IpAddr> {
     let address = parts.extensions.get::<ClientAddress>();
     address.map(|ClientAddress(address)| *address)
 }

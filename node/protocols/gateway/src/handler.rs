@@ -2,6 +2,8 @@
 //!
 //! The client always receives a valid protocol response by the deadline, regardless of what happens in the handler.
 
+mod streamed;
+
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
@@ -25,7 +27,7 @@ use yunbase_net::large::LARGE_BODY_BYTES;
 
 use crate::envelope::{self, Answer};
 use crate::outgoing::Outgoing;
-use crate::{GatewayState, admin, functions, rest, storage, web};
+use crate::{GatewayState, admin, client_credential, functions, rest, storage, streams, web};
 
 /// How a request is read and answered.
 #[derive(Debug, Clone, Copy)]
@@ -40,6 +42,8 @@ enum Protocol {
     Storages,
     /// The same, for functions.
     Functions,
+    /// The same, for the exchange of a key for a token.
+    ClientCredential,
 }
 
 /// What a successful request returns.
@@ -145,9 +149,10 @@ impl Gateway {
             Protocol::Admin | Protocol::Web => {
                 envelope::respond(&outcome, &head.request_id, &head.parts.headers)
             }
-            Protocol::Rest | Protocol::Storages | Protocol::Functions => {
-                rest::respond(outcome, &head.request_id)
-            }
+            Protocol::Rest
+            | Protocol::Storages
+            | Protocol::Functions
+            | Protocol::ClientCredential => rest::respond(outcome, &head.request_id),
         };
         let response = match outcome {
             Ok(Reply::Json(answer)) => respond(Ok(answer)),
@@ -161,38 +166,6 @@ impl Gateway {
         };
         let held = self.outgoing.hold(response).await;
         held.unwrap_or_else(|failure| respond(Err(failure)))
-    }
-
-    /// Has a function answer a request for one of its paths.
-    async fn access(self: Arc<Self>, request: Request) -> Response<Body> {
-        let began = Instant::now();
-        let (mut parts, body) = request.into_parts();
-        let patience = DeadlineExtension::default();
-        parts.extensions.insert(patience.clone());
-        let (state, limits) = (&self.state, &self.state.limits);
-        let request_id = head::request_id(&parts, limits.request_id_bytes_max);
-        let request_id = request_id.as_str();
-        let deadline = began + limits.request_deadline;
-        let mut trace = Trace::default();
-        trace.name_action("functions.http");
-        let work = async {
-            let body = body::read(body, limits, &self.body_memory).await?;
-            match functions::serve(state, &parts, &body.bytes, request_id, &mut trace).await {
-                Err(failure) if failure.code == ErrorCode::InvalidEnv => {
-                    state.keys.catch_up(deadline).await;
-                    functions::serve(state, &parts, &body.bytes, request_id, &mut trace).await
-                }
-                outcome => outcome,
-            }
-        };
-        let outcome = Box::pin(self.bounded(request_id, deadline, &patience, work)).await;
-        let outcome = match outcome {
-            Ok(response) => self.outgoing.hold(response).await,
-            refused => refused,
-        };
-        let answer_bytes = outcome.as_ref().map(|_| 0);
-        log(&state.recorder, answer_bytes, request_id, &trace, began);
-        outcome.unwrap_or_else(|failure| rest::respond(Err(failure), request_id))
     }
 
     /// Lets the content of a file through: only who asks and what it may do is found out here.
@@ -277,6 +250,17 @@ impl Gateway {
             }
             Protocol::Storages => {
                 Box::pin(storage::answer(
+                    state,
+                    parts,
+                    body,
+                    id,
+                    head.deadline,
+                    trace,
+                ))
+                .await
+            }
+            Protocol::ClientCredential => {
+                Box::pin(client_credential::answer(
                     state,
                     parts,
                     body,
@@ -403,7 +387,26 @@ pub(super) async fn functions(
     State(door): State<Arc<Gateway>>,
     request: Request,
 ) -> Response<Body> {
+    if streams::is_web_function(request.uri()) {
+        return Box::pin(door.stream(request)).await;
+    }
     door.serve(Protocol::Functions, request).await
+}
+
+/// Everything below `/v1/cloudrun` and `/v1/ai`.
+pub(super) async fn stream(
+    State(gateway): State<Arc<Gateway>>,
+    request: Request,
+) -> Response<Body> {
+    gateway.stream(request).await
+}
+
+/// [`client_credential::PATH`].
+pub(super) async fn client_credential(
+    State(gateway): State<Arc<Gateway>>,
+    request: Request,
+) -> Response<Body> {
+    gateway.serve(Protocol::ClientCredential, request).await
 }
 
 /// Everything below `/http`.

@@ -1,5 +1,5 @@
 //! The CloudBase HTTP protocol, as the official SDKs speak it: actions on `POST /admin` and `POST /web`, the REST
-//! endpoints under `/v1`, and HTTP access to functions.
+//! endpoints under `/v1`, HTTP access to functions, and streams to HTTP functions, services and AI providers.
 //!
 //! This crate turns an HTTP request into an authenticated [`Call`](yunbase_base::call::Call): it checks limits, signatures
 //! and tokens, and converts between EJSON and BSON. Each action is answered with HTTP 200 and one JSON object that carries
@@ -10,9 +10,11 @@
 mod actions;
 mod admin;
 mod bearer;
+mod client_credential;
 mod envelope;
 mod environment;
 mod form;
+mod function_hosts;
 mod functions;
 mod handler;
 mod operator;
@@ -21,6 +23,8 @@ mod params;
 mod rest;
 mod signature;
 mod storage;
+mod streams;
+mod unknown;
 mod web;
 mod wechat;
 mod ws_sign;
@@ -42,6 +46,10 @@ use yunbase_insight::Recorder;
 use yunbase_net::large::LargeRequests;
 use yunbase_net::limits::Limits;
 use yunbase_realtime::Tickets;
+
+pub use self::function_hosts::with_function_hosts;
+pub use self::streams::Backends;
+pub use self::unknown::with_named_errors;
 
 /// What the gateway needs from the node around it.
 #[derive(Clone)]
@@ -94,8 +102,9 @@ impl GatewayState {
     }
 }
 
-/// The gateway's routes: `POST /admin`, `POST /web`, everything under `/v1/database`, `/v1/storages` and `/v1/functions`,
-/// and the paths of functions under `/http`. Calls to WeChat need an `Arc<yunbase_wechat::Wechat>` as a request extension.
+/// The gateway's routes: `POST /admin`, `POST /web`, everything under `/v1/database`, `/v1/storages`, `/v1/functions`,
+/// `/v1/cloudrun` and `/v1/ai`, and the paths of functions under `/http`. Calls to WeChat need an `Arc<yunbase_wechat::Wechat>` as
+/// a request extension, and streams an `Arc<Backends>`.
 pub fn router(state: GatewayState) -> Router {
     let door = Arc::new(handler::Gateway::new(state));
     Router::new()
@@ -104,7 +113,13 @@ pub fn router(state: GatewayState) -> Router {
         .route("/v1/database/{*path}", any(handler::rest))
         .route("/v1/storages/{*path}", any(handler::storages))
         .route("/v1/functions/{name}", any(handler::functions))
+        .route("/v1/functions/{name}/", any(handler::functions))
+        .route("/v1/functions/{name}/{*path}", any(handler::functions))
+        .route("/v1/cloudrun/{*path}", any(handler::stream))
+        .route("/v1/ai/{*path}", any(handler::stream))
+        .route(client_credential::PATH, post(handler::client_credential))
         .route("/http/{env}", any(handler::http_access))
+        .route("/http/{env}/", any(handler::http_access))
         .route("/http/{env}/{*path}", any(handler::http_access))
         .with_state(door)
 }

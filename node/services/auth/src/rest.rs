@@ -168,10 +168,6 @@ fn missing(method: &Method, action: &str) -> AuthError {
             Reason::Unimplemented,
             "encrypted parameters are not supported: use TLS and /auth/v1/signin",
         ),
-        "token/clientCredential" => (
-            Reason::Unimplemented,
-            "servers must sign their requests with a secret key instead",
-        ),
         _ => (
             Reason::Unimplemented,
             "it is not implemented in this version",

@@ -1,5 +1,7 @@
 //! Dispatches function calls from any endpoint to a worker: on this node, or on another if this one cannot run functions.
 
+mod http;
+
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -20,6 +22,7 @@ use yunbase_load::Work;
 
 use crate::engine::Engine;
 use crate::first_attempts::{FEATURE_LEVEL, FirstAttempts};
+use crate::hosts::Hosts;
 use crate::identity::Identities;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
@@ -42,6 +45,7 @@ pub(crate) struct Parts {
     pub(crate) packages: Packages,
     pub(crate) engine: Engine,
     pub(crate) identities: Identities,
+    pub(crate) hosts: Hosts,
     pub(crate) runs: Runs,
     pub(crate) first_attempts: FirstAttempts,
     pub(crate) map: SharedMap,
@@ -63,11 +67,8 @@ impl Calls {
         &self.0
     }
 
-    async fn answer(
-        &self,
-        call: FunctionCall,
-        arrival: Arrival,
-    ) -> Result<FunctionAnswer, Failure> {
+    /// Finds the version that `call` runs, and applies the limit on depth, the invoke rule and the quotas.
+    async fn admit(&self, scope: &Scope, call: &FunctionCall) -> Result<Arc<Runnable>, Failure> {
         if call.depth >= DEPTH_MAX {
             let message = format!(
                 "function call depth reached the limit of {DEPTH_MAX}; check for a loop of functions that call each other"
@@ -75,18 +76,24 @@ impl Calls {
             let code = ErrorCode::FunctionExceedResourceLimit;
             return Err(Failure::new(code, message, Retry::Never));
         }
-        let scope = Scope {
-            env: call.env.clone(),
-            request_id: call.request_id.clone(),
-        };
         let qualifier = call.qualifier.as_deref();
-        let found = self.0.registry.find(&scope, &call.function, qualifier);
+        let found = self.0.registry.find(scope, &call.function, qualifier);
         let runnable = found.await?;
         if let Some(admission) = self.0.admission.get() {
             let config = &runnable.version.config;
             let has_triggers = !config.timers.is_empty() || !config.changes.is_empty();
-            admission.admit_call(&call, has_triggers).await?;
+            admission.admit_call(call, has_triggers).await?;
         }
+        Ok(runnable)
+    }
+
+    async fn answer(
+        &self,
+        call: FunctionCall,
+        arrival: Arrival,
+    ) -> Result<FunctionAnswer, Failure> {
+        let scope = scope_of(&call);
+        let runnable = self.admit(&scope, &call).await?;
         let run = || self.run(&call, &runnable, arrival.at);
         if !call.once {
             return run().await.0;
@@ -142,10 +149,7 @@ impl Calls {
 
     /// Runs a call forwarded by another node.
     pub(crate) async fn run_forwarded(&self, call: &FunctionCall) -> Ran {
-        let scope = Scope {
-            env: call.env.clone(),
-            request_id: call.request_id.clone(),
-        };
+        let scope = scope_of(call);
         let qualifier = call.qualifier.as_deref();
         let found = self.0.registry.find(&scope, &call.function, qualifier);
         match found.await {
@@ -169,6 +173,9 @@ impl Calls {
             Ok(runner) => runner,
             Err(why) => return Ran::Unable(why),
         };
+        if runnable.version.config.is_server() {
+            return Ran::Answered(Box::pin(self.post_event(&runner, call, runnable)).await);
+        }
         let deadline = Instant::now() + START_MAX + runnable.worker.timeout;
         let invocation = async {
             parts.packages.ready(&call.env, &runnable.version).await?;
@@ -220,21 +227,11 @@ impl Calls {
 
     /// The part of a call's log record that is known before it runs.
     fn begun(&self, call: &FunctionCall, runnable: &Runnable, started_at_ms: i64) -> LogRecord {
-        LogRecord {
-            request_id: call.request_id.clone(),
-            function: call.function.clone(),
-            version: runnable.version.number,
-            started_at_ms,
-            took_us: 0,
-            outcome: String::new(),
-            message: String::new(),
-            source: call.source,
-            cold: false,
-            memory_kib: 0,
-            lines: Vec::new(),
-            cut_bytes: 0,
-            node: signed(self.0.node),
-        }
+        LogRecord::begun(
+            (&call.request_id, call.source),
+            (&call.function, runnable.version.number),
+            (self.0.node, started_at_ms),
+        )
     }
 
     /// Logs what a call prints after its answer as further records of that call, which [`CallLog`] joins when it is read.
@@ -254,14 +251,14 @@ impl Calls {
 
 /// The environment in which a call began. A later one of the same name must get neither its outcome nor its log.
 #[derive(Clone)]
-struct Incarnation {
+pub(crate) struct Incarnation {
     map: SharedMap,
-    name: String,
+    pub(crate) name: String,
     identity: String,
 }
 
 impl Incarnation {
-    fn of(map: &SharedMap, name: &str) -> Self {
+    pub(crate) fn of(map: &SharedMap, name: &str) -> Self {
         Self {
             map: map.clone(),
             name: name.to_owned(),
@@ -269,8 +266,15 @@ impl Incarnation {
         }
     }
 
-    fn is_current(&self) -> bool {
+    pub(crate) fn is_current(&self) -> bool {
         self.map.env_identity(&self.name) == self.identity
+    }
+}
+
+fn scope_of(call: &FunctionCall) -> Scope {
+    Scope {
+        env: call.env.clone(),
+        request_id: call.request_id.clone(),
     }
 }
 
@@ -278,7 +282,7 @@ fn signed(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
-fn completed(begun: LogRecord, ended: Ended, outcome: &str) -> LogRecord {
+pub(crate) fn completed(begun: LogRecord, ended: Ended, outcome: &str) -> LogRecord {
     LogRecord {
         took_us: i64::try_from(ended.took.as_micros()).unwrap_or(i64::MAX),
         outcome: outcome.to_owned(),

@@ -8,7 +8,8 @@ use yunbase_base::functions::limits::{
     CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, TIMEOUT_S,
     TIMEOUT_S_MAX, TRIGGERS_MAX, VARIABLES_BYTES_MAX,
 };
-use yunbase_base::functions::paths::other_form;
+use yunbase_base::functions::paths::{AUTH_PREFIX, other_form};
+use yunbase_base::functions::server;
 use yunbase_protocol::proto;
 
 use crate::record::{ChangeTrigger, Missed, Timer, VersionConfig};
@@ -105,9 +106,15 @@ pub(crate) fn config_of(
         "" => "index.main",
         handler => handler,
     };
+    let is_server = handler == server::BOOTSTRAP;
+    let (timeout_s, concurrency, concurrency_max) = match is_server {
+        true => (server::TIMEOUT_S, server::CONCURRENCY, server::CONCURRENCY),
+        false => (TIMEOUT_S, 1, CONCURRENCY_MAX),
+    };
     let (module, member) = handler
         .rsplit_once('.')
         .filter(|(module, member)| is_module(module) && is_member(member))
+        .or(is_server.then_some((handler, "")))
         .ok_or_else(|| {
             bad(format!(
                 "invalid handler `{handler}`: use a module and its export, such as `index.main`"
@@ -125,7 +132,7 @@ pub(crate) fn config_of(
         member: member.to_owned(),
         timeout_s: number(
             requested.timeout_s,
-            TIMEOUT_S,
+            timeout_s,
             1,
             TIMEOUT_S_MAX,
             "the timeout in seconds",
@@ -139,9 +146,9 @@ pub(crate) fn config_of(
         )?,
         concurrency: number(
             requested.concurrency,
+            concurrency,
             1,
-            1,
-            CONCURRENCY_MAX,
+            concurrency_max,
             "the concurrency",
         )?,
         timers: requested
@@ -251,13 +258,20 @@ fn change_of(requested: proto::ChangeTrigger) -> ChangeTrigger {
     }
 }
 
-/// Normalizes a path to a leading `/` and no trailing one. It may end in `/*`.
+/// Normalizes a path to a leading `/` and no trailing one. It may begin with [`AUTH_PREFIX`], and end in `/*`.
 fn path_of(path: &str) -> Result<String, String> {
+    match path.strip_prefix(AUTH_PREFIX) {
+        Some(closed) => Ok(format!("{AUTH_PREFIX}{}", bare_path_of(closed)?)),
+        None => bare_path_of(path),
+    }
+}
+
+fn bare_path_of(path: &str) -> Result<String, String> {
     if let Some(prefix) = path
         .strip_suffix("/*")
         .filter(|prefix| !prefix.contains('*'))
     {
-        return path_of(prefix).map(|prefix| other_form(&prefix));
+        return bare_path_of(prefix).map(|prefix| other_form(&prefix));
     }
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
     let inside = path.trim_matches('/');
@@ -371,6 +385,8 @@ mod tests {
         assert_eq!(path_of("/"), Ok("/".to_owned()));
         assert_eq!(path_of("a/*"), Ok("/a/*".to_owned()));
         assert_eq!(path_of("//*"), Ok("/*".to_owned()));
+        assert_eq!(path_of("auth:a/*"), Ok("auth:/a/*".to_owned()));
+        assert!(path_of("auth:auth:/a").is_err());
         assert!(path_of("/*/*").is_err() && path_of("/a*").is_err());
     }
 

@@ -17,13 +17,16 @@ use futures::future::BoxFuture;
 use futures::{FutureExt as _, StreamExt as _};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::Clock;
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::functions::limits::{DEPLOYED_MAX, FUNCTIONS_MAX, VERSIONS_MAX};
-use yunbase_base::functions::paths::{PATHS, PathRecord, other_form};
+use yunbase_base::functions::paths::{AUTH_PREFIX, PATHS, PathRecord, bare, other_form};
+use yunbase_base::functions::server;
 use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore};
 
 use crate::config::{check_name, check_variables, refused};
 use crate::engine::Engine;
+use crate::hosts::Hosts;
 use crate::packages::Packages;
 use crate::peer_client::PeerClient;
 use crate::record::{
@@ -52,6 +55,8 @@ pub struct Deployer(Arc<Parts>);
 
 /// What deploys need.
 pub(crate) struct Parts {
+    pub(crate) map: SharedMap,
+    pub(crate) hosts: Hosts,
     pub(crate) store: SystemStore,
     pub(crate) registry: Registry,
     pub(crate) packages: Packages,
@@ -115,6 +120,9 @@ impl Deployer {
             )));
         }
         check_paths(&deployments)?;
+        if self.0.map.lifecycle().level() < server::FEATURE_LEVEL {
+            deployments.iter().try_for_each(check_level_1)?;
+        }
         let position = (self.0.position)(scope.env.clone()).await?;
         let mut commit = Changes::default();
         let (mut lives, mut added) = (Vec::new(), 0);
@@ -534,7 +542,9 @@ impl Deployer {
         }
         timers.keys().for_each(|id| commit.remove(TIMERS, id));
         changes.keys().for_each(|id| commit.remove(CHANGES, id));
-        for path in &config.http_paths {
+        let paths = config.http_paths.iter().map(|path| bare(path).to_owned());
+        let paths: Vec<String> = paths.collect();
+        for path in &paths {
             if before.paths.contains(path) {
                 continue;
             }
@@ -557,10 +567,7 @@ impl Deployer {
             };
             commit.put(PATHS, path, &record)?;
         }
-        let gone = before
-            .paths
-            .iter()
-            .filter(|path| !config.http_paths.contains(path));
+        let gone = before.paths.iter().filter(|path| !paths.contains(path));
         gone.for_each(|path| commit.remove(PATHS, path));
         Ok(())
     }
@@ -619,6 +626,7 @@ fn check_paths(deployments: &[Deployment]) -> Result<(), Failure> {
     let mut owners = BTreeMap::new();
     for Deployment { name, config, .. } in deployments {
         for path in &config.http_paths {
+            let path = bare(path);
             let route = path.strip_suffix("/*").unwrap_or(path).trim_matches('/');
             if let Some(other) = owners.insert(route, name).filter(|other| *other != name) {
                 return Err(refused(format!(
@@ -626,6 +634,16 @@ fn check_paths(deployments: &[Deployment]) -> Result<(), Failure> {
                 )));
             }
         }
+    }
+    Ok(())
+}
+
+fn check_level_1(Deployment { name, config, .. }: &Deployment) -> Result<(), Failure> {
+    let is_closed = |path: &String| path.starts_with(AUTH_PREFIX);
+    if config.is_server() || config.http_paths.iter().any(is_closed) {
+        return Err(refused(format!(
+            "function `{name}`: HTTP functions and paths with `auth` need feature level 2; finalize the upgrade first"
+        )));
     }
     Ok(())
 }

@@ -95,6 +95,7 @@ struct Inner {
     state: Mutex<State>,
     /// The started runner, readable without a lock.
     runner: std::sync::OnceLock<Runner>,
+    python: std::sync::OnceLock<PathBuf>,
     report: parking_lot::Mutex<FunctionsReport>,
     attacks: SandboxSelfTest,
 }
@@ -114,9 +115,14 @@ impl Engine {
             gateway,
             state: Mutex::default(),
             runner: std::sync::OnceLock::new(),
+            python: std::sync::OnceLock::new(),
             report: parking_lot::Mutex::default(),
             attacks: SandboxSelfTest::default(),
         }))
+    }
+
+    pub(crate) fn use_python(&self, interpreter: PathBuf) {
+        self.0.python.get_or_init(|| interpreter);
     }
 
     /// The runner, or why there is none.
@@ -179,6 +185,10 @@ impl Engine {
             ));
         }
         let attacked = launcher.clone();
+        let launcher = match self.0.python.get() {
+            Some(python) => launcher.with_python(python),
+            None => launcher,
+        };
         let runner = Runner::start(RunnerOptions {
             launcher,
             limits: options.limits.clone(),

@@ -4,6 +4,7 @@
 //! All values come from the endpoint that authenticated the caller. A function never holds a permanent key of its
 //! environment: each call has a key that expires soon after the call.
 
+mod headers;
 mod payer;
 
 use std::collections::BTreeMap;

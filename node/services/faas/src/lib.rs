@@ -7,7 +7,8 @@
 //! # Guarantees
 //! * Functions that are deployed together go live together, on every node, without dropping running calls.
 //! * A call with a client request id runs once while its node is alive; a repeated call returns the first outcome.
-//! * A function acts for its caller with a key that expires one minute after the call's time limit.
+//! * A function acts for its caller with a key that expires one minute after the call's time limit. The key of an
+//!   HTTP function has no user, and lasts as long as its process may.
 
 mod background;
 mod calls;
@@ -18,6 +19,7 @@ mod config;
 mod deploy;
 mod engine;
 mod first_attempts;
+mod hosts;
 mod identity;
 mod logs;
 mod metrics;

@@ -107,12 +107,19 @@ pub struct VersionConfig {
     /// Database triggers.
     #[serde(default)]
     pub changes: Vec<ChangeTrigger>,
-    /// Paths that call it over HTTP, each with `/` in front and none at the end.
+    /// Paths that call it over HTTP, each with `/` in front and none at the end. `auth:` precedes one that needs credentials.
     #[serde(default)]
     pub http_paths: Vec<String>,
     /// Hosts that it may reach; empty = all that the nodes' policy allows.
     #[serde(default)]
     pub allowed_hosts: Vec<String>,
+}
+
+impl VersionConfig {
+    /// Whether it is an HTTP function. Its module is the script that starts its server.
+    pub(crate) fn is_server(&self) -> bool {
+        self.member.is_empty()
+    }
 }
 
 /// A version. It is never changed.
@@ -190,6 +197,31 @@ pub struct LogRecord {
     pub cut_bytes: i64,
     /// The node that ran it.
     pub node: i64,
+}
+
+impl LogRecord {
+    /// The part that is known before a call runs.
+    pub(crate) fn begun(
+        (request_id, source): (&str, Source),
+        (function, version): (&str, i64),
+        (node, started_at_ms): (u64, i64),
+    ) -> Self {
+        Self {
+            request_id: request_id.to_owned(),
+            function: function.to_owned(),
+            version,
+            started_at_ms,
+            took_us: 0,
+            outcome: String::new(),
+            message: String::new(),
+            source,
+            cold: false,
+            memory_kib: 0,
+            lines: Vec::new(),
+            cut_bytes: 0,
+            node: i64::try_from(node).unwrap_or(i64::MAX),
+        }
+    }
 }
 
 /// An idempotent call: it runs once per request id, and its result is kept for a while.

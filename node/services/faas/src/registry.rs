@@ -12,6 +12,7 @@ use moka::sync::Cache;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::paths::{PathRecord, Paths};
 use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_functions::Version;
 
@@ -44,6 +45,7 @@ pub(crate) type HasReplica = Arc<dyn Fn(&str) -> bool + Send + Sync>;
 #[derive(Clone)]
 pub(crate) struct Registry {
     store: SystemStore,
+    paths: Paths,
     secrets: Secrets,
     has_replica: HasReplica,
     /// By [`worker_id`].
@@ -62,12 +64,31 @@ fn cache<T: Clone + Send + Sync + 'static>() -> Cache<String, T> {
 impl Registry {
     pub(crate) fn new(store: SystemStore, secrets: Secrets, has_replica: HasReplica) -> Self {
         Self {
+            paths: Paths::new(store.clone()),
             store,
             secrets,
             has_replica,
             known: cache(),
             live: cache(),
         }
+    }
+
+    fn read_level(&self, scope: &Scope) -> ReadLevel {
+        match (self.has_replica)(&scope.env) {
+            true => ReadLevel::Stale,
+            false => ReadLevel::Linearizable,
+        }
+    }
+
+    /// The longest path of a function that matches `path`.
+    pub(crate) async fn route(
+        &self,
+        scope: &Scope,
+        path: &str,
+    ) -> Result<Option<PathRecord>, Failure> {
+        (self.paths)
+            .route_at(scope, path, self.read_level(scope))
+            .await
     }
 
     /// What a call of `function` runs: its live version, or the one of `qualifier`.
@@ -77,10 +98,7 @@ impl Registry {
         function: &str,
         qualifier: Option<&str>,
     ) -> Result<Arc<Runnable>, Failure> {
-        let level = match (self.has_replica)(&scope.env) {
-            true => ReadLevel::Stale,
-            false => ReadLevel::Linearizable,
-        };
+        let level = self.read_level(scope);
         let lookup = |level| self.store.document(scope, FUNCTIONS, function, level);
         let mut found = lookup(level).await?;
         if found.is_none() && level == ReadLevel::Stale {

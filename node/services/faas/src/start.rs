@@ -1,5 +1,6 @@
 //! Assembles the function subsystem of a node, and starts and stops its background tasks.
 
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -23,6 +24,7 @@ use yunbase_functions::Gateway;
 use yunbase_insight::Recorder;
 use yunbase_net::peer_proto::FunctionsReport;
 use yunbase_net::peers::EndpointFactory;
+use yunbase_proxy::HttpFunctions;
 
 use crate::background::Background;
 use crate::calls::{self, Calls};
@@ -31,6 +33,7 @@ use crate::cluster_clock::ClusterClock;
 use crate::deploy::{self, Deployer};
 use crate::engine::{Engine, EngineOptions};
 use crate::first_attempts::FirstAttempts;
+use crate::hosts::{self, Hosts};
 use crate::identity::Identities;
 use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
@@ -144,7 +147,16 @@ impl NodeFunctions {
         let log = CallLog::new(store.clone(), clock.clone(), node);
         let paths = Paths::new(store.clone());
         let others = Arc::new(PeerClient::new(node, map.clone(), endpoints));
+        let hosts = Hosts(Arc::new(hosts::Parts {
+            map: map.clone(),
+            keys: keys.clone(),
+            permissions: permissions.clone(),
+            log: log.clone(),
+            clock: clock.clone(),
+            node,
+        }));
         let calls = Calls::new(calls::Parts {
+            hosts: hosts.clone(),
             registry: registry.clone(),
             packages: packages.clone(),
             engine: engine.clone(),
@@ -156,7 +168,7 @@ impl NodeFunctions {
             ),
             runs: Runs::new(store.clone(), clock.clone(), node),
             first_attempts: FirstAttempts::default(),
-            map,
+            map: map.clone(),
             log: log.clone(),
             metrics: CallMetrics::default(),
             recorder,
@@ -180,6 +192,8 @@ impl NodeFunctions {
             })
         });
         let deployer = Deployer::new(deploy::Parts {
+            map,
+            hosts,
             store,
             registry,
             packages: packages.clone(),
@@ -236,6 +250,18 @@ impl NodeFunctions {
     /// Runs functions.
     pub fn calls(&self) -> Arc<dyn CallFunctions> {
         Arc::new(self.calls.clone())
+    }
+
+    /// Routes paths to functions, and streams requests to HTTP functions.
+    #[doc(hidden)]
+    pub fn http(&self) -> Arc<dyn HttpFunctions> {
+        Arc::new(self.calls.clone())
+    }
+
+    /// Lets HTTP functions use a Python interpreter. Call it before any function runs.
+    #[doc(hidden)]
+    pub fn use_python(&self, interpreter: PathBuf) {
+        self.engine.use_python(interpreter);
     }
 
     /// The gRPC service.

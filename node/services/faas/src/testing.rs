@@ -93,7 +93,17 @@ impl Kit {
             Box::pin(std::future::ready(Ok(String::new())))
         };
         let keys = FunctionKeys::fixed([2; 32]);
+        let log = CallLog::new(store.clone(), documents.clone(), 1);
+        let hosts = crate::hosts::Hosts(Arc::new(crate::hosts::Parts {
+            map: SharedMap::default(),
+            keys: keys.clone(),
+            permissions: permissions.clone(),
+            log: log.clone(),
+            clock: documents.clone(),
+            node: 1,
+        }));
         let calls = Calls::new(calls::Parts {
+            hosts: hosts.clone(),
             registry: registry.clone(),
             packages: packages.clone(),
             engine: engine.clone(),
@@ -101,7 +111,7 @@ impl Kit {
             runs: Runs::new(store.clone(), documents.clone(), 1),
             first_attempts: crate::first_attempts::FirstAttempts::default(),
             map: SharedMap::default(),
-            log: CallLog::new(store.clone(), documents.clone(), 1),
+            log,
             metrics: CallMetrics::default(),
             recorder: Arc::new(Recorder::new(1)),
             others: others.clone(),
@@ -110,6 +120,8 @@ impl Kit {
             admission: std::sync::OnceLock::new(),
         });
         let deployer = Deployer::new(deploy::Parts {
+            map: SharedMap::default(),
+            hosts,
             registry,
             store: store.clone(),
             packages,

@@ -7,7 +7,8 @@ use serde_json::Value;
 use crate::tree::{Tree, child, file_name, is_within, parent, resolve};
 
 /// A folder with one of these is a function.
-const SIGNS: [&str; 5] = [
+const SIGNS: [&str; 6] = [
+    "scf_bootstrap",
     "index.js",
     "index.mjs",
     "index.cjs",

@@ -30,9 +30,25 @@ pub(super) fn find(
         for trigger in config["triggers"].as_array().into_iter().flatten() {
             if trigger["type"] != "http" && called.contains(&**function) {
                 rules.entry(function.clone()).or_insert(users);
-            } else if trigger["type"] == "http" && trigger["path"].is_string() {
+            } else if trigger["type"] == "http"
+                && trigger["path"].is_string()
+                && trigger["auth"] != true
+            {
                 rules.insert(function.clone(), "true");
             }
+        }
+    }
+    let cloudbaserc = tree.json(&child(&sources.layout.project, "cloudbaserc.json"));
+    for route in cloudbaserc.unwrap_or_default()["gateway"]["routes"]
+        .as_array()
+        .into_iter()
+        .flatten()
+    {
+        let function = route["target"]
+            .as_str()
+            .and_then(|target| target.strip_prefix("function:"));
+        if let Some(function) = function.filter(|_| route["enableAuth"] != true) {
+            rules.insert(function.to_owned(), "true");
         }
     }
     for (function, folder) in &sources.layout.functions {
@@ -40,6 +56,9 @@ pub(super) fn find(
             |(name, config): &(String, Value)| name == function && config["handler"].is_string();
         if !called.contains(&**function)
             && !configs.iter().any(has_handler)
+            && !tree
+                .files()
+                .any(|path| path == child(folder, "scf_bootstrap"))
             && is_shared_code(tree, folder)
         {
             let message = "`yunbase deploy` takes this folder for a function, but it exports no `main`; move it elsewhere, or deploy with --skip-broken";

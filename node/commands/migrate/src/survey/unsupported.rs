@@ -21,6 +21,7 @@ const VENDOR_HOSTS: [&str; 4] = [
     "api.weixin.qq.com/tcb/",
 ];
 
+const AI: &str = "add each provider that `createModel` names with `yunbase ai set PROVIDER --base-url URL --key-file FILE`";
 const PLUGIN: &str = "plugins keep the native wx.cloud and cannot load your cloud:// ids; pass them URLs from fileUrl(id)";
 const INDEPENDENT: &str = "an independent subpackage does not run the app's entry file; run `yunbase migrate` on the build output";
 
@@ -35,11 +36,15 @@ pub(super) fn vendor_urls(text: &str, offset: usize, report: &mut Reporter<'_>) 
     }
 }
 
-/// Reports the first use of each unavailable service in a built npm library.
+/// Reports the first use, in a built npm library, of each call that needs a setting.
 pub(super) fn in_library(text: &str, report: &mut Reporter<'_>) {
-    for service in ["cloud.extend.AI", "cloud.callContainer"] {
-        if let Some(offset) = text.find(service) {
-            let message = format!("this library can call wx.{service}, which is not supported");
+    for (call, command) in [
+        ("cloud.extend.AI", "ai"),
+        ("cloud.callContainer", "service"),
+    ] {
+        if let Some(offset) = text.find(call) {
+            let message =
+                format!("this library can call wx.{call}, which needs `yunbase {command} set`");
             report.add(offset, "library", &message);
         }
     }
@@ -72,11 +77,17 @@ fn in_member(member: &StaticMemberExpression<'_>, report: &mut Reporter<'_>) {
     let (kind, message) = match member.property.name.as_str() {
         "callContainer" | "connectContainer" => (
             "container",
-            "Cloud Run containers are not supported; host the service yourself and call it with wx.request",
+            "run this service yourself, and give its address to `yunbase service set NAME --url URL`",
         ),
-        "AI" if script::last_name(&member.object) == Some("extend") => (
-            "ai",
-            "extend.AI is not supported; call the model's API from a function",
+        "AI" if script::last_name(&member.object) == Some("extend") => ("ai", AI),
+        "ai" if matches!(script::last_name(&member.object), Some("cloud" | "app")) => ("ai", AI),
+        "bot" if matches!(script::last_name(&member.object), Some("AI" | "ai")) => (
+            "module",
+            "the vendor's hosted agents are not supported; call a model with createModel",
+        ),
+        "createImageModel" => (
+            "module",
+            "image models are not supported; call the provider's API from a function",
         ),
         "getVoIPSign" | "callOpenAPI" => (
             "openapi",

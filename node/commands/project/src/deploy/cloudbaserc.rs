@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::placeholders::Placeholders;
 use super::settings::Members;
+use super::triggers::closed_if;
 use yunbase_cli::failure::CliError;
 
 pub(super) const FILE: &str = "cloudbaserc.json";
@@ -27,7 +28,14 @@ const SHARED: [&str; 4] = [
     "servicePaths",
     "serviceConfig",
 ];
-const TOP_LEVEL: [&str; 5] = ["$schema", "version", "envId", "functionRoot", "framework"];
+const TOP_LEVEL: [&str; 6] = [
+    "$schema",
+    "gateway",
+    "version",
+    "envId",
+    "functionRoot",
+    "framework",
+];
 
 /// What the file says about functions.
 #[derive(Debug, Default)]
@@ -40,6 +48,8 @@ pub(super) struct Cloudbaserc {
     pub(super) entries: BTreeMap<String, Value>,
     /// The directories of listed functions.
     pub(super) folders: BTreeMap<String, PathBuf>,
+    /// The function of each route of `gateway`, and its path as the cluster takes it.
+    pub(super) routes: Vec<(String, String)>,
 }
 
 struct Reader<'a> {
@@ -71,6 +81,9 @@ impl Cloudbaserc {
         reader.functions(&top, &top, None)?;
         if let Some(framework) = top.get("framework") {
             reader.framework(framework, &top)?;
+        }
+        if let Some(gateway) = top.get("gateway") {
+            reader.gateway(gateway)?;
         }
         Ok(reader.read)
     }
@@ -118,6 +131,43 @@ impl Reader<'_> {
         Ok(())
     }
 
+    fn gateway(&mut self, gateway: &Value) -> Result<(), CliError> {
+        let gateway = Members::of(gateway, "cloudbaserc.json, `gateway`")?;
+        gateway.report_others(&["routes"], self.notes);
+        for (index, route) in gateway
+            .list("routes")?
+            .unwrap_or_default()
+            .iter()
+            .enumerate()
+        {
+            let place = format!("{FILE}, route {}", index + 1);
+            let route = Members::of(route, &place)?;
+            route.report_others(
+                &["path", "target", "enableAuth", "enablePathTransmission"],
+                self.notes,
+            );
+            let target = self
+                .placeholders
+                .filled(&route.required("target")?, self.notes)?;
+            let Some(function) = target.strip_prefix("function:") else {
+                self.notes.push(format!(
+                    "{place}: ignoring the target `{target}`; publish a site with `yunbase site deploy`, and add a service with `yunbase service set`"
+                ));
+                continue;
+            };
+            let mut path = self
+                .placeholders
+                .filled(&route.required("path")?, self.notes)?;
+            path.truncate(path.trim_end_matches("/*").len());
+            if route.flag("enablePathTransmission")? != Some(true) {
+                path = format!("{}/*", path.trim_end_matches('/'));
+            }
+            let path = closed_if(route.flag("enableAuth")?, path);
+            self.read.routes.push((function.to_owned(), path));
+        }
+        Ok(())
+    }
+
     /// Reads the [`SHARED`] members of `section`. A plugin inherits the list and the defaults from `top`.
     fn functions(
         &mut self,
@@ -150,16 +200,13 @@ impl Reader<'_> {
             let place = format!("{FILE}, `serviceConfig.{name}`");
             let service = Members::of(service, &place)?;
             service.report_others(&["httpPath", "httpPathEnableAuth"], self.notes);
-            let mut path = service.get("httpPath").cloned();
-            // Serving it anyway would open to everybody what was closed.
-            if service.flag("httpPathEnableAuth")? == Some(true) {
-                path = Some(Value::Null);
-                self.notes.push(format!(
-                    "{place}: the path is not served, because `httpPathEnableAuth` is not supported; check the caller in the function and remove the setting"
-                ));
-            }
-            if let Some(path) = path {
-                self.entry(name)["path"] = path;
+            let needs_auth = service.flag("httpPathEnableAuth")?;
+            let entry = self.entry(name);
+            let path = service
+                .text("httpPath")?
+                .or_else(|| entry["path"].as_str().map(str::to_owned));
+            if let Some(path) = path.filter(|path| !path.is_empty()) {
+                entry["path"] = closed_if(needs_auth, path).into();
             }
         }
         Ok(())

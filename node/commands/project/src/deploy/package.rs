@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use tempfile::NamedTempFile;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
+use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_client::storage::{Condition, Storage};
 use yunbase_functions::package::{PackageLimits, Part, Summary, check_function};
 
@@ -105,6 +106,7 @@ impl Sent {
 pub(super) fn check_main(function: &LocalFunction) -> Result<(), CliError> {
     let module = match function.settings.config.handler.as_str() {
         "" => "index",
+        BOOTSTRAP => BOOTSTRAP,
         // The cluster refuses what is no handler.
         handler => match handler.rsplit_once('.') {
             Some((module, _)) => module,

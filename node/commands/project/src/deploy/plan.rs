@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use yunbase_base::functions::limits::{MEMORY_MIB, TIMEOUT_S};
+use yunbase_base::functions::paths::bare;
+use yunbase_base::functions::server;
 use yunbase_client::functions::{ChangeTrigger, FunctionConfig, FunctionInfo, TimerTrigger};
 
 /// What a deploy does with a function.
@@ -77,18 +79,22 @@ fn normal(config: &FunctionConfig) -> FunctionConfig {
             ..change.clone()
         }
     };
+    let (timeout_s, concurrency) = match config.handler == server::BOOTSTRAP {
+        true => (server::TIMEOUT_S, server::CONCURRENCY),
+        false => (TIMEOUT_S, 1),
+    };
+    let path = |path: &String| {
+        let prefix = &path[..path.len() - bare(path).len()];
+        format!("{prefix}/{}", bare(path).trim_matches('/'))
+    };
     FunctionConfig {
         handler: or(&config.handler, "index.main"),
-        timeout_s: or_number(config.timeout_s, TIMEOUT_S),
+        timeout_s: or_number(config.timeout_s, timeout_s),
         memory_mib: or_number(config.memory_mib, MEMORY_MIB),
-        concurrency: or_number(config.concurrency, 1),
+        concurrency: or_number(config.concurrency, concurrency),
         timers: config.timers.iter().map(timer).collect(),
         changes: config.changes.iter().map(change).collect(),
-        http_paths: config
-            .http_paths
-            .iter()
-            .map(|path| format!("/{}", path.trim_matches('/')))
-            .collect(),
+        http_paths: config.http_paths.iter().map(path).collect(),
         allowed_hosts: config.allowed_hosts.clone(),
     }
 }

@@ -1,8 +1,10 @@
 //! A function's settings, read from its entries in `config.json`, `cloudbaserc.json` and `yunbase.json`.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use serde_json::{Map, Value};
+use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_client::functions::FunctionConfig;
 
 use super::triggers;
@@ -13,7 +15,9 @@ const RUNTIME: &str = "Node.js 24";
 /// How labels of runtimes begin that it can stand for.
 const RUNTIME_LABEL: &str = "nodejs";
 /// The members that [`Settings::add`] applies.
-pub(super) const APPLIED: [&str; 11] = [
+pub(super) const APPLIED: [&str; 13] = [
+    "type",
+    "protocolType",
     "timeout",
     "memorySize",
     "concurrency",
@@ -49,6 +53,10 @@ pub(super) struct Settings {
     pub(super) ignored: Vec<String>,
     /// Whether npm may get what `package.json` names.
     pub(super) installs: bool,
+    /// Whether it is an HTTP function, if the files say so.
+    is_server: Option<bool>,
+    /// The label of its runtime, and the place that names it.
+    runtime: Option<(String, String)>,
 }
 
 impl Default for Settings {
@@ -58,6 +66,8 @@ impl Default for Settings {
             variables: BTreeMap::new(),
             ignored: Vec::new(),
             installs: true,
+            is_server: None,
+            runtime: None,
         }
     }
 }
@@ -112,10 +122,58 @@ impl Settings {
         }
         self.installs = members.flag("installDependency")?.unwrap_or(self.installs);
         if let Some(label) = members.text("runtime")? {
-            check_runtime(&label, place, notes)?;
+            self.runtime = Some((label, place.to_owned()));
+        }
+        // `protocolType` needs nothing: every HTTP function may accept WebSockets.
+        match members
+            .text("type")?
+            .map(|kind| kind.to_ascii_lowercase())
+            .as_deref()
+        {
+            None => {}
+            Some("http") => self.is_server = Some(true),
+            Some("event") => self.is_server = Some(false),
+            Some(other) => notes.push(format!(
+                "{place}: ignoring unknown type `{other}`; use HTTP or Event"
+            )),
         }
         Ok(())
     }
+
+    /// Settles what depends on all files together, for the function in `folder`.
+    pub(super) fn complete(
+        &mut self,
+        folder: &Path,
+        notes: &mut Vec<String>,
+    ) -> Result<(), CliError> {
+        let handler = self.config.handler.as_str();
+        let is_server = self.is_server.unwrap_or_else(|| match handler {
+            "" | "index.main" => folder.join(BOOTSTRAP).is_file() && !exports_main(folder),
+            handler => handler == BOOTSTRAP,
+        });
+        if is_server {
+            BOOTSTRAP.clone_into(&mut self.config.handler);
+        }
+        match &self.runtime {
+            // A server is whatever its script starts.
+            Some((label, _))
+                if is_server && !label.to_ascii_lowercase().starts_with(RUNTIME_LABEL) =>
+            {
+                Ok(())
+            }
+            Some((label, place)) => check_runtime(label, place, notes),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Whether the function's `index` module seems to have a handler of events.
+fn exports_main(folder: &Path) -> bool {
+    ["index.js", "index.cjs", "index.mjs"].iter().any(|name| {
+        let text = std::fs::read_to_string(folder.join(name)).unwrap_or_default();
+        text.lines()
+            .any(|line| line.contains("export") && line.contains("main"))
+    })
 }
 
 fn explanation(member: &str) -> Option<&'static str> {
@@ -133,7 +191,7 @@ fn check_runtime(label: &str, place: &str, notes: &mut Vec<String>) -> Result<()
             Ok(())
         }
         None => Err(CliError::usage(format!(
-            "{place}: unknown runtime `{label}`; functions run on {RUNTIME}"
+            "{place}: unknown runtime `{label}`; functions run on {RUNTIME}, unless they are HTTP functions with an {BOOTSTRAP} script"
         ))),
     }
 }
@@ -284,6 +342,7 @@ mod tests {
         settings
             .add(&project, "cloudbaserc.json", &["name"], &mut notes)
             .unwrap();
+        settings.complete(Path::new("absent"), &mut notes).unwrap();
         assert_eq!(
             (settings.config.timeout_s, settings.config.memory_mib),
             (30, 0)
@@ -315,8 +374,10 @@ mod tests {
             (json!({"runtime": "Php7"}), "unknown runtime `Php7`"),
             (json!([]), "config.json must be an object"),
         ] {
-            let error = Settings::default()
-                .add(&value, "config.json", &[], &mut Vec::new())
+            let mut settings = Settings::default();
+            let added = settings.add(&value, "config.json", &[], &mut Vec::new());
+            let error = added
+                .and_then(|()| settings.complete(Path::new("absent"), &mut Vec::new()))
                 .unwrap_err();
             assert!(error.message.contains(said), "{error}");
         }

@@ -8,6 +8,7 @@
 //! ```
 
 use serde_json::Value;
+use yunbase_base::functions::paths::AUTH_PREFIX;
 use yunbase_client::functions::{ChangeTrigger, FunctionConfig, TimerTrigger};
 
 use super::settings::{Members, plain};
@@ -20,8 +21,16 @@ pub(super) fn members_of(kind: &str) -> Option<&'static [&'static str]> {
     match kind {
         "timer" | "" => Some(TIMER_MEMBERS),
         "change" => Some(&["name", "type", "collection", "kinds", "filter", "retries"]),
-        "http" => Some(&["name", "type", "path"]),
+        "http" => Some(&["name", "type", "path", "auth"]),
         _ => None,
+    }
+}
+
+/// `path` as the cluster takes it, closed to callers without credentials if `needs_auth` says so.
+pub(super) fn closed_if(needs_auth: Option<bool>, path: String) -> String {
+    match needs_auth {
+        Some(true) => format!("{AUTH_PREFIX}{path}"),
+        _ => path,
     }
 }
 
@@ -61,7 +70,7 @@ pub(super) fn add(
                 filter: members.get("filter").map(plain).unwrap_or_default(),
                 retries: members.number("retries")?.unwrap_or_default(),
             }),
-            "http" => config.http_paths.push(members.required("path")?),
+            "http" => config.http_paths.push(closed_if(members.flag("auth")?, members.required("path")?)),
             other => notes.push(format!(
                 "{place}: ignoring unsupported type `{other}`; supported types are timer, change and http"
             )),

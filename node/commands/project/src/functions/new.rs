@@ -36,6 +36,8 @@ enum Template {
     Database,
     /// Handles HTTP requests for a path
     Http,
+    /// An HTTP server that streams its response
+    Server,
     /// Runs on a schedule
     Timer,
     /// Returns the identity of the calling user
@@ -51,6 +53,7 @@ impl Template {
             Self::Hello => include_str!("templates/hello.js"),
             Self::Database => include_str!("templates/database.js"),
             Self::Http => include_str!("templates/http.js"),
+            Self::Server => include_str!("templates/server.js"),
             Self::Timer => include_str!("templates/timer.js"),
             Self::Login => include_str!("templates/login.js"),
         }
@@ -61,6 +64,9 @@ impl Template {
         match self {
             Self::Http => {
                 json!({ "concurrency": CONCURRENCY, "triggers": [{ "type": "http", "path": format!("/{name}") }] })
+            }
+            Self::Server => {
+                json!({ "type": "HTTP", "triggers": [{ "type": "http", "path": format!("/{name}/*") }] })
             }
             Self::Timer => {
                 json!({ "triggers": [{ "name": "nightly", "type": "timer", "config": "0 0 3 * * * *" }] })
@@ -99,11 +105,17 @@ impl NewArgs {
             "name": name, "version": "1.0.0", "private": true, "main": "index.js",
             "dependencies": { "wx-server-sdk": SDK_VERSION },
         });
-        let files = [
+        let mut files = vec![
             ("index.js", template.code().to_owned()),
             ("package.json", format!("{package:#}\n")),
             ("config.json", format!("{:#}\n", template.config(&name))),
         ];
+        if template == Template::Server {
+            files.push((
+                "scf_bootstrap",
+                "#!/bin/sh\nexec node index.js\n".to_owned(),
+            ));
+        }
         write(&folder, &files).map_err(|error| {
             CliError::failed(format!("cannot write {}: {error}", folder.display()))
         })?;

@@ -95,10 +95,10 @@ impl Reader<'_> {
             let subject = format!("HTTP path {path}");
             let problem = match text(&route["UpstreamResourceType"]) {
                 _ if route["Enable"] == false => continue,
-                "SCF" if is_true(&route["EnableAuth"]) => format!(
-                    "not served, because the vendor required a sign-in; add the path to `{target}` in yunbase.json, where its invoke rule decides who may call it"
+                "SCF" | "WEB_SCF" if is_true(&route["EnableAuth"]) => format!(
+                    "not served, because the vendor required a sign-in; add the path to `{target}` in yunbase.json with `\"auth\": true`"
                 ),
-                "SCF" => {
+                "SCF" | "WEB_SCF" => {
                     let of_target = paths.entry(target.to_owned()).or_default();
                     of_target.insert(path.to_owned());
                     if !is_true(&route["EnablePathTransmission"]) {
@@ -109,6 +109,9 @@ impl Reader<'_> {
                     )
                 }
                 "STATIC_STORE" => "the site is not copied; use `yunbase site deploy`".to_owned(),
+                "CBR" => format!(
+                    "run `{target}` yourself, and add it with `yunbase service set`; it has no public path here"
+                ),
                 kind => format!("`{target}` has the unsupported type {kind}; host it yourself"),
             };
             self.findings.add(&subject, problem);
@@ -119,7 +122,9 @@ impl Reader<'_> {
     fn read_function(&mut self, name: &str, function: &Value, paths: Option<&Paths>) {
         let subject = format!("function {name}");
         let (runtime, kind) = (text(&function["Runtime"]), text(&function["Type"]));
-        if !runtime.starts_with("Nodejs") || kind == "HTTP" {
+        if kind == "HTTP" {
+            self.declare(&["functions", name, "type"], Some(kind.into()));
+        } else if !runtime.starts_with("Nodejs") {
             let message =
                 format!("{kind} functions on {runtime} are not supported; host it yourself");
             return self.findings.add(&subject, message);
@@ -135,7 +140,7 @@ impl Reader<'_> {
             self.declare(&["functions", name, ours], Some(value.min(most).into()));
         }
         let handler = function["Handler"].as_str();
-        let handler = handler.filter(|handler| *handler != "index.main");
+        let handler = handler.filter(|handler| *handler != "index.main" && kind != "HTTP");
         self.declare(&["functions", name, "handler"], handler.map(Value::from));
 
         let variables = items(&function["Environment"]["Variables"]).iter();

@@ -23,6 +23,14 @@ pub struct PathRecord {
     pub function: String,
 }
 
+/// In a function's settings, this precedes a path that is closed to callers without credentials.
+pub const AUTH_PREFIX: &str = "auth:";
+
+/// A path of a function's settings without its [`AUTH_PREFIX`].
+pub fn bare(path: &str) -> &str {
+    path.strip_prefix(AUTH_PREFIX).unwrap_or(path)
+}
+
 /// Parts of a path that are looked at.
 const SEGMENTS_MAX: usize = 32;
 
@@ -45,6 +53,17 @@ impl Paths {
 
     /// The longest path of a function that matches `path`.
     pub async fn route(&self, scope: &Scope, path: &str) -> Result<Option<PathRecord>, Failure> {
+        self.route_at(scope, path, ReadLevel::Linearizable).await
+    }
+
+    /// The same, as fresh as `level` says.
+    #[doc(hidden)]
+    pub async fn route_at(
+        &self,
+        scope: &Scope,
+        path: &str,
+        level: ReadLevel,
+    ) -> Result<Option<PathRecord>, Failure> {
         let above = paths_above(path).into_iter();
         let above: Vec<String> = above.flat_map(|path| [other_form(&path), path]).collect();
         let filter = bson::RawDocumentBuf::try_from(&doc! { "_id": { "$in": above } });
@@ -54,7 +73,7 @@ impl Paths {
             })?,
             ..FindOp::default()
         };
-        let found = self.store.find(scope, PATHS, find, ReadLevel::Linearizable);
+        let found = self.store.find(scope, PATHS, find, level);
         let (documents, _) = found.await?;
         let records: Result<Vec<PathRecord>, Failure> = documents.iter().map(record).collect();
         let records = records?.into_iter();

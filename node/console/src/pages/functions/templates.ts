@@ -26,7 +26,7 @@ const CHINESE_COMMENTS = [
   ['Runs a database operation', '执行数据库操作；如果集合不存在，先创建集合再重试。'],
   ['A concurrent call may create', '并发的调用可能抢先创建了集合。如果集合仍不存在，第二次尝试会报错。'],
   ['Adds a note', '为调用者添加一条笔记，并返回其最新的笔记。可以用 { "name": "Ann" } 或 { "text": "买茶叶" } 测试。'],
-  ['Calls from the command line', '从命令行和控制台发起的调用没有用户，所以这些笔记没有所有者。'],
+  ['Only WeChat users have', '只有微信用户才有 OPENID，其他用户有 TCB_UUID。从命令行和控制台添加的笔记没有所有者。'],
   ['Answers requests for the path', '响应 config.json 中所配路径的 HTTP 请求，不限请求方法。'],
   ['Who calls is known', '这里取得的调用者身份是可信的，客户端无法伪造。'],
   ['Removes old notes', '删除过期的笔记。触发时间在 config.json 中配置：秒 分 时 日 月 星期 年。'],

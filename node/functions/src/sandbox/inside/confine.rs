@@ -111,7 +111,8 @@ fn restrict_files(setup: &Setup) -> Result<RulesetStatus, RulesetError> {
         let own = [&setup.node, &setup.scripts, &setup.packages];
         let shared = READABLE.iter().map(PathBuf::from);
         let tmp = setup.tmp.as_deref().unwrap_or(Path::new("/dev/null"));
-        let own = own.into_iter().chain(&setup.shared).cloned();
+        let own = own.into_iter().chain(&setup.shared);
+        let own = own.chain(&setup.interpreters).cloned();
         (shared.chain(own).collect(), tmp)
     };
     let status = Ruleset::default()

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
+use std::os::fd::OwnedFd;
 
 use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType};
 
@@ -16,6 +17,13 @@ pub(super) fn listen() -> io::Result<(TcpListener, TcpListener)> {
     let egress = TcpListener::bind((Ipv4Addr::LOCALHOST, EGRESS_PORT))?;
     let gateway = TcpListener::bind((Ipv4Addr::LOCALHOST, GATEWAY_PORT))?;
     Ok((egress, gateway))
+}
+
+/// An unconnected socket. It stays in this network, whichever process connects it.
+pub(super) fn socket() -> io::Result<OwnedFd> {
+    let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
+    let socket = rustix::net::socket_with(AddressFamily::INET, SocketType::STREAM, flags, None);
+    Ok(socket?)
 }
 
 /// One request of rtnetlink: `RTM_NEWLINK` for device 1, which is always the loopback device, with the flag `IFF_UP`.

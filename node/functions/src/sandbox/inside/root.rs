@@ -117,6 +117,11 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
     mount("tmpfs", "/tmp", "tmpfs", plain, size.as_c_str())
         .map_err(|error| refuse("mount /tmp")(error.into()))?;
 
+    // Last, because one may lie below /tmp.
+    for folder in &setup.interpreters {
+        show(&in_old(folder), folder, true).map_err(refuse("mount Python"))?;
+    }
+
     unmount(OLD, UnmountFlags::DETACH)
         .map_err(|error| refuse("detach the old root")(error.into()))?;
     fs::remove_dir(OLD).map_err(refuse("detach the old root"))?;

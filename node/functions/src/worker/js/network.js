@@ -14,17 +14,16 @@ const { threadId } = require('node:worker_threads');
 const children = require('./children');
 const egress = require('./egress');
 const names = require('./names');
+const vendor = require('./vendor');
 
 /**
  * @typedef {object} Settings
  * @property {number} gatewayPort Where the node serves its HTTP API on 127.0.0.1.
  * @property {string[]} origins URLs that mean this cluster.
  * @property {number | null} proxyPort `null` if the worker shares the machine's network.
+ * @property {string[]} [allowedHosts] Set once the worker has its function.
  */
 
-/** `wx-server-sdk` before 2.3 has these built in. */
-const VENDOR_ORIGINS = ['admin', 'open'].flatMap((service) =>
-  ['tencentyun', 'tencentcloudapi'].flatMap((domain) => ['http', 'https'].map((scheme) => `${scheme}://tcb-${service}.${domain}.com`)));
 /** Idle connections to one host that the default agents keep. They count against the proxy's limit, so a burst must release some. */
 const IDLE_SOCKETS_MAX = 16;
 
@@ -62,7 +61,8 @@ const chosenHost = ({ host, lookup, family }) => new Promise((resolve, reject) =
  * @param {number} proxyPort
  */
 function tunnelled(socket, options, proxyPort) {
-  const source = egress.nextSource(threadId);
+  // An HTTP function may have several processes.
+  const source = egress.nextSource(process.pid + threadId);
   const port = Number(options.port);
   const open = async () => {
     const host = names.outside(await chosenHost(options));
@@ -105,15 +105,15 @@ function routeSockets(cluster, { gatewayPort, proxyPort }) {
 
 /**
  * The gateway has no certificate for the cluster's `https` origins, and needs none on loopback. Their clients get a plain socket.
- * @param {Set<string>} secure
+ * @param {(host: string, port: unknown) => boolean} isCluster
  * @param {number} gatewayPort
  */
-function skipTls(secure, gatewayPort) {
+function skipTls(isCluster, gatewayPort) {
   const { connect } = tls;
   /** @param {any[]} given */
   const routedConnect = (...given) => {
     const [options, callback] = parse(given);
-    if (options.socket || !secure.has(keyOf(String(options.host), options.port))) return Reflect.apply(connect, tls, given);
+    if (options.socket || !isCluster(String(options.host), options.port)) return Reflect.apply(connect, tls, given);
     const socket = net.connect({ host: egress.HOST, port: gatewayPort, noDelay: true }, () => socket.emit('secureConnect'));
     if (callback) socket.once('secureConnect', callback);
     return Object.assign(socket, { encrypted: true, authorized: true, alpnProtocol: false, getPeerCertificate: () => ({}) });
@@ -126,11 +126,15 @@ function skipTls(secure, gatewayPort) {
  * @param {Settings} settings
  */
 function start(settings) {
-  const urls = [...settings.origins, ...VENDOR_ORIGINS].filter((origin) => URL.canParse(origin)).map((origin) => new URL(origin));
+  const urls = [...settings.origins, ...vendor.ORIGINS].filter((origin) => URL.canParse(origin)).map((origin) => new URL(origin));
   /** @type {(protocol: string, port: number) => Set<string>} */
   const keys = (protocol, port) => new Set(urls.filter((url) => url.protocol === protocol).map((url) => keyOf(url.hostname, url.port || port)));
   routeSockets(keys('http:', 80), settings);
-  skipTls(keys('https:', 443), settings.gatewayPort);
+  const secure = keys('https:', 443);
+  /** @type {(host: string, port: unknown) => boolean} */
+  const isCluster = (host, port) => secure.has(keyOf(host, port)) || (Number(port) === 443 && vendor.isGateway(host, settings.allowedHosts));
+  skipTls(isCluster, settings.gatewayPort);
+  vendor.guard((host) => isCluster(host, 443));
   children.routeThreads(settings);
   if (settings.proxyPort !== null) {
     egress.start(settings.proxyPort);

@@ -16,10 +16,13 @@ const network = require('./network');
 const packages = require('./packages');
 const printing = require('./printing');
 const sdk = require('./sdk');
+const server = require('./server');
 const shared = require('./shared');
 
 /** The function: `{ module, member }`, called as a method as the module itself would do. */
 let target = null;
+/** What START has said. */
+let machine = null;
 /** Bytes that a result may have. */
 let resultBytesMax = 0;
 
@@ -27,9 +30,10 @@ const STORE_COMPILED_AFTER_MS = 1000;
 
 const isPromise = (value) => typeof value?.then === 'function';
 
-/** Prepares the process: `{environment, network, preload: {folder, names, isAhead}, lineBytesMax, logBytesMax, resultBytesMax}`. */
+/** Prepares the process: `{environment, network, preload: {folder, names, isAhead}, python, lineBytesMax, logBytesMax, resultBytesMax}`. */
 function start(options) {
   Object.assign(process.env, options.environment);
+  machine = options;
   resultBytesMax = options.resultBytesMax;
   legacy.start();
   printing.start(options);
@@ -44,12 +48,17 @@ function start(options) {
   frames.send(frames.READY, 0, process.version);
 }
 
-/** Loads the function: `{folder, module, member, environment, concurrency, timeoutMs}`. */
+/** Loads the function: `{folder, module, member, environment, concurrency, timeoutMs, allowedHosts, server}`. */
 async function assign(options) {
   Object.assign(process.env, options.environment);
   calls.start(options.concurrency, options.timeoutMs);
+  machine.network.allowedHosts = options.allowedHosts;
   try {
     process.chdir(options.folder);
+    if (options.server !== null) {
+      await server.start(machine, options);
+      return frames.send(frames.LOADED, 0, '');
+    }
     const loaded = compiled.begin();
     target = await load(options);
     frames.send(frames.LOADED, 0, '');

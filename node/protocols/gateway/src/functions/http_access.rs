@@ -1,291 +1,203 @@
-//! `/http/{env}/{path}`: converts a request of any method to an event for the function that owns the path, and the
-//! function's result to the response.
+//! `/http/{env}/{path}`: finds the function that owns a path and the caller, if the request names one.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use axum::body::Body;
-use axum::extract::Query;
 use axum::http::request::Parts;
-use axum::http::{HeaderName, HeaderValue, Response, StatusCode, header};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use serde_json::{Map, Value, json};
+use axum::http::{HeaderValue, Response, header};
+use serde_json::Value;
 use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::system_store::Scope;
 use yunbase_net::{head, own_cors};
+use yunbase_proxy::headers::{self, CREDENTIALS};
+use yunbase_proxy::{Route, check_path};
 
+use super::http_event::{event, response};
 use super::{address_of, door, wait_longer};
-use crate::GatewayState;
+use crate::environment::Named;
+use crate::function_hosts::AtRoot;
 use crate::handler::Trace;
+use crate::streams::{Server, Stream, with_query};
+use crate::{Backends, GatewayState, bearer, rest};
 
 /// Where such paths begin.
-const ROOT: &str = "/http/";
+pub(crate) const ROOT: &str = "/http/";
 /// Keeps pages of functions from acting as the console, which has the same address: they get an origin of their own. Where the
 /// environment has a host of its own (`demo.example.com`), there is no console.
 const SANDBOX: &str = "sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads";
-/// Headers that belong to one connection, or that say what the body's encoding here says.
-const NOT_PASSED_ON: [&str; 6] = [
-    "connection",
-    "content-length",
-    "keep-alive",
-    "transfer-encoding",
-    "upgrade",
-    "trailer",
-];
 
-/// Answers a request with the function that its path belongs to.
-pub(crate) async fn serve(
+/// A request whose function is known.
+pub(crate) struct Resolved {
+    /// Without an event.
+    call: FunctionCall,
+    /// What the function sees.
+    path: String,
+    pub(crate) is_server: bool,
+}
+
+/// Finds the function of a request, and its caller.
+pub(crate) async fn resolve(
     state: &GatewayState,
     parts: &Parts,
-    body: &[u8],
     request_id: &str,
+    deadline: Instant,
     trace: &mut Trace,
-) -> Result<Response<Body>, Failure> {
+) -> Result<Resolved, Failure> {
     head::check_header_bytes(&parts.headers, state.limits.header_bytes_max)?;
     let below = parts.uri.path().strip_prefix(ROOT).unwrap_or_default();
     let (env, path) = below.split_once('/').unwrap_or((below, ""));
     let is_name = env.len() <= state.limits.name_bytes_max;
-    if !is_name || env == yunbase_base::cluster::records::CLUSTER_ENV || !state.keys.has_env(env) {
+    if !is_name || env == CLUSTER_ENV || !state.keys.has_env(env) {
         let message =
             "the environment does not exist; function paths have the form `/http/{env}/{path}`";
         return Err(Failure::new(ErrorCode::InvalidEnv, message, Retry::Never));
     }
     env.clone_into(&mut trace.env);
-    let door = door(state)?;
     let scope = Scope {
         env: env.to_owned(),
         request_id: request_id.to_owned(),
     };
     let path = format!("/{path}");
-    let route = door.paths.route(&scope, &path).await?.ok_or_else(|| {
+    let route = route(state, parts, &scope, &path).await?;
+    let caller = match caller(state, parts, &scope, deadline).await {
+        Err(failure) if route.needs_credentials => return Err(failure),
+        Ok(caller) if route.needs_credentials => caller,
+        // An open path may use the header for purposes of its own.
+        Ok(user @ Caller::User(_)) => user,
+        _ => Caller::System,
+    };
+    let call = FunctionCall {
+        env: scope.env,
+        function: route.record.function.clone(),
+        qualifier: None,
+        event: bytes::Bytes::new(),
+        source: Source::Http,
+        caller,
+        depth: 0,
+        address: address_of(parts),
+        request_id: scope.request_id,
+        once: false,
+        deadline,
+    };
+    Ok(Resolved {
+        call: door(state)?.on_behalf(call),
+        path: route.record.event_path(&path),
+        is_server: route.is_server,
+    })
+}
+
+async fn route(
+    state: &GatewayState,
+    parts: &Parts,
+    scope: &Scope,
+    path: &str,
+) -> Result<Route, Failure> {
+    let route = match parts.extensions.get::<Arc<Backends>>() {
+        Some(backends) => backends.functions.route(scope, path).await?,
+        None => door(state)?
+            .paths
+            .route(scope, path)
+            .await?
+            .map(|record| Route {
+                record,
+                is_server: false,
+                needs_credentials: false,
+            }),
+    };
+    let route = route.ok_or_else(|| {
         let message = "no function is mapped to this path; set a path when deploying the function";
         Failure::new(ErrorCode::PathNotFound, message, Retry::Never)
     })?;
-    let call = FunctionCall {
-        env: env.to_owned(),
-        function: route.function.clone(),
-        qualifier: None,
-        event: event(parts, &route.event_path(&path), body, env, request_id)?
-            .to_string()
-            .into(),
-        source: Source::Http,
-        caller: caller(state, parts, env, request_id).await,
-        depth: 0,
-        address: address_of(parts),
-        request_id: request_id.to_owned(),
-        once: false,
-        deadline: wait_longer(parts),
-    };
-    let answer = door.calls.call(call).await?;
-    let result = serde_json::from_slice(&answer.result).unwrap_or(Value::Null);
-    let mut response = response(result)?;
-    own_cors::keep(&mut response);
-    let headers = response.headers_mut();
-    if let Ok(id) = HeaderValue::from_str(request_id) {
-        headers.insert("x-request-id", id);
+    if route.needs_credentials {
+        check_path(path)?;
     }
-    if head::env_of_host(parts) != Some(env) {
-        headers.append(
-            header::CONTENT_SECURITY_POLICY,
-            HeaderValue::from_static(SANDBOX),
-        );
-    }
-    Ok(response)
+    Ok(route)
 }
 
-/// The user whose access token is in the request, if the token is valid. A public function may use the header for other
-/// purposes.
-async fn caller(state: &GatewayState, parts: &Parts, env: &str, request_id: &str) -> Caller {
-    let token = head::text(&parts.headers, "authorization");
-    let token = token.and_then(|value| value.strip_prefix("Bearer "));
-    let user = token.and_then(|token| {
-        let now_ms = state.clock.now_unix_ms();
-        state.tokens.verify(env, token.trim(), now_ms).ok()
-    });
-    let Some(caller) = user.map(Caller::User) else {
-        return Caller::System;
-    };
-    let deadline = Instant::now() + state.limits.request_deadline;
-    match state
-        .check_session(&caller, env, request_id, deadline)
-        .await
-    {
-        Ok(()) => caller,
-        Err(_) => Caller::System,
-    }
-}
-
-fn event(
+/// The user or the key whose bearer token is in the request.
+async fn caller(
+    state: &GatewayState,
     parts: &Parts,
-    path: &str,
-    body: &[u8],
-    env: &str,
-    request_id: &str,
-) -> Result<Value, Failure> {
-    let mut headers = Map::new();
-    for (name, value) in &parts.headers {
-        let value = String::from_utf8_lossy(value.as_bytes());
-        let value = match headers.get(name.as_str()).and_then(Value::as_str) {
-            Some(first) => format!("{first}, {value}"),
-            None => value.into_owned(),
-        };
-        headers.insert(name.as_str().to_owned(), value.into());
-    }
-    let Query(pairs) =
-        Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(|error| {
-            let message = format!("cannot parse the query string: {error}");
-            Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
-        })?;
-    let query: Map<String, Value> = pairs
-        .into_iter()
-        .map(|(name, value)| (name, value.into()))
-        .collect();
-    let (body, is_base64) = match std::str::from_utf8(body) {
-        Ok(text) => (text.to_owned(), false),
-        Err(_) => (STANDARD.encode(body), true),
-    };
-    let address = address_of(parts).map(|address| address.to_string());
-    Ok(json!({
-        "path": path,
-        "httpMethod": parts.method.as_str(),
-        "headers": headers,
-        "queryStringParameters": query,
-        "body": body,
-        "isBase64Encoded": is_base64,
-        "requestContext": {
-            "requestId": request_id,
-            "envId": env,
-            "sourceIp": address,
-            "host": head::host(parts),
-        },
-    }))
+    scope: &Scope,
+    deadline: Instant,
+) -> Result<Caller, Failure> {
+    let credentials =
+        head::text(&parts.headers, CREDENTIALS).map_or_else(|| rest::credentials(parts), Ok)?;
+    let token = credentials
+        .strip_prefix("Bearer ")
+        .unwrap_or(credentials)
+        .trim();
+    let named = Named::stating(scope.env.clone());
+    let caller = bearer::identify(state, token, named, state.clock.now_unix_ms())?.caller;
+    (state.check_session(&caller, &scope.env, &scope.request_id, deadline)).await?;
+    Ok(caller)
 }
 
-/// What a function returns, as a response: `{statusCode, headers, body, isBase64Encoded}`, or whatever else as the body itself.
-fn response(result: Value) -> Result<Response<Body>, Failure> {
-    let text = |value: String, kind: &'static str| {
-        let mut response = Response::new(Body::from(value));
-        let kind = HeaderValue::from_static(kind);
-        response.headers_mut().insert(header::CONTENT_TYPE, kind);
+impl Resolved {
+    /// Calls a function that handles events.
+    pub(crate) async fn call(
+        self,
+        state: &GatewayState,
+        parts: &Parts,
+        body: &[u8],
+    ) -> Result<Response<Body>, Failure> {
+        let (env, request_id) = (self.call.env.clone(), self.call.request_id.clone());
+        let mut event = event(parts, &self.path, body, &env, &request_id)?;
+        if self.has_key() {
+            for member in ["headers", "multiValueHeaders"] {
+                event[member]
+                    .as_object_mut()
+                    .map(|all| all.shift_remove("authorization"));
+            }
+        }
+        let call = FunctionCall {
+            event: event.to_string().into(),
+            deadline: wait_longer(parts),
+            ..self.call
+        };
+        let answer = door(state)?.calls.call(call).await?;
+        let mut response = response(serde_json::from_slice(&answer.result).unwrap_or(Value::Null))?;
+        confine(
+            &mut response,
+            &request_id,
+            head::env_of_host(parts) == Some(&env),
+        );
+        Ok(response)
+    }
+
+    /// The request to a function that is a server.
+    pub(crate) fn into_stream(self, parts: &Parts) -> Stream {
+        let mut seen = parts.uri.path();
+        if parts.extensions.get::<AtRoot>().is_some() {
+            seen = &seen[ROOT.len() + self.call.env.len()..];
+        }
+        Stream {
+            server: Server::Function,
+            has_own_authorization: self.has_key() && !parts.headers.contains_key(CREDENTIALS),
+            prefix: seen.strip_suffix(&self.path).unwrap_or(seen).to_owned(),
+            target: with_query(self.path, parts.uri.query().unwrap_or_default()),
+            call: self.call,
+        }
+    }
+
+    /// Whether the caller has presented a secret key, which the function must not learn.
+    fn has_key(&self) -> bool {
+        matches!(self.call.caller, Caller::Administrator { .. }) || self.call.depth > 0
+    }
+}
+
+/// Completes the response of a function or a service, whose own CORS headers stay as they are.
+pub(crate) fn confine(response: &mut Response<Body>, request_id: &str, is_own_host: bool) {
+    own_cors::keep(response);
+    headers::set(response.headers_mut(), "x-request-id", request_id);
+    if !is_own_host {
+        let sandbox = HeaderValue::from_static(SANDBOX);
         response
-    };
-    const JSON: &str = "application/json; charset=utf-8";
-    const PLAIN: &str = "text/plain; charset=utf-8";
-    let whole = match result {
-        Value::Null => {
-            let mut response = Response::new(Body::empty());
-            *response.status_mut() = StatusCode::NO_CONTENT;
-            return Ok(response);
-        }
-        Value::String(body) => return Ok(text(body, PLAIN)),
-        Value::Object(members) if members.get("statusCode").is_some_and(Value::is_u64) => members,
-        other => return Ok(text(other.to_string(), JSON)),
-    };
-    let status = whole.get("statusCode").and_then(Value::as_u64).unwrap_or(0);
-    let status = u16::try_from(status).ok();
-    let status = status.and_then(|status| StatusCode::from_u16(status).ok());
-    // Below 200 the response is not the last one, and a client would wait for ever.
-    let status = status.filter(|status| status.as_u16() >= 200);
-    let status = status.ok_or_else(|| wrong("its `statusCode` is not a valid HTTP status code"))?;
-    let is_base64 = whole.get("isBase64Encoded") == Some(&Value::Bool(true));
-    let mut response = match whole.get("body") {
-        None | Some(Value::Null) => Response::new(Body::empty()),
-        Some(Value::String(body)) if is_base64 => {
-            let bytes = STANDARD.decode(body);
-            let bytes = bytes
-                .map_err(|_| wrong("its `body` is marked as base64 but is not valid base64"))?;
-            Response::new(Body::from(bytes))
-        }
-        Some(Value::String(body)) => text(body.clone(), PLAIN),
-        Some(other) => text(other.to_string(), JSON),
-    };
-    *response.status_mut() = status;
-    if let Some(Value::Object(headers)) = whole.get("headers") {
-        for (name, value) in headers {
-            set_header(&mut response, name, value)?;
-        }
-    }
-    Ok(response)
-}
-
-fn set_header(response: &mut Response<Body>, name: &str, value: &Value) -> Result<(), Failure> {
-    let bad = || wrong(&format!("its header `{name}` is invalid"));
-    let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| bad())?;
-    if NOT_PASSED_ON.contains(&name.as_str()) {
-        return Ok(());
-    }
-    let values = match value {
-        Value::Array(several) => several.as_slice(),
-        one => std::slice::from_ref(one),
-    };
-    response.headers_mut().remove(&name);
-    for value in values {
-        let text = match value {
-            Value::String(text) => text.clone(),
-            other => other.to_string(),
-        };
-        let value = HeaderValue::from_str(&text).map_err(|_| bad())?;
-        response.headers_mut().append(&name, value);
-    }
-    Ok(())
-}
-
-fn wrong(what: &str) -> Failure {
-    let message = format!("the function returned an invalid HTTP response: {what}");
-    Failure::new(ErrorCode::FunctionInvocationFailed, message, Retry::Never)
-}
-
-#[cfg(test)]
-mod tests {
-    use http_body_util::BodyExt as _;
-
-    use super::*;
-
-    async fn sent(result: Value) -> (u16, Option<String>, Vec<u8>) {
-        let response = response(result).expect("a response");
-        let kind = response.headers().get(header::CONTENT_TYPE);
-        let kind = kind.and_then(|kind| kind.to_str().ok()).map(str::to_owned);
-        let status = response.status().as_u16();
-        let body = response.into_body().collect().await.expect("whole");
-        (status, kind, body.to_bytes().to_vec())
-    }
-
-    #[tokio::test]
-    async fn what_a_function_returns_becomes_a_response() {
-        assert_eq!(sent(Value::Null).await.0, 204);
-        let (_, kind, body) = sent(json!("<b>")).await;
-        assert_eq!(
-            (kind.as_deref(), body.as_slice()),
-            (Some("text/plain; charset=utf-8"), &b"<b>"[..])
-        );
-        let (_, _, body) = sent(json!({ "a": 1 })).await;
-        assert_eq!(body, br#"{"a":1}"#);
-        let whole = json!({
-            "statusCode": 201, "isBase64Encoded": true, "body": "AP8=",
-            "headers": { "Content-Type": "image/png", "Set-Cookie": ["a=1", "b=2"], "Content-Length": "9" },
-        });
-        let made = response(whole.clone()).expect("a response");
-        assert_eq!(made.headers().get_all("set-cookie").iter().count(), 2);
-        assert!(!made.headers().contains_key("content-length"));
-        assert_eq!(
-            sent(whole).await,
-            (201, Some("image/png".to_owned()), vec![0, 255])
-        );
-    }
-
-    #[test]
-    fn an_answer_that_is_no_response_is_an_error_of_the_function() {
-        for bad in [
-            json!({ "statusCode": 100 }),
-            json!({ "statusCode": 99999 }),
-            json!({ "statusCode": 200, "headers": { "a b": "x" } }),
-            json!({ "statusCode": 200, "headers": { "a": "x\ny" } }),
-            json!({ "statusCode": 200, "isBase64Encoded": true, "body": "%" }),
-        ] {
-            let refused = response(bad.clone()).expect_err("no response");
-            assert_eq!(refused.code, "FUNCTION_INVOCATION_FAILED", "{bad}");
-        }
+            .headers_mut()
+            .append(header::CONTENT_SECURITY_POLICY, sandbox);
     }
 }

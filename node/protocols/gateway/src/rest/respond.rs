@@ -32,7 +32,7 @@ pub(crate) fn respond(outcome: Result<Answer, Failure>, request_id: &str) -> Res
 }
 
 /// Here all that is wrong with credentials has one code, but for a token that only needs to be refreshed.
-fn as_rest_spells_it(mut failure: Failure) -> Failure {
+pub(crate) fn as_rest_spells_it(mut failure: Failure) -> Failure {
     if matches!(
         failure.known_code(),
         Some(ErrorCode::SignParamInvalid | ErrorCode::InvalidAccessToken)
@@ -98,7 +98,8 @@ fn status_of(code: &str) -> StatusCode {
             StatusCode::SERVICE_UNAVAILABLE
         }
         Some(ErrorCode::ResourceInsufficient) => StatusCode::INSUFFICIENT_STORAGE,
-        Some(ErrorCode::ServerTimeout) => StatusCode::GATEWAY_TIMEOUT,
+        Some(ErrorCode::UpstreamFailed) => StatusCode::BAD_GATEWAY,
+        Some(ErrorCode::ServerTimeout | ErrorCode::UpstreamTimeout) => StatusCode::GATEWAY_TIMEOUT,
         _ => StatusCode::BAD_REQUEST,
     }
 }

@@ -1,8 +1,9 @@
 //! The system collections that an existing environment keeps in a restore.
 
-/// Its audit log, its credentials and its payments, which no restore can undo. The runs of functions keep a timer that is just
+/// Its audit log, its credentials, its payments and its use of AI, which no restore can undo, and the addresses of its services.
+/// The runs of functions keep a timer that is just
 /// firing from firing twice.
-pub const KEPT: [&str; 12] = [
+pub const KEPT: [&str; 14] = [
     "_sys.audit",
     "_sys.keys",
     "_sys.sessions",
@@ -15,7 +16,14 @@ pub const KEPT: [&str; 12] = [
     "_sys.pay_lookups",
     "_sys.pay_refunds",
     "_sys.pay_refusals",
+    "_sys.services",
+    "_sys.ai_usage",
 ];
 
-/// Its credentials for WeChat and WeChat Pay. They are kept only if the backup has the key that encrypts them.
-pub const KEPT_SECRETS: [&str; 3] = ["_sys.providers", "_sys.pay_merchants", "_sys.wechat_push"];
+/// Its credentials for WeChat, WeChat Pay and AI providers. They are kept only if the backup has the key that encrypts them.
+pub const KEPT_SECRETS: [&str; 4] = [
+    "_sys.ai_providers",
+    "_sys.providers",
+    "_sys.pay_merchants",
+    "_sys.wechat_push",
+];

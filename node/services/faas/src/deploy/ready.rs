@@ -152,6 +152,11 @@ impl Deployer {
             self.0.packages.ready(env, version).await?;
             let runnable = self.0.registry.make(env, function, version.clone())?;
             let deadline = Instant::now() + LOAD_MAX;
+            if version.config.is_server() {
+                let host = self.0.hosts.of(env, version).await;
+                let lease = runner.lease(&runnable.worker, host, deadline);
+                return Ok(lease.await.map(drop));
+            }
             Ok(runner.prepare(&runnable.worker, deadline).await)
         };
         (&function.name, loaded.await)

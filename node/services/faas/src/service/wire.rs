@@ -168,8 +168,12 @@ fn shown_config(config: VersionConfig, now_ms: i64) -> proto::FunctionConfig {
             filter: change.filter,
             retries: small(change.retries),
         });
+    let handler = match config.member.as_str() {
+        "" => config.module,
+        member => format!("{}.{member}", config.module),
+    };
     proto::FunctionConfig {
-        handler: format!("{}.{}", config.module, config.member),
+        handler,
         timeout_s: small(config.timeout_s),
         memory_mib: small(config.memory_mib),
         concurrency: small(config.concurrency),

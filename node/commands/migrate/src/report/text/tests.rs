@@ -19,7 +19,7 @@ fn the_text_is_grouped_by_task_and_has_each_sentence_once() {
         ("app.js", "wx.cloud.init()"),
         (
             "a.js",
-            "db.collection('goods').get()\nwx.cloud.callContainer()\nwx.cloud.callFunction({ name: 'lost' })",
+            "db.collection('goods').get()\nwx.cloud.getVoIPSign()\nwx.cloud.callFunction({ name: 'lost' })",
         ),
         ("a.wxml", &rich_text),
         ("cloudfunctions/f/index.js", "process.env.JWT_SECRET"),

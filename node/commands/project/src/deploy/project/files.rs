@@ -12,6 +12,7 @@ use crate::deploy::placeholders::Placeholders;
 use crate::deploy::project_file::{HttpPaths, PROJECT_FILE, ProjectFile};
 use crate::deploy::settings::{Members, Settings};
 use crate::deploy::zipped::check_name;
+use yunbase_base::functions::paths::bare;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 
@@ -233,10 +234,27 @@ impl Files {
             let place = format!("{PROJECT_FILE}, `functions.{name}`");
             entry.apply(&mut settings, &place, &mut self.notes)?;
         }
+        settings.complete(folder, &mut self.notes)?;
         if self.file.as_ref().map(|file| file.http_paths) == Some(HttpPaths::Relative) {
             for path in &mut settings.config.http_paths {
                 *path = format!("{}/*", path.trim_end_matches("/*").trim_end_matches('/'));
             }
+        }
+        let routes = self
+            .cloudbase
+            .routes
+            .iter()
+            .filter(|(function, _)| function == name);
+        let paths = &mut settings.config.http_paths;
+        for (_, path) in routes {
+            let key = |path: &str| {
+                bare(path)
+                    .trim_end_matches("/*")
+                    .trim_matches('/')
+                    .to_owned()
+            };
+            paths.retain(|other| key(other) != key(path));
+            paths.push(path.clone());
         }
         Ok(settings)
     }
@@ -261,6 +279,12 @@ impl Files {
                     "{file}: `{name}` has no directory {}",
                     folder.display()
                 ));
+            }
+        }
+        for (name, path) in &self.cloudbase.routes {
+            if !self.folder_of(name).is_dir() {
+                let path = bare(path);
+                self.notes.push(format!("{file}: the route {path} is not served, because the project has no function `{name}`"));
             }
         }
         let aliases = self.file.iter().flat_map(|file| &file.aliases);

@@ -7,7 +7,8 @@ use super::name_of;
 use crate::deploy::lenient_json::read;
 
 /// A folder with one of these is a function.
-const SIGNS: [&str; 5] = [
+const SIGNS: [&str; 6] = [
+    "scf_bootstrap",
     "index.js",
     "index.mjs",
     "index.cjs",

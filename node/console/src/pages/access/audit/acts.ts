@@ -50,6 +50,8 @@ export const ENVIRONMENT_ACTS = {
     'remove_push',
   ],
   alias: ['add', 'remove'],
+  service: ['set', 'remove'],
+  ai: ['set', 'remove'],
 } as const;
 
 export type Kind = keyof typeof CLUSTER_ACTS | keyof typeof ENVIRONMENT_ACTS;

@@ -8,6 +8,8 @@ import type { Limits } from '../config/parts';
 const TIMEOUT_S = { from: 1, to: 900 };
 const MEMORY_MIB = { from: 64, to: 3072 };
 const CONCURRENCY = { from: 1, to: 100 };
+/** Of an HTTP function: `server.rs` in the same folder. */
+const SERVER_CONCURRENCY = { from: 1, to: 500 };
 
 export interface LimitsFormProps {
   limits: Limits;
@@ -28,7 +30,7 @@ export function LimitsForm({ limits, onSave, onClose }: LimitsFormProps) {
   const problems = {
     timeout: wrong(timeout, TIMEOUT_S),
     memory: wrong(memory, MEMORY_MIB),
-    concurrency: wrong(concurrency, CONCURRENCY),
+    concurrency: wrong(concurrency, handler.trim() === 'scf_bootstrap' ? SERVER_CONCURRENCY : CONCURRENCY),
   };
   const next: Limits = {
     handler: handler.trim(),

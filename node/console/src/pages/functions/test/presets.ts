@@ -1,7 +1,7 @@
 // Events to begin a test with: what the cluster gives to functions, as `node/services/faas` makes it.
 import { nodes } from '@/api/nodes';
 import type { FunctionConfig } from '@/api/types';
-import { isRelative } from '../triggers/httpPath';
+import { bare, isRelative } from '../triggers/httpPath';
 
 export const PRESETS = ['call', 'http', 'timer', 'change'] as const;
 export type Preset = (typeof PRESETS)[number];
@@ -15,7 +15,7 @@ export interface PresetPlace {
 
 /** The kind of event that the function most likely expects. */
 export function firstPreset(config: FunctionConfig | undefined): Preset {
-  if (config?.httpPaths.length) return 'http';
+  if (config?.httpPaths.length && config.handler !== 'scf_bootstrap') return 'http';
   if (config?.timers.length) return 'timer';
   return config?.changes.length ? 'change' : 'call';
 }
@@ -23,7 +23,7 @@ export function firstPreset(config: FunctionConfig | undefined): Preset {
 /** The event of a call of this kind. Names come from the function's own triggers, where it has any. */
 export function presetEvent(preset: Preset, { env, name, config, nowMs }: PresetPlace): Record<string, unknown> {
   const Time = new Date(nowMs).toISOString().replace(/\.\d+Z$/, 'Z');
-  const path = config?.httpPaths[0] ?? `/${name}`;
+  const path = bare(config?.httpPaths[0] ?? `/${name}`);
   switch (preset) {
     case 'call':
       return { name: 'Ann' };

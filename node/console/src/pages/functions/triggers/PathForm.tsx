@@ -1,9 +1,9 @@
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { FormDialog } from '@/ui/FormDialog';
-import { TextField } from '@/ui/fields';
+import { Checkbox, TextField } from '@/ui/fields';
 import { Text } from '@/ui/Text';
-import { isHttpPath, isRelative, prefixOf } from './httpPath';
+import { AUTH_PREFIX, bare, isHttpPath, isRelative, needsAuth, prefixOf } from './httpPath';
 import { addressOf } from './tables';
 
 export interface PathFormProps {
@@ -18,7 +18,8 @@ export interface PathFormProps {
 /** Asks for a path that calls the function. */
 export function PathForm({ env, path, taken, onSave, onClose }: PathFormProps) {
   const { t } = useTranslation(['functions', 'common']);
-  const [typed, setTyped] = useState(path ?? '/');
+  const [typed, setTyped] = useState(bare(path ?? '/'));
+  const [isClosed, setClosed] = useState(needsAuth(path ?? ''));
   // As the cluster keeps it.
   const next = `/${typed.trim().replace(/^\/+|\/+$/g, '')}`;
   const isTaken = taken.some((other) => other !== path && prefixOf(other) === prefixOf(next));
@@ -29,7 +30,7 @@ export function PathForm({ env, path, taken, onSave, onClose }: PathFormProps) {
       action={t('common:save')}
       whyNot={problem}
       onClose={onClose}
-      onSubmit={() => onSave(next)}
+      onSubmit={() => onSave(isClosed ? AUTH_PREFIX + next : next)}
     >
       <TextField
         label={t('triggers.path')}
@@ -42,6 +43,10 @@ export function PathForm({ env, path, taken, onSave, onClose }: PathFormProps) {
         value={typed}
         onChange={setTyped}
       />
+      <Checkbox isSelected={isClosed} onChange={setClosed}>
+        {t('triggers.auth')}
+      </Checkbox>
+      {isClosed && <Text>{t('triggers.authHint')}</Text>}
     </FormDialog>
   );
 }

@@ -11,7 +11,7 @@ import { DateTime, RelativeTime } from '@/ui/figures';
 import { useFormat } from '@/ui/format';
 import { Table, type TableColumn } from '@/ui/Table';
 import { Text } from '@/ui/Text';
-import { isRelative, prefixOf } from './httpPath';
+import { isRelative, needsAuth, prefixOf } from './httpPath';
 import styles from './triggers.module.css';
 import { useScheduleText } from './useScheduleText';
 
@@ -137,6 +137,7 @@ export function Paths({ env, paths, ...edits }: { env: string; paths: readonly s
               </a>
               <CopyButton text={addressOf(env, path)} />
               {isRelative(path) && <Badge>{t('triggers.relative')}</Badge>}
+              {needsAuth(path) && <Badge>{t('triggers.auth')}</Badge>}
             </span>
           ),
         },

@@ -1,6 +1,7 @@
 // `config.json` of a function, where the tools for Mini Programs keep what calls it.
 import type { ChangeTriggerInput, FunctionConfigInput, SourceFile, TimerTriggerInput } from '@/api/types';
 import { parseJson } from '@/values/json';
+import { AUTH_PREFIX } from '../triggers/httpPath';
 
 /** More triggers than the cluster takes of all kinds together. */
 const TRIGGERS_MAX = 50;
@@ -26,7 +27,7 @@ export function configIn(files: readonly SourceFile[]): FunctionConfigInput | un
         filter: text('filter'),
         retries: Number(text('retries')) || 0,
       });
-    } else if (type === 'http') httpPaths.push(text('path'));
+    } else if (type === 'http') httpPaths.push((text('auth') === 'true' ? AUTH_PREFIX : '') + text('path'));
   }
   return timers.length || changes.length || httpPaths.length ? { timers, changes, httpPaths } : undefined;
 }

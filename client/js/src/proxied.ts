@@ -1,0 +1,87 @@
+// Requests that the cluster passes on to a server: an HTTP function, a service or an AI provider. Unlike other calls, one is
+// repeated only if it cannot have reached that server.
+
+import { failure, type Failure, unreachable } from './errors';
+import { requests, slowRequests } from './limiter';
+import { bytesOf, type Members } from './objects';
+import type { Attempt, Session } from './session';
+import { failureOf, READ_ROUNDS } from './transport';
+
+/** How the platforms report that no connection was made. */
+const NOT_CONNECTED = /refused|unreachable|not_resolved|disconnected|(failed to|could not) connect/i;
+
+/** The options of `wx.request`, with a path in place of the URL. */
+export interface Proxied {
+  path: string;
+  method?: string;
+  header?: Members;
+  data?: unknown;
+  dataType?: string;
+  responseType?: string;
+  timeout?: number;
+  /** Gets the headers of the server's response. */
+  onHeaders?: (event: WechatMiniprogram.RequestTaskOnHeadersReceivedListenerResult) => void;
+  /** Makes the response arrive in pieces. */
+  onChunk?: (event: { data: ArrayBuffer }) => void;
+  /** Gets each native request that is started. */
+  onTask?: (task: WechatMiniprogram.RequestTask) => void;
+}
+
+export type Result = ICloud.CallContainerResult & { cookies?: string[] };
+
+export function headerOf(headers: Members | undefined, wanted: string): string | undefined {
+  const name = Object.keys(headers ?? {}).find((one) => one.toLowerCase() === wanted);
+  return name && String(headers?.[name]);
+}
+
+/** `header` with the user's token beside any `Authorization` of the app's own. */
+export function withToken(header: Members | undefined, { credentials }: Attempt): Members {
+  return { ...header, 'X-Yunbase-Authorization': `Bearer ${credentials.accessToken}` };
+}
+
+/** UTF-8 in the form that `decodeURIComponent` reads. Such pieces can be joined, even if they split a character. */
+export function percentEncoded(data: unknown): string {
+  let text = '';
+  bytesOf(data)?.forEach((byte) => (text += byte < 128 && byte !== 37 ? String.fromCharCode(byte) : `%${byte.toString(16)}`));
+  return text;
+}
+
+export function proxied(session: Session, request: Proxied): Promise<Result> {
+  const start = (attempt: Attempt) => (resolve: (result: Result) => void, reject: (error: Failure) => void) => {
+    const { path, method, header, onHeaders, onChunk, onTask, ...others } = request;
+    let isRefused = false;
+    let refusal = '';
+    const task = wx.request({
+      ...(others as object),
+      url: attempt.base + path.replace(/[^!-~]+/g, encodeURIComponent),
+      method: (method ?? 'GET').toUpperCase() as 'GET',
+      header: withToken(header, attempt),
+      enableChunked: !!onChunk,
+      success: (result) => {
+        const callID = headerOf(result.header, 'x-request-id') ?? '';
+        if (!headerOf(result.header, 'x-yunbase-error')) {
+          resolve({ ...result, callID });
+          return;
+        }
+        const { data } = result;
+        const text = decodeURIComponent(refusal + percentEncoded(data)) || (typeof data === 'string' ? data : JSON.stringify(data));
+        reject(failureOf({ status: result.statusCode, text, requestID: callID }));
+      },
+      fail: ({ errMsg }) => {
+        if (/abort/.test(errMsg)) reject(failure(-1, 'abort'));
+        else if (NOT_CONNECTED.test(errMsg)) reject(unreachable(`cannot reach ${attempt.base}: ${errMsg}`));
+        else {
+          session.transport.avoid(attempt.base);
+          reject(failure(-1, `the request to ${attempt.base} failed, and may have taken effect: ${errMsg}`));
+        }
+      },
+    });
+    task.onHeadersReceived((event) => {
+      isRefused = !!headerOf(event.header, 'x-yunbase-error');
+      if (!isRefused) onHeaders?.(event);
+    });
+    if (onChunk) task.onChunkReceived((event) => (isRefused ? (refusal += percentEncoded(event.data)) : onChunk(event)));
+    onTask?.(task);
+  };
+  return session.run(READ_ROUNDS, (attempt) => slowRequests.run(() => requests.run(() => new Promise(start(attempt)))));
+}

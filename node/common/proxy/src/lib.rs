@@ -1,0 +1,59 @@
+//! Streams requests to a server behind the node, and its responses back: HTTP functions, outside services and AI providers.
+//!
+//! Each direction holds a few buffers, so a slow reader slows its writer down. Silence on either side ends the exchange. A request
+//! that may have reached the server is never repeated. This crate must never decide who a caller is or what it may call.
+
+mod body;
+mod exchange;
+pub mod headers;
+mod progress;
+mod tunnel;
+
+use axum::body::Body;
+use futures::future::BoxFuture;
+use http::{HeaderMap, Request, Response};
+use yunbase_base::call::Failure;
+use yunbase_base::functions::call::FunctionCall;
+use yunbase_base::functions::paths::PathRecord;
+use yunbase_base::system_store::Scope;
+use yunbase_net::connections::Slot;
+
+pub use self::body::{BoxError, Outgoing, relay};
+pub use self::exchange::{Upstream, check_path};
+
+/// An authenticated request on its way to a server.
+pub struct Forwarded {
+    /// Who calls, and the name of what is called. It has no event.
+    pub call: FunctionCall,
+    /// Its URI is the path and query that the server is to see, and its identity headers are true.
+    pub request: Request<Body>,
+    /// Its place among the open streams of the node.
+    pub slot: Slot,
+}
+
+/// The function that serves a path.
+#[derive(Debug, Clone)]
+pub struct Route {
+    /// The path that matched.
+    pub record: PathRecord,
+    /// Whether the function is an HTTP server instead of a handler of events.
+    pub is_server: bool,
+    /// Whether the path is closed to callers without credentials.
+    pub needs_credentials: bool,
+}
+
+/// The part of the function tier that speaks HTTP. `yunbase-faas` implements it.
+pub trait HttpFunctions: Send + Sync + 'static {
+    /// The longest route that matches `path`, by this node's replica. A deploy waits until the replicas have its routes.
+    fn route<'a>(
+        &'a self,
+        scope: &'a Scope,
+        path: &'a str,
+    ) -> BoxFuture<'a, Result<Option<Route>, Failure>>;
+
+    /// The headers that describe the caller of `call` to a server.
+    fn identity_headers<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, HeaderMap>;
+
+    /// Applies the invoke rule and quotas, starts the function's server if none runs, and returns its response as it begins.
+    fn forward(&self, forwarded: Forwarded) -> BoxFuture<'_, Result<Response<Body>, Failure>>;
+}

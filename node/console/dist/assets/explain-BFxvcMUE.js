@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-CHx-7Jf8.js";

@@ -1,0 +1,36 @@
+import type { Answers } from '../fake.ts';
+import type { View } from './index.ts';
+
+const provider = {
+  name: 'cloudbase',
+  baseUrl: 'https://api.deepseek.com/v1',
+  models: [{ name: '*', upstream: 'deepseek-chat' }],
+  rule: "auth.loginType != 'ANONYMOUS'",
+  maxTokens: 2000,
+  timeoutS: 120,
+  hasKey: true,
+  updatedAtMs: Date.now(),
+};
+const used = (subject: string) => [
+  { day: '2026-12-29', subject, requests: 412, promptTokens: 180_311, completionTokens: 96_040 },
+];
+
+const answers: Answers = {
+  'Upstreams/ListAiProviders': () => ({ providers: [provider] }),
+  'Upstreams/GetAiUsage': () => ({ models: used('cloudbase/deepseek-chat'), users: used('o6zAJs1xQ2') }),
+};
+
+export const views: View[] = [
+  { name: 'services', path: '{env}/services', answers },
+  {
+    name: 'services-provider',
+    path: '{env}/services',
+    answers,
+    prepare: (page) =>
+      page
+        .getByRole('main')
+        .getByRole('button', { name: /Add|添加/ })
+        .click(),
+  },
+  { name: 'services-usage', path: '{env}/services/usage', answers },
+];

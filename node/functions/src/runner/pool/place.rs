@@ -1,0 +1,240 @@
+//! The place of one worker in the pool, through which its task reports what it does and gets its next call.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use tokio::sync::{SemaphorePermit, mpsc};
+
+use super::{Group, Pool, Slot, stopping};
+use crate::activity::Activity;
+use crate::call::{CallError, Reason, Version};
+use crate::limits::{GONE_MAX, LOAD_PAUSE};
+use crate::runner::crashes::Crashes;
+use crate::runner::{Job, refused};
+use crate::server::Host;
+use crate::worker::LoadError;
+
+#[derive(Debug)]
+pub(crate) struct Place {
+    pool: Arc<Pool>,
+    version: Arc<Version>,
+    host: Option<Arc<dyn Host>>,
+    id: u64,
+    /// Whether its function is still to be loaded.
+    is_starting: AtomicBool,
+    /// Whether its version was in a crash loop: it gives way to everybody, and so is replaced when it has survived a call.
+    is_on_probation: bool,
+}
+
+impl Place {
+    pub(super) fn new(pool: Arc<Pool>, group: &Group, id: u64, now: Instant) -> Self {
+        Self {
+            pool,
+            version: group.version.clone(),
+            host: group.host.clone(),
+            id,
+            is_starting: AtomicBool::new(true),
+            is_on_probation: group.crashes.are_a_loop(now),
+        }
+    }
+
+    /// The life of a worker, from when it gets its function.
+    pub(super) async fn employ(self) {
+        let mut attempts = 0;
+        let (worker, connector) = loop {
+            let prewarmed = &self.pool.prewarmed;
+            let taken = match self.is_on_probation {
+                true => prewarmed.start_on_probation(&self.version).await,
+                false if self.host.is_some() => prewarmed.take_plain().await,
+                false => prewarmed.take(&self.version).await,
+            };
+            let mut worker = match taken {
+                Ok(worker) => worker,
+                Err(error) => {
+                    let reason = Reason::Unavailable(error.to_string());
+                    return self.failed(refused(reason));
+                }
+            };
+            let compiled = prewarmed.compiled().of_version(&self.version.id);
+            match worker
+                .load(
+                    &self.version,
+                    prewarmed.policy(),
+                    compiled,
+                    self.host.as_deref(),
+                )
+                .await
+            {
+                Ok(connector) => break (worker, connector),
+                Err(LoadError::Failed(error)) => return self.failed(error),
+                Err(LoadError::Gone(why)) => {
+                    attempts += 1;
+                    if attempts >= GONE_MAX {
+                        let why = format!("function workers keep exiting: {why}");
+                        return self.failed(refused(Reason::Unavailable(why)));
+                    }
+                }
+            }
+        };
+        let (jobs, receiver) = mpsc::channel(self.version.concurrency.max(1) as usize);
+        self.open(jobs, worker.activity().clone());
+        match self.host.as_deref().zip(connector) {
+            Some(server) => {
+                worker
+                    .serve_requests(&self.version, server, receiver, &self)
+                    .await;
+            }
+            None => worker.serve(&self.version, receiver, &self).await,
+        }
+    }
+
+    /// The function is loaded: takes the calls that wait.
+    fn open(&self, jobs: mpsc::Sender<Job>, activity: Arc<Activity>) {
+        self.is_starting.store(false, Ordering::Relaxed);
+        let now = Instant::now();
+        let mut state = self.pool.state.lock();
+        let Some(group) = state.groups.get_mut(&self.version.id) else {
+            return;
+        };
+        group.starting = group.starting.saturating_sub(1);
+        group.failures = 0;
+        group.failure = None;
+        // One on probation is not left lying for a later call, which may have done nothing to deserve it.
+        if (group.is_retired || self.is_on_probation) && group.waiting.is_empty() {
+            self.pool.feed(&mut state);
+            return;
+        }
+        group.slots.push(Slot {
+            id: self.id,
+            jobs,
+            activity,
+            is_server: self.host.is_some(),
+            running: 0,
+            calls: 0,
+            since: now,
+            used: now,
+        });
+        while let Some(job) = group.next(now) {
+            if let Some(job) = group.run(job, now) {
+                group.waiting.push_front(job);
+                return;
+            }
+        }
+    }
+
+    /// The function is not loaded.
+    fn failed(&self, error: CallError) {
+        self.is_starting.store(false, Ordering::Relaxed);
+        let mut state = self.pool.state.lock();
+        if let Some(group) = state.groups.get_mut(&self.version.id) {
+            group.starting = group.starting.saturating_sub(1);
+            // Others may serve the calls that wait.
+            if group.slots.is_empty() {
+                group.refuse(&error);
+            }
+            // That this node has no workers says nothing about the function: another node may run it, and this one soon.
+            if !matches!(error.reason, Reason::Unavailable(_)) {
+                group.failures += 1;
+                group.failure = Some((error.reason, Instant::now() + LOAD_PAUSE));
+            }
+        }
+        self.pool.feed(&mut state);
+    }
+
+    /// A call is over. Gives the next one, if the worker is to take one.
+    pub(crate) fn done(&self) -> Option<Job> {
+        let now = Instant::now();
+        let mut state = self.pool.state.lock();
+        let is_hungry = !state.hungry.is_empty();
+        let workers = state.groups.get(&self.version.id)?.workers();
+        let is_unfair = is_hungry && state.is_unfair(workers, now);
+        let group = state.groups.get_mut(&self.version.id)?;
+        let at = group.slots.iter().position(|slot| slot.id == self.id)?;
+        let slot = group.slots.get_mut(at)?;
+        slot.running = slot.running.saturating_sub(1);
+        slot.calls += 1;
+        group.crashes = Crashes::default();
+        slot.used = now;
+        let is_unfair = is_unfair && (!slot.is_server || slot.running == 0);
+        let is_over = slot.is_worn(&self.pool.limits, now) || is_unfair || self.is_on_probation;
+        if is_over || (group.is_retired && group.waiting.is_empty()) {
+            group.slots.remove(at);
+            // First those that have waited for room, then the calls that this worker does not take.
+            self.pool.feed(&mut state);
+            self.pool.add_workers(&mut state, &self.version.id);
+            return None;
+        }
+        let next = group.next(now);
+        if next.is_some() {
+            if let Some(slot) = group.slots.get_mut(at) {
+                slot.running += 1;
+            }
+        } else if is_hungry {
+            // This worker may be the idle one that makes room.
+            self.pool.feed(&mut state);
+        }
+        next
+    }
+
+    /// The worker has died, hangs or is of no use any more, by what its function did.
+    pub(crate) fn crashed(&self) {
+        if !self.is_on_probation
+            && let Some(group) = self.pool.state.lock().groups.get_mut(&self.version.id)
+            && let Some(slot) = group.slots.iter().find(|slot| slot.id == self.id)
+            && slot.calls == 0
+            && slot.running > 0
+        {
+            group.crashes.add(Instant::now());
+        }
+        self.close();
+    }
+
+    /// The worker takes no more calls.
+    pub(crate) fn close(&self) {
+        let mut state = self.pool.state.lock();
+        if let Some(group) = state.groups.get_mut(&self.version.id) {
+            let before = group.slots.len();
+            group.slots.retain(|slot| slot.id != self.id);
+            if group.slots.len() == before {
+                return;
+            }
+        }
+        self.pool.feed(&mut state);
+        self.pool.add_workers(&mut state, &self.version.id);
+    }
+
+    /// Whether the node has room for a worker that stays after it has left the pool.
+    pub(crate) fn permit_to_drain(&self) -> Option<SemaphorePermit<'_>> {
+        self.pool.draining.try_acquire().ok()
+    }
+
+    /// The worker has not begun this call: another one takes it.
+    pub(crate) fn give_back(&self, job: Job) {
+        let mut state = self.pool.state.lock();
+        if let Some(group) = state.groups.get_mut(&self.version.id) {
+            group.waiting.push_front(job);
+            self.pool.queued.notify_one();
+            self.pool.add_workers(&mut state, &self.version.id);
+        } else {
+            drop(state);
+            job.answer(Err(stopping()));
+        }
+    }
+}
+
+/// Whatever breaks the task of one worker, its place is free again.
+impl Drop for Place {
+    fn drop(&mut self) {
+        // Only then: at the end of the runtime no task can be started in its place.
+        if !std::thread::panicking() {
+            return;
+        }
+        if self.is_starting.load(Ordering::Relaxed) {
+            let why = "the worker task ended unexpectedly".to_owned();
+            self.failed(refused(Reason::Unavailable(why)));
+        } else {
+            self.close();
+        }
+    }
+}

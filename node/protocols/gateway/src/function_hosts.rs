@@ -1,0 +1,118 @@
+//! Takes two kinds of request to functions before the routes for apps see them.
+//!
+//! * On an environment's own host name, the paths of its HTTP functions are served at the root, so that the links, redirects and
+//!   cookies of a web app work unchanged. They come before the site, and after the routes for apps.
+//! * `OPTIONS` on a function's path goes to the function. The node answers a preflight only if the function sends no CORS headers.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{MatchedPath, Request, State};
+use axum::http::request::Parts;
+use axum::http::{Method, header};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::Response;
+use tower::ServiceExt as _;
+use yunbase_base::call::KeyDirectory;
+use yunbase_base::system_store::Scope;
+use yunbase_net::{head, own_cors};
+use yunbase_proxy::{HttpFunctions, headers};
+
+use crate::functions::http_access::ROOT;
+
+/// A request extension: the client has addressed the function at the root of its host, not below [`ROOT`].
+#[derive(Clone, Copy)]
+pub(crate) struct AtRoot;
+
+struct Hosts {
+    without_cors: Router,
+    with_cors: Router,
+    functions: Arc<dyn HttpFunctions>,
+    environments: Arc<dyn KeyDirectory>,
+}
+
+/// Puts this in front of `routes`. `without_cors` and `with_cors` are the routes for apps.
+pub fn with_function_hosts(
+    routes: Router,
+    [without_cors, with_cors]: [Router; 2],
+    functions: Arc<dyn HttpFunctions>,
+    environments: Arc<dyn KeyDirectory>,
+) -> Router {
+    let hosts = Hosts {
+        without_cors,
+        with_cors,
+        functions,
+        environments,
+    };
+    routes.layer(from_fn_with_state(Arc::new(hosts), intercept))
+}
+
+async fn intercept(State(hosts): State<Arc<Hosts>>, request: Request, next: Next) -> Response {
+    let (mut parts, body) = request.into_parts();
+    // Boxed, so that the requests of apps do not carry these large futures.
+    let is_moved = is_free(&parts) && Box::pin(hosts.move_below_root(&mut parts)).await;
+    if is_moved || (parts.method == Method::OPTIONS && parts.uri.path().starts_with(ROOT)) {
+        return Box::pin(hosts.serve(parts, body)).await;
+    }
+    next.run(Request::from_parts(parts, body)).await
+}
+
+/// Whether no route for apps needs this request.
+fn is_free(parts: &Parts) -> bool {
+    let path = parts.uri.path();
+    match path.strip_prefix("/auth/") {
+        Some(rest) => !rest.starts_with("v1/") && !rest.starts_with("v2/"),
+        None if matches!(path, "/admin" | "/web") => {
+            matches!(parts.method, Method::GET | Method::HEAD)
+        }
+        None => path == "/" || parts.extensions.get::<MatchedPath>().is_none(),
+    }
+}
+
+impl Hosts {
+    /// Rewrites a request for an HTTP function at the root of its host, and returns whether it was one.
+    async fn move_below_root(&self, parts: &mut Parts) -> bool {
+        let Some(env) = head::env_of_host(parts).filter(|env| self.environments.has_env(env))
+        else {
+            return false;
+        };
+        let scope = Scope {
+            env: env.to_owned(),
+            request_id: "functions".to_owned(),
+        };
+        // Without a readable replica, the site reports the failure.
+        let route = self.functions.route(&scope, parts.uri.path()).await;
+        let target = parts
+            .uri
+            .path_and_query()
+            .map_or("/", |target| target.as_str());
+        let (Ok(Some(route)), Ok(uri)) = (route, format!("{ROOT}{env}{target}").parse()) else {
+            return false;
+        };
+        if route.is_server {
+            // HTTP/2 has the host only in the URI.
+            let host = head::host(parts).to_owned();
+            headers::set(&mut parts.headers, "host", host);
+            parts.uri = uri;
+            parts.extensions.insert(AtRoot);
+        }
+        route.is_server
+    }
+
+    async fn serve(&self, parts: Parts, mut body: Body) -> Response {
+        if parts.method == Method::OPTIONS {
+            let request = Request::from_parts(parts.clone(), std::mem::take(&mut body));
+            let Ok(response) = self.without_cors.clone().oneshot(request).await;
+            let is_preflight = parts
+                .headers
+                .contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
+            if !is_preflight || own_cors::is_kept(&response) {
+                return response;
+            }
+        }
+        let request = Request::from_parts(parts, body);
+        let Ok(response) = self.with_cors.clone().oneshot(request).await;
+        response
+    }
+}

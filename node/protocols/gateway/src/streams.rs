@@ -1,0 +1,264 @@
+//! Authenticates the requests that are streamed to a server, and gives them their true identity.
+//!
+//! | route | server |
+//! |---|---|
+//! | `/v1/functions/NAME/PATH?webfn=true`, and the paths under `/http` | an HTTP function |
+//! | `/v1/cloudrun/NAME/PATH` | a service, or else an HTTP function |
+//! | `/v1/ai/PROVIDER/PATH` | an AI provider |
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::body::Body;
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, Method, Request, Response, Uri, header};
+use serde_json::json;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::roles::Action;
+use yunbase_net::body::Members;
+use yunbase_net::connections::{Connections, Slot};
+use yunbase_net::head;
+use yunbase_proxy::headers::{self, CREDENTIALS, NODE_ERROR};
+use yunbase_proxy::{Forwarded, HttpFunctions, check_path};
+use yunbase_upstreams::Upstreams;
+
+use crate::bearer::{self, Identity};
+use crate::environment::Named;
+use crate::functions::http_access::confine;
+use crate::functions::{address_of, door};
+use crate::handler::Trace;
+use crate::rest::{self, Proving};
+use crate::{GatewayState, operator};
+
+/// The parameter that makes `/v1/functions/NAME` a stream.
+const WEB_FUNCTION: &str = "webfn=true";
+
+/// What streams need from the node.
+pub struct Backends {
+    /// Routes paths, and runs HTTP functions.
+    pub functions: Arc<dyn HttpFunctions>,
+    /// Services and AI providers.
+    pub upstreams: Arc<Upstreams>,
+    /// Limits the open streams, each of which holds a connection to its server.
+    pub streams: Arc<Connections>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Server {
+    Function,
+    Service,
+    Model,
+}
+
+/// An authenticated request for a server.
+pub(crate) struct Stream {
+    pub(crate) server: Server,
+    pub(crate) call: FunctionCall,
+    /// The path and the query that the server is to see.
+    pub(crate) target: String,
+    /// The beginning of the client's path that `target` lacks.
+    pub(crate) prefix: String,
+    /// Whether `Authorization` is for the node, and must not reach the server.
+    pub(crate) has_own_authorization: bool,
+}
+
+pub(crate) fn is_web_function(uri: &Uri) -> bool {
+    uri.query()
+        .is_some_and(|query| query.split('&').any(|pair| pair == WEB_FUNCTION))
+}
+
+/// Whether the body must be read first: a signature covers it, or it is for a model.
+pub(crate) fn needs_body(parts: &Parts) -> bool {
+    let is_signed =
+        head::text(&parts.headers, "authorization").is_some_and(|value| value.starts_with("TC3-"));
+    (is_signed && !parts.headers.contains_key(CREDENTIALS))
+        || parts.uri.path().starts_with("/v1/ai/")
+}
+
+/// Authenticates a request below `/v1`. `body` is empty unless it [`needs_body`].
+pub(crate) async fn admit(
+    state: &GatewayState,
+    (parts, body): (&Parts, &[u8]),
+    request_id: &str,
+    deadline: Instant,
+    trace: &mut Trace,
+) -> Result<Stream, Failure> {
+    head::check_header_bytes(&parts.headers, state.limits.header_bytes_max)?;
+    let mut segments = parts.uri.path().splitn(5, '/').skip(2);
+    let (server, action) = match segments.next() {
+        Some("ai") => (Server::Model, "ai.chat"),
+        Some("cloudrun") => (Server::Service, "services.http"),
+        _ => (Server::Function, "functions.http"),
+    };
+    trace.name_action(action);
+    let identity = identify(state, parts, body, trace).await?;
+    (state.check_session(&identity.caller, &identity.env, request_id, deadline)).await?;
+    let gate = operator::gate(state, parts, identity.access);
+    gate.permit(Action::DataWrite, &identity.env, request_id)
+        .await?;
+    let name = segments.next().unwrap_or_default();
+    let path = segments.next().map(|path| format!("/{path}"));
+    let target = match server {
+        Server::Model if parts.method != Method::POST => {
+            let message = "AI providers take only POST /v1/ai/PROVIDER/chat/completions";
+            return Err(Failure::new(
+                ErrorCode::MethodNotAllowed,
+                message,
+                Retry::Never,
+            ));
+        }
+        Server::Model => path.unwrap_or_default(),
+        Server::Function | Server::Service => {
+            let pairs = parts
+                .uri
+                .query()
+                .into_iter()
+                .flat_map(|query| query.split('&'));
+            let pairs: Vec<&str> = pairs.filter(|pair| *pair != WEB_FUNCTION).collect();
+            with_query(path.unwrap_or_else(|| "/".to_owned()), &pairs.join("&"))
+        }
+    };
+    let call = FunctionCall {
+        env: identity.env,
+        function: name.to_owned(),
+        qualifier: head::text(&parts.headers, "x-qualifier").map(str::to_owned),
+        event: bytes::Bytes::new(),
+        source: Source::Call,
+        caller: identity.caller,
+        depth: 0,
+        address: address_of(parts),
+        request_id: request_id.to_owned(),
+        once: false,
+        deadline,
+    };
+    Ok(Stream {
+        server,
+        call: door(state)?.on_behalf(call),
+        target,
+        prefix: String::new(),
+        has_own_authorization: !parts.headers.contains_key(CREDENTIALS),
+    })
+}
+
+async fn identify(
+    state: &GatewayState,
+    parts: &Parts,
+    body: &[u8],
+    trace: &mut Trace,
+) -> Result<Identity, Failure> {
+    let credentials =
+        head::text(&parts.headers, CREDENTIALS).map_or_else(|| rest::credentials(parts), Ok)?;
+    let now_unix_ms = state.clock.now_unix_ms();
+    let token = credentials.strip_prefix("Bearer ").map(str::trim);
+    // A user's token names its environment, so a parameter `env` belongs to the server.
+    if let Some(token) = token.filter(|token| bearer::is_access_token(token))
+        && let Ok(identity) = bearer::identify(state, token, Named::default(), now_unix_ms)
+    {
+        identity.name().clone_into(&mut trace.caller);
+        trace.env.clone_from(&identity.env);
+        return Ok(identity);
+    }
+    let proving = Proving {
+        state,
+        parts,
+        body,
+        credentials,
+        members: &Members::from_entries(Vec::new()),
+        now_unix_ms,
+    };
+    proving.unchecked_identity(trace).await
+}
+
+pub(crate) fn with_query(path: String, query: &str) -> String {
+    match query {
+        "" => path,
+        query => format!("{path}?{query}"),
+    }
+}
+
+impl Stream {
+    /// Sends the request to its server, and returns the response as it begins. `read` is the body if that has been read.
+    pub(crate) async fn open(
+        self,
+        mut parts: Parts,
+        body: Body,
+        read: &[u8],
+    ) -> Result<Response<Body>, Failure> {
+        let backends = parts
+            .extensions
+            .get::<Arc<Backends>>()
+            .cloned()
+            .ok_or_else(|| {
+                let message =
+                    "HTTP functions, services and AI providers are not available on this node";
+                Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Never)
+            })?;
+        let slot = backends.slot(&self.call)?;
+        let is_own_host = head::env_of_host(&parts) == Some(&self.call.env);
+        let request_id = self.call.request_id.clone();
+        let mut response = if self.server == Server::Model {
+            Box::pin(
+                backends
+                    .upstreams
+                    .chat((&self.call, slot), &self.target, read),
+            )
+            .await?
+        } else {
+            check_path(parts.uri.path())?;
+            parts.headers = self.headers(&parts, &*backends.functions).await;
+            parts.uri = self.target.parse().map_err(|_| {
+                Failure::new(
+                    ErrorCode::InvalidParam,
+                    "the path is not valid",
+                    Retry::Never,
+                )
+            })?;
+            let forwarded = Forwarded {
+                call: self.call,
+                request: Request::from_parts(parts, body),
+                slot,
+            };
+            match self.server {
+                Server::Service => Box::pin(backends.upstreams.forward(forwarded)).await?,
+                _ => backends.functions.forward(forwarded).await?,
+            }
+        };
+        confine(&mut response, &request_id, is_own_host);
+        Ok(response)
+    }
+
+    async fn headers(&self, parts: &Parts, functions: &dyn HttpFunctions) -> HeaderMap {
+        let mut own = headers::sanitized(parts);
+        if self.has_own_authorization {
+            own.remove(header::AUTHORIZATION);
+        }
+        headers::set(&mut own, "x-forwarded-prefix", &self.prefix);
+        own.extend(functions.identity_headers(&self.call).await);
+        own
+    }
+}
+
+impl Backends {
+    fn slot(&self, call: &FunctionCall) -> Result<Slot, Failure> {
+        self.streams.try_admit(call.address).ok_or_else(|| {
+            let message = format!(
+                "this node has reached its limit of {} open streams, or that for one address; close some or retry later",
+                self.streams.total_max()
+            );
+            Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe)
+        })
+    }
+}
+
+/// An error of the node, which a client can tell from a response of the server. OpenAI's clients read the member `error`.
+pub(crate) fn error_response(failure: Failure, request_id: &str) -> Response<Body> {
+    let failure = rest::respond::as_rest_spells_it(failure);
+    let error = json!({ "code": failure.code, "message": failure.message });
+    let body = json!({ "code": failure.code, "message": failure.message, "requestId": request_id, "error": error });
+    let code = failure.code.clone();
+    let mut response = rest::respond(Err(failure), request_id).map(|_| body.to_string().into());
+    headers::set(response.headers_mut(), NODE_ERROR, &*code);
+    response
+}

@@ -1,0 +1,325 @@
+//! The gRPC service `Upstreams`. Every change is recorded in the audit log, without any key.
+
+use std::sync::Arc;
+
+use bson::{Document, doc};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::Failure;
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::Scope;
+use yunbase_net::status::status_of;
+use yunbase_proto as proto;
+use yunbase_proto::upstreams_server::{Upstreams as UpstreamsRpc, UpstreamsServer};
+
+use crate::records::{PROVIDERS, Provider, SERVICES, Service};
+use crate::usage::DAYS_MAX;
+use crate::{Upstreams, invalid, not_found};
+
+const MESSAGE_BYTES_MAX: usize = 64 << 10;
+/// Services of an environment, and as many providers.
+const RECORDS_MAX: usize = 100;
+const KEY_BYTES_MAX: usize = 4096;
+const DEFAULT_DAYS: u32 = 30;
+/// A node of release 0.2.0 would not serve them, and would replace them in a restore.
+const FEATURE_LEVEL: u32 = 2;
+
+type Reply<T> = Result<Response<T>, Status>;
+
+struct Rpc {
+    upstreams: Arc<Upstreams>,
+    authenticator: Authenticator,
+}
+
+/// An authorized call.
+struct Admitted {
+    scope: Scope,
+    origin: Origin,
+}
+
+impl Admitted {
+    fn reply<T>(&self, outcome: Result<T, Failure>) -> Reply<T> {
+        let failed = |failure| status_of(failure, &self.scope.request_id);
+        outcome.map(Response::new).map_err(failed)
+    }
+}
+
+/// The routes of the gRPC service.
+pub fn grpc_routes(upstreams: Arc<Upstreams>, authenticator: Authenticator) -> axum::Router {
+    let server = UpstreamsServer::new(Rpc {
+        upstreams,
+        authenticator,
+    });
+    let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
+    routes.into_axum_router().reset_fallback()
+}
+
+impl Rpc {
+    async fn admit<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> Result<Admitted, Status> {
+        let method = format!("/yunbase.v1.Upstreams/{method}");
+        let authorized =
+            (self.authenticator).authorize_in(request, &method, action, env, status_of);
+        let (caller, origin) = authorized.await?;
+        // Otherwise a function, with the key of its environment, could have the node connect to what its sandbox may not.
+        if action == Action::ClusterChange && !caller.access.allows(action, Place::Cluster) {
+            return Err(Status::permission_denied(
+                "a key of one environment cannot set the address of a service or an AI provider; use `yunbase login` as an owner, or a key of the whole cluster",
+            ));
+        }
+        let scope = Scope {
+            env: env.to_owned(),
+            request_id: origin.request_id.clone(),
+        };
+        Ok(Admitted { scope, origin })
+    }
+
+    async fn list<T: DeserializeOwned>(
+        &self,
+        scope: &Scope,
+        collection: &str,
+    ) -> Result<Vec<T>, Failure> {
+        // Concurrent additions may pass the limit.
+        let page = (self.upstreams.store).page(
+            scope,
+            collection,
+            doc! {},
+            &[],
+            Vec::new(),
+            2 * RECORDS_MAX,
+        );
+        Ok(page.await?.records)
+    }
+
+    /// Checks that there is room for `record`, and unless `act` is `None`, stores it.
+    async fn put(
+        &self,
+        call: &Admitted,
+        (collection, name): (&str, &str),
+        record: &impl Serialize,
+        act: Option<Act>,
+    ) -> Result<(), Failure> {
+        if self.upstreams.map.lifecycle().level() < FEATURE_LEVEL {
+            return Err(invalid(
+                "services and AI providers need feature level 2; finalize the upgrade first",
+            ));
+        }
+        let mut others = self.list::<Document>(&call.scope, collection).await?;
+        others.retain(|other| other.get_str("_id").ok() != Some(name));
+        if others.len() >= RECORDS_MAX {
+            return Err(invalid(format!(
+                "the limit of {RECORDS_MAX} for an environment is reached; remove one first"
+            )));
+        }
+        let Some(act) = act else { return Ok(()) };
+        let store = &self.upstreams.store;
+        (store.replace(
+            &call.scope,
+            collection,
+            name,
+            doc! { "_id": name },
+            record,
+            true,
+        ))
+        .await?;
+        (self.authenticator)
+            .audit(&call.scope.env, &call.origin, act, None)
+            .await;
+        Ok(())
+    }
+
+    async fn remove(
+        &self,
+        request: &Request<proto::RemoveUpstreamRequest>,
+        (method, action): (&str, &'static str),
+        (collection, kind): (&str, &str),
+    ) -> Reply<proto::RemoveUpstreamResponse> {
+        let proto::RemoveUpstreamRequest { env, name, dry_run } = request.get_ref();
+        let call = self
+            .admit(request, method, Action::FunctionChange, env)
+            .await?;
+        let (store, scope) = (&self.upstreams.store, &call.scope);
+        let removed = async {
+            if store
+                .get::<Document>(scope, collection, name)
+                .await?
+                .is_none()
+            {
+                return Err(not_found(format!("there is no {kind} `{name:.64}`")));
+            }
+            if !dry_run {
+                store
+                    .remove_all(scope, collection, doc! { "_id": name })
+                    .await?;
+                let act = Act::new(action, name);
+                self.authenticator.audit(env, &call.origin, act, None).await;
+            }
+            Ok(proto::RemoveUpstreamResponse {})
+        };
+        call.reply(removed.await)
+    }
+
+    /// The provider of a request, with the given key or the stored one.
+    async fn provider(
+        &self,
+        scope: &Scope,
+        request: &proto::SetAiProviderRequest,
+    ) -> Result<Provider, Failure> {
+        let Upstreams {
+            store,
+            secrets,
+            admission,
+            clock,
+            ..
+        } = &*self.upstreams;
+        let given = request.provider.clone().unwrap_or_default();
+        let mut provider = Provider::checked(given, clock.now_unix_ms())?;
+        let rule = admission.check_rule(&provider.rule);
+        rule.map_err(|why| invalid(format!("invalid rule: {why}")))?;
+        let key = request.key.trim();
+        if key.len() > KEY_BYTES_MAX || !key.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(invalid(format!(
+                "the key must be at most {KEY_BYTES_MAX} ASCII characters, without spaces"
+            )));
+        }
+        if !key.is_empty() {
+            provider.encrypted_key =
+                Some(secrets.encrypt(&scope.env, &provider.key_place(), key)?);
+        } else if let Some(stored) = store
+            .get::<Provider>(scope, PROVIDERS, &provider.name)
+            .await?
+        {
+            // The stored key could otherwise be read by sending it to one's own server.
+            if stored.record.encrypted_key.is_some() && stored.record.base_url != provider.base_url
+            {
+                return Err(invalid(
+                    "the stored key is not sent to another base URL; give the key again, or remove the provider first",
+                ));
+            }
+            provider.encrypted_key = stored.record.encrypted_key;
+        }
+        Ok(provider)
+    }
+}
+
+#[tonic::async_trait]
+impl UpstreamsRpc for Rpc {
+    async fn set_service(
+        &self,
+        request: Request<proto::SetServiceRequest>,
+    ) -> Reply<proto::OutsideService> {
+        let proto::SetServiceRequest {
+            env,
+            service,
+            dry_run,
+        } = request.get_ref();
+        let call = self
+            .admit(&request, "SetService", Action::ClusterChange, env)
+            .await?;
+        let set = async {
+            let now_ms = self.upstreams.clock.now_unix_ms();
+            let service = Service::checked(service.clone().unwrap_or_default(), now_ms)?;
+            let act = (!dry_run).then(|| Act::new("service.set", &service.name).with(&service.url));
+            self.put(&call, (SERVICES, &service.name), &service, act)
+                .await?;
+            Ok(service.into())
+        };
+        call.reply(set.await)
+    }
+
+    async fn list_services(
+        &self,
+        request: Request<proto::ListServicesRequest>,
+    ) -> Reply<proto::ListServicesResponse> {
+        let env = &request.get_ref().env;
+        let call = self
+            .admit(&request, "ListServices", Action::DataRead, env)
+            .await?;
+        let services = self.list::<Service>(&call.scope, SERVICES).await;
+        call.reply(services.map(|services| proto::ListServicesResponse {
+            services: services.into_iter().map(Into::into).collect(),
+        }))
+    }
+
+    async fn remove_service(
+        &self,
+        request: Request<proto::RemoveUpstreamRequest>,
+    ) -> Reply<proto::RemoveUpstreamResponse> {
+        self.remove(
+            &request,
+            ("RemoveService", "service.remove"),
+            (SERVICES, "service"),
+        )
+        .await
+    }
+
+    async fn set_ai_provider(
+        &self,
+        request: Request<proto::SetAiProviderRequest>,
+    ) -> Reply<proto::AiProvider> {
+        let proto::SetAiProviderRequest { env, dry_run, .. } = request.get_ref();
+        let call = self
+            .admit(&request, "SetAiProvider", Action::ClusterChange, env)
+            .await?;
+        let set = async {
+            let provider = self.provider(&call.scope, request.get_ref()).await?;
+            let act =
+                (!dry_run).then(|| Act::new("ai.set", &provider.name).with(&provider.base_url));
+            self.put(&call, (PROVIDERS, &provider.name), &provider, act)
+                .await?;
+            Ok(provider.into())
+        };
+        call.reply(set.await)
+    }
+
+    async fn list_ai_providers(
+        &self,
+        request: Request<proto::ListAiProvidersRequest>,
+    ) -> Reply<proto::ListAiProvidersResponse> {
+        let env = &request.get_ref().env;
+        let call = self
+            .admit(&request, "ListAiProviders", Action::DataRead, env)
+            .await?;
+        let providers = self.list::<Provider>(&call.scope, PROVIDERS).await;
+        call.reply(providers.map(|providers| proto::ListAiProvidersResponse {
+            providers: providers.into_iter().map(Into::into).collect(),
+        }))
+    }
+
+    async fn remove_ai_provider(
+        &self,
+        request: Request<proto::RemoveUpstreamRequest>,
+    ) -> Reply<proto::RemoveUpstreamResponse> {
+        self.remove(
+            &request,
+            ("RemoveAiProvider", "ai.remove"),
+            (PROVIDERS, "AI provider"),
+        )
+        .await
+    }
+
+    async fn get_ai_usage(
+        &self,
+        request: Request<proto::GetAiUsageRequest>,
+    ) -> Reply<proto::GetAiUsageResponse> {
+        let proto::GetAiUsageRequest { env, days } = request.get_ref();
+        let call = self
+            .admit(&request, "GetAiUsage", Action::UserView, env)
+            .await?;
+        call.reply(match *days {
+            0 => self.upstreams.usage(&call.scope, DEFAULT_DAYS).await,
+            1..=DAYS_MAX => self.upstreams.usage(&call.scope, *days).await,
+            _ => Err(invalid(format!(
+                "`days` is {days}; usage is kept for {DAYS_MAX} days"
+            ))),
+        })
+    }
+}

@@ -1,0 +1,179 @@
+'use strict';
+// What the cluster does around HTTP functions and services: identity, rules, failures, timeouts and unknown routes.
+
+const assert = require('node:assert/strict');
+const { once } = require('node:events');
+const http = require('node:http');
+const { before, test } = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { js3 } = require('../js/apps');
+const harness = require('./harness');
+
+const { cli, createCollection, createEnv, env, fails, listen, moduleOf, packages, project, request, same, secretId, secretKey, server, signedIn, until, urls } = harness;
+const CLAIMS = ['x-wx-openid', 'X_WX_OPENID', 'x-wx-appid', 'x-wx-unionid', 'x-wx-source', 'x-wx-env', 'x-wx-from-openid', 'x-cloudbase-context', 'x-original-forwarded-for'];
+const FORGED = Object.fromEntries(CLAIMS.map((name) => [name, 'forged']));
+
+/** The same server is the function and the service. */
+async function handle(req, res) {
+  const route = req.url.split('?')[0].split('/').at(-1);
+  if (route === 'silent') return undefined;
+  if (route === 'stalls') return res.write('begun');
+  if (route === 'exit') return process.exit(3);
+  if (route === 'flood') {
+    const piece = Buffer.alloc(1 << 16);
+    const send = () => res.write(piece, (error) => error || setImmediate(send, (globalThis.flooded += piece.length)));
+    globalThis.flooded = 0;
+    return send();
+  }
+  const body = Buffer.concat(await req.toArray()).toString();
+  res.setHeader('content-type', 'application/json');
+  if (route === 'count') {
+    const cloud = require('wx-server-sdk');
+    cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
+    return res.end(JSON.stringify((await cloud.database().collection(body).count()).total));
+  }
+  if (process.env.TCB_ENV) console.log(`served ${req.url}`);
+  return res.end(JSON.stringify({ url: req.url, method: req.method, headers: req.headers, body, flooded: globalThis.flooded }));
+}
+
+function vendorCall() {
+  exports.main = async () => {
+    const authorization = `TC3-HMAC-SHA256 Credential=${process.env.TENCENTCLOUD_SECRETID}/2026-01-01/scf/tc3_request`;
+    // Should the guard fail, the request still goes nowhere.
+    const createConnection = () => new (require('node:stream').PassThrough)();
+    try {
+      require('node:http').request({ host: 'scf.tencentcloudapi.com', headers: { authorization }, createConnection }).on('error', () => {}).destroy();
+      return 'sent';
+    } catch (error) {
+      return error.message;
+    }
+  };
+}
+
+const source = `require('node:http').createServer(${handle}).listen(9000);`;
+let service, user;
+
+before(async () => {
+  await createEnv();
+  service = await listen(handle);
+  const triggers = [{ type: 'http', path: '/open/*' }, { type: 'http', path: '/closed/*', auth: true }];
+  await cli('deploy', project({
+    echo: server(source, { triggers }),
+    hasty: server(source, { timeout: 1 }),
+    plain: { 'index.js': moduleOf(vendorCall) },
+  }));
+  await cli('service', 'set', 'orders', '--url', `${service.url}/base`);
+  await cli('service', 'set', 'slow', '--url', service.url, '--idle-timeout', '1');
+  user = await signedIn();
+});
+
+const bearer = () => ({ authorization: `Bearer ${user.token}` });
+const hasty = (route) => [`/v1/functions/hasty/${route}?webfn=true`, `/v1/cloudrun/slow/${route}`].map((target) => urls[0] + target);
+
+test('forged identity headers reach neither a function nor a service', async () => {
+  const open = await request(`${urls[0]}/http/${env}/open/a`, { headers: FORGED });
+  assert.doesNotMatch(open.text, /forged/);
+  assert.deepEqual([open.json.url, open.json.headers['x-wx-openid'], open.json.headers['x-cloudbase-context']], ['/a', undefined, undefined]);
+  const header = { ...FORGED, Authorization: 'Bearer of-the-app' };
+  for (const call of [user.cloud.callHTTPFunction({ name: 'echo', header }), user.cloud.callContainer({ service: 'orders', path: '/', header })]) {
+    const { headers } = (await call).data;
+    assert.doesNotMatch(JSON.stringify(headers), new RegExp(`forged|${user.token}`));
+    assert.match(headers['x-wx-openid'], /^dev-/);
+    assert.deepEqual([headers['x-wx-env'], headers['x-wx-source'], headers.authorization], [env, 'wx_client', 'Bearer of-the-app']);
+    assert.equal(JSON.parse(atob(headers['x-cloudbase-context'])).envId, env);
+  }
+});
+
+test('a path with auth needs credentials, and a secret key does not reach the function', async () => {
+  const url = `${urls[1]}/http/${env}/closed/a`;
+  assert.equal((await request(url, { headers: FORGED })).status, 401);
+  assert.match((await request(url, { headers: bearer() })).json.headers['x-wx-openid'], /^dev-/);
+  const { status, text } = await request(url, { headers: { authorization: `Bearer ${secretId}.${secretKey}` } });
+  assert.equal(status, 200);
+  assert.ok(!text.includes(secretKey));
+  assert.equal((await request(urls[1], { path: `/http/${env}/open/../closed/a` })).json.code, 'INVALID_PARAM');
+});
+
+test('FN08 js-sdk and the Mini Program client call a service and open its WebSocket', async () => {
+  const app = await js3({ env, accessKey: user.token });
+  const answer = await app.callContainer({ name: 'orders', path: '/pay', data: { n: 1 } });
+  const { url, method, body } = answer.result ?? answer;
+  assert.deepEqual([url, method, body], ['/base/pay', 'POST', '{"n":1}']);
+
+  new (packages('ws').WebSocketServer)({ server: service.server }).on('connection', (socket, { url: seen, headers }) =>
+    socket.send(`${seen} ${headers['x-wx-openid']}`));
+  const { socketTask } = await user.cloud.connectContainer({ service: 'orders', path: '/live' });
+  assert.match((await new Promise((resolve) => socketTask.onMessage(resolve))).data, /^\/base\/live dev-/);
+  socketTask.close({});
+});
+
+test('an HTTP function uses the database, answers callFunction and has logs', async () => {
+  const name = await createCollection();
+  await user.db.collection(name).add({ data: { n: 1 } });
+  assert.equal((await user.cloud.callHTTPFunction({ name: 'echo', path: '/count', method: 'POST', data: name })).data, 1);
+  const { result } = await user.cloud.callFunction({ name: 'echo', data: { n: 2 } });
+  same([result.method, result.url, JSON.parse(result.body).n], ['POST', '/', 2]);
+  await until(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'echo')), /served \/a/));
+});
+
+test('invoke rules apply to HTTP functions and services', async (t) => {
+  await cli('policy', 'set', 'invoke.echo=false', 'invoke.orders=false');
+  t.after(() => cli('policy', 'set', 'invoke.echo=true', 'invoke.orders=true'));
+  for (const target of ['functions/echo?webfn=true', 'cloudrun/orders']) {
+    await until(async () => assert.equal((await request(`${urls[0]}/v1/${target}`, { headers: bearer() })).status, 403));
+  }
+});
+
+test('a silent server gets a timeout, before or during its response', async () => {
+  for (const url of hasty('silent')) {
+    const { status, json } = await request(url, { headers: bearer() });
+    assert.deepEqual([status, json.code], [504, 'UPSTREAM_TIMEOUT']);
+  }
+  for (const url of hasty('stalls')) await assert.rejects(request(url, { headers: bearer() }), { code: 'ECONNRESET' });
+});
+
+test('a caller that does not read holds the server back', async () => {
+  for (const url of hasty('flood')) {
+    const [response] = await once(http.get(url, { headers: bearer(), agent: false }), 'response');
+    response.on('error', () => {});
+    await sleep(2000);
+    const { flooded } = (await request(url.replace('flood', 'state'), { headers: bearer() })).json;
+    assert.ok(flooded > 0 && flooded < 64 << 20, `the server has sent ${flooded} bytes`);
+    response.destroy();
+  }
+});
+
+test('a server that exits fails its request, and the next request starts another', async () => {
+  await fails(user.cloud.callHTTPFunction({ name: 'hasty', path: '/exit' }), -501001, /function `hasty` did not respond/);
+  await until(async () => assert.equal((await user.cloud.callHTTPFunction({ name: 'hasty' })).statusCode, 200));
+});
+
+test('a server that cannot start fails its deploy with its output', async () => {
+  await assert.rejects(cli('deploy', project({ broken: server("throw new Error('no database URL')") })), /instead of listening[^]*no database URL/);
+});
+
+test('a missing or unreachable server is named', async () => {
+  const gone = await listen(handle);
+  gone.server.close();
+  await cli('service', 'set', 'gone', '--url', gone.url);
+  await fails(user.cloud.callContainer({ service: 'gone', path: '/' }), -501001, /service `gone` cannot be reached/);
+  await cli('service', 'remove', 'gone');
+  await fails(user.cloud.callContainer({ service: 'gone', path: '/' }), -501001, /no service or HTTP function `gone`/);
+  await assert.rejects(user.cloud.callHTTPFunction({ name: 'plain' }), { errMsg: /`plain` is not an HTTP function/ });
+});
+
+test('an unknown route fails by name', async () => {
+  for (const [route, why] of [['/v1/model/prod/a/list', /data models/], ['/v1/rdb/rest/a', /MySQL/], ['/v1/aibot/bots', /agents/], ['/v9', /no such route/]]) {
+    const { status, json } = await request(urls[0] + route, { method: 'POST', headers: bearer() });
+    assert.deepEqual([status, json.code], [404, 'PATH_NOT_FOUND']);
+    assert.ok(json.message.includes(route));
+    assert.match(json.message, why);
+  }
+  const app = await js3({ env, accessKey: user.token });
+  // On Node.js, js-sdk returns an error as the result.
+  assert.match((await app.callContainer({ name: 'absent', path: '/' })).message, /no service or HTTP function `absent`/);
+});
+
+test("a function's key is not sent to the vendor", async () => {
+  assert.match((await user.cloud.callFunction({ name: 'plain' })).result, /scf\.tencentcloudapi\.com was not sent/);
+});
