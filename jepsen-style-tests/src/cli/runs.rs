@@ -327,7 +327,7 @@ mod tests {
         assert_eq!(suite_runs(&[]).unwrap().len(), SUITE.len());
         assert_eq!(
             suite_runs(&["files".to_owned()]).unwrap(),
-            [(7, &SUITE[7]), (15, &SUITE[15])]
+            [(7, &SUITE[7]), (17, &SUITE[17])]
         );
         assert!(suite_runs(&["file".to_owned()]).is_err());
     }
