@@ -166,3 +166,20 @@ test('a quota stops one user, also through a function, and usage is recorded', a
     assert.ok(totals.includes('3,120,180') && totals.includes('1,40,60'), totals.join(' '));
   });
 });
+
+test('an open request holds the quota only until it ends', async () => {
+  await cli('policy', 'set', 'user.ai_tokens_per_day=250');
+  const waiter = await signedIn();
+  const stream = await openai(`${urls[0]}/v1/ai/cloudbase`, waiter.token).create({ ...ask('hang'), stream: true });
+  await assert.rejects(sdks.openai(waiter)(ask('poem'), false), /open requests may use the rest/);
+  stream.controller.abort();
+  await until(() => sdks.openai(waiter)(ask('poem'), false));
+});
+
+test('deleting the environment ends its answers', async () => {
+  const reading = sdks.openai(await signedIn())(ask('endless'), true);
+  const ended = assert.rejects(reading, /its environment was deleted/);
+  await until(() => provider.requests.at(-1).asked.messages[0].content === 'endless');
+  await cli('env', 'delete', env, '--yes');
+  await ended;
+});

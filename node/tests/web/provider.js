@@ -50,6 +50,7 @@ async function answer(response, { model, stream, stream_options: options, messag
   } else {
     for (const piece of pieces) await delta({ content: piece });
   }
+  while (content === 'endless' && !response.destroyed) await delta({ content: '.' });
   if (content === 'hang') return undefined;
   if (content === 'cut') return response.destroy();
   await delta({}, reason);

@@ -116,6 +116,11 @@ test('an HTTP function uses the database, answers callFunction and has logs', as
   await until(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'echo')), /served \/a/));
 });
 
+test('a route takes an alias of its environment', async () => {
+  await cli('env', 'alias', 'add', `${env}-old`);
+  await until(async () => assert.equal((await request(`${urls[0]}/http/${env}-old/open/a`)).json.headers['x-wx-env'], env));
+});
+
 test('invoke rules apply to HTTP functions and services', async (t) => {
   await cli('policy', 'set', 'invoke.echo=false', 'invoke.orders=false');
   t.after(() => cli('policy', 'set', 'invoke.echo=true', 'invoke.orders=true'));

@@ -140,8 +140,9 @@ async fn note_unknown_functions(environment: &Environment, settings: &[String]) 
         Ok(functions) => functions,
         Err(error) => return print_note(format_args!("cannot check function names: {error}")),
     };
+    let services = crate::upstreams::service_names(environment).await;
     for name in names {
-        if functions.iter().all(|function| function.name != name) {
+        if functions.iter().all(|function| function.name != name) && !services.contains(name) {
             print_note(format_args!(
                 "`{INVOKE_PREFIX}{name}` has no effect: function `{name}` does not exist; see `yunbase fn list`"
             ));

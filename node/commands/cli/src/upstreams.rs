@@ -1,5 +1,6 @@
 //! `yunbase service` and `yunbase ai`: the servers outside the cluster that apps reach through it.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
@@ -13,7 +14,7 @@ use yunbase_proto::{
 };
 
 use crate::connection::Connection;
-use crate::environment::EnvironmentArgs;
+use crate::environment::{Environment, EnvironmentArgs};
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::moment::shown;
@@ -87,7 +88,7 @@ enum ServiceVerb {
         #[arg(long)]
         url: String,
         /// Seconds that a request may pass no byte
-        #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=900))]
         idle_timeout: u32,
         #[command(flatten)]
         change: ChangeArgs,
@@ -150,6 +151,21 @@ impl ServiceVerb {
     }
 }
 
+/// The names of the services, or none if they cannot be listed.
+pub(crate) async fn service_names(target: &Environment) -> BTreeSet<String> {
+    let request = ListServicesRequest {
+        env: target.env.clone(),
+    };
+    let listed = async {
+        Connection::of(&target.cluster)
+            .await?
+            .list_services(request)
+            .await
+    };
+    let services = listed.await.unwrap_or_default().services;
+    services.into_iter().map(|service| service.name).collect()
+}
+
 fn service_to_json(service: &OutsideService) -> Value {
     json!({
         "name": service.name, "url": service.url, "idle_timeout": service.timeout_s, "updated": shown(service.updated_at_ms),
@@ -207,14 +223,16 @@ struct SetArgs {
     #[arg(long, value_name = "N")]
     max_tokens: Option<u32>,
     /// Seconds that the provider may be silent [default: 120]
-    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=900))]
     idle_timeout: Option<u32>,
     #[command(flatten)]
     change: ChangeArgs,
 }
 
-#[allow(clippy::unnecessary_wraps, reason = "the form of a value parser")]
-fn parse_model(text: &str) -> Result<AiModel, std::convert::Infallible> {
+fn parse_model(text: &str) -> Result<AiModel, &'static str> {
+    if text.contains(',') || text.ends_with('=') {
+        return Err("expected NAME or NAME=MODEL; repeat --model for each model");
+    }
     let (name, upstream) = text.split_once('=').unwrap_or((text, ""));
     Ok(AiModel {
         name: name.to_owned(),

@@ -9,7 +9,7 @@ use yunbase_base::policy::names;
 use yunbase_load::{Share, Work};
 
 use crate::requests::{BYTES, REQUESTS, user_of};
-use crate::tallies::{correct_all, take_all};
+use crate::tallies::take_all;
 use crate::{Enforcer, invoke};
 
 const CALLS: [&str; 2] = [names::USER_CALLS, names::ENV_CALLS];
@@ -102,10 +102,10 @@ impl ModelAdmission for Enforcer {
                 return Err(Failure::new(code, message, Retry::Never));
             }
             let allowances = self.tallies.allowances(&policy, who, TOKENS).await?;
-            // The reservation may exceed the limit. It then keeps further requests out until this one is settled.
-            take_all(&allowances, 1)?;
-            correct_all(&allowances, 1, tokens);
-            Ok(Box::new(move |used| correct_all(&allowances, tokens, used)) as TokenMeter)
+            let holds = allowances.into_iter().map(|one| one.hold(tokens));
+            let holds: Vec<_> = holds.collect::<Result<_, _>>()?;
+            let settle = move |used| holds.into_iter().for_each(|hold| hold.settle(used));
+            Ok(Box::new(settle) as TokenMeter)
         })
     }
 }

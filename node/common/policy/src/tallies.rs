@@ -74,6 +74,8 @@ struct Tally {
     loaded: OnceCell<()>,
     used: AtomicI64,
     unsaved: AtomicI64,
+    /// Set aside for open requests. It is never saved, so it ends with the node.
+    held: AtomicI64,
 }
 
 /// What remains of one quota.
@@ -105,6 +107,31 @@ impl Allowance {
         self.tally.unsaved.fetch_add(difference, Ordering::Relaxed);
     }
 
+    /// Sets `amount` aside if any of the quota is neither used nor set aside.
+    pub(crate) fn hold(self, amount: u64) -> Result<Hold, Failure> {
+        let Self { setting, limit, .. } = self;
+        let remaining = signed(limit) - self.tally.used.load(Ordering::Relaxed);
+        if remaining <= 0 {
+            return Err(self.exceeded());
+        }
+        let before = self.tally.held.fetch_add(signed(amount), Ordering::Relaxed);
+        let hold = Hold {
+            allowance: self,
+            amount,
+        };
+        if before >= remaining {
+            let message = format!(
+                "open requests may use the rest of the quota `{setting}` of {limit}; retry when they have ended"
+            );
+            return Err(Failure::new(
+                ErrorCode::ExceedRequestLimit,
+                message,
+                Retry::Never,
+            ));
+        }
+        Ok(hold)
+    }
+
     fn exceeded(&self) -> Failure {
         let Self { setting, limit, .. } = self;
         let (code, remedy) = match Period::of(setting) {
@@ -117,6 +144,26 @@ impl Allowance {
         };
         let message = format!("the request exceeds the quota `{setting}` of {limit}; {remedy}");
         Failure::new(code, message, Retry::Never)
+    }
+}
+
+/// A part of a quota that is set aside until this is dropped.
+pub(crate) struct Hold {
+    allowance: Allowance,
+    amount: u64,
+}
+
+impl Hold {
+    /// Charges what was used, even beyond the limit.
+    pub(crate) fn settle(self, used: u64) {
+        self.allowance.correct(0, used);
+    }
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        let held = &self.allowance.tally.held;
+        held.fetch_sub(signed(self.amount), Ordering::Relaxed);
     }
 }
 

@@ -63,7 +63,6 @@ test('a service is added and removed', async ({ page }) => {
   expect(await post(`/v1/cloudrun/${name}/pay`)).toContain('/base/pay');
 
   await row.getByRole('button', { name: 'Remove service' }).click();
-  await dialog.getByRole('textbox').fill(name);
   await dialog.getByRole('button', { name: 'Remove' }).click();
   await expect(row).toHaveCount(0);
 });

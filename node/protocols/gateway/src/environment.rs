@@ -58,7 +58,7 @@ impl Named {
             .or(self.by_host)
             .or_else(|| state.keys.only_env());
         env.ok_or_else(|| {
-            let message = "the request does not specify an environment; pass `env` to init, or use a key scoped to one environment";
+            let message = "the request does not specify an environment; pass `env` to init or in the query, or use a key scoped to one environment";
             Failure::new(ErrorCode::InvalidEnv, message, Retry::Never)
         })
     }

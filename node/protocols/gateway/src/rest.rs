@@ -89,7 +89,7 @@ pub(super) async fn answer(
 pub(super) fn credentials(parts: &Parts) -> Result<&str, Failure> {
     let authorization = head::text(&parts.headers, "authorization").unwrap_or_default();
     if matches!(authorization.trim(), "" | "Bearer") {
-        let message = "the request has no credentials; sign in first, or configure the client with an accessKey";
+        let message = "the request has no credentials; sign in first, or send a bearer token, which is the `accessKey` of an SDK";
         return Err(Failure::new(
             ErrorCode::MissingCredentials,
             message,

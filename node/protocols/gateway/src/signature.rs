@@ -194,6 +194,7 @@ fn prove_api_key(token: &str, keys: &dyn KeyDirectory) -> Result<SecretKey, Fail
     prove(keys, id, |known| {
         Ok(same(&Sha256::digest(secret), &Sha256::digest(known)))
     })
+    .map_err(|_| refusal("the bearer token is not valid; send an access token, or an API key as `secretId.secretKey`"))
 }
 
 /// Stands in for a key that is not there, so that looking for one takes as long as finding one.

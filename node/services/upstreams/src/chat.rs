@@ -225,6 +225,11 @@ impl Charge {
         }
     }
 
+    /// Whether the environment of the request still exists.
+    fn is_current(&self) -> bool {
+        self.upstreams.map.env_identity(&self.scope.env) == self.env_identity
+    }
+
     /// Takes in an answer or an event, whose choices have their text in `member`.
     fn observe(&mut self, answer: &Value, member: &str) {
         fn text_bytes(value: &Value) -> usize {
@@ -260,7 +265,7 @@ impl Drop for Charge {
         if let Some(meter) = self.meter.take() {
             meter(if self.is_free { 0 } else { tokens.total() });
         }
-        let is_current = self.upstreams.map.env_identity(&self.scope.env) == self.env_identity;
+        let is_current = self.is_current();
         let (false, true, Ok(runtime)) = (
             self.is_free,
             is_current,

@@ -16,8 +16,6 @@ const RUNTIME: &str = "Node.js 24";
 const RUNTIME_LABEL: &str = "nodejs";
 /// The members that [`Settings::add`] applies.
 pub(super) const APPLIED: [&str; 13] = [
-    "type",
-    "protocolType",
     "timeout",
     "memorySize",
     "concurrency",
@@ -29,6 +27,8 @@ pub(super) const APPLIED: [&str; 13] = [
     "ignore",
     "installDependency",
     "runtime",
+    "type",
+    "protocolType",
 ];
 /// Unsupported members that need more than their name to be understood.
 const EXPLANATIONS: [(&str, &str); 4] = [

@@ -24,7 +24,7 @@ pub(super) fn note_functions(project: &Project, live: &BTreeMap<String, Function
             && project.functions.iter().all(|one| one.name != name)
         {
             print_note(printable(&format!(
-                "`{setting}` in yunbase.json has no effect: function `{name}` does not exist"
+                "`{setting}` in yunbase.json has no effect: function `{name}` does not exist; ignore this if it is a service"
             )));
         }
     }

@@ -43,7 +43,10 @@ impl InvokeArgs {
             .invoke_version(&self.name, self.number, event, request_id)
             .await?;
         let call = called.entry.unwrap_or_default();
-        eprintln!("{}", entry::text(&call));
+        // A successful request to an HTTP function has no log entry.
+        if !call.outcome.is_empty() {
+            eprintln!("{}", entry::text(&call));
+        }
         if !matches!(call.outcome.as_str(), OK | "") {
             let exit = Exit::of_code(&call.outcome);
             return Err(CliError::new(

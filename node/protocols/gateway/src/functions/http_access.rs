@@ -50,6 +50,8 @@ pub(crate) async fn resolve(
     head::check_header_bytes(&parts.headers, state.limits.header_bytes_max)?;
     let below = parts.uri.path().strip_prefix(ROOT).unwrap_or_default();
     let (env, path) = below.split_once('/').unwrap_or((below, ""));
+    let aliased = state.keys.resolve_alias(env, None);
+    let env = aliased.as_deref().unwrap_or(env);
     let is_name = env.len() <= state.limits.name_bytes_max;
     if !is_name || env == CLUSTER_ENV || !state.keys.has_env(env) {
         let message =

@@ -66,6 +66,9 @@ impl<B: axum::body::HttpBody<Data = Bytes> + Unpin> Events<B> {
             let upstream = self.source.upstream();
             let frame = timeout(upstream.idle_max, self.body.frame()).await;
             let frame = frame.map_err(|_| upstream.timed_out(upstream.idle_max))?;
+            if !self.charge.is_current() {
+                return Err(upstream.failed("is no longer available: its environment was deleted"));
+            }
             let piece = frame
                 .and_then(Result::ok)
                 .map(|frame| frame.into_data().unwrap_or_default());

@@ -53,7 +53,7 @@ fn the_text_is_grouped_by_task_and_has_each_sentence_once() {
         ["update app.js", "update 5 WXML files"]
     );
     let code = section(&text, "Edit the code");
-    assert_eq!([code[1], code[3]], ["a.js:2", "lost: a.js:3"]);
+    assert_eq!([code[1], code[3]], ["lost: a.js:3", "a.js:2"]);
     assert_eq!(
         section(&text, "Edit yunbase.json")[2],
         r#""goods": {"rules": "ADMINWRITE"}"#
@@ -72,7 +72,7 @@ fn the_text_is_grouped_by_task_and_has_each_sentence_once() {
 
 #[test]
 fn findings_in_files_that_no_page_reaches_are_only_counted() {
-    let code = "wx.cloud.callContainer()";
+    let code = "wx.cloud.getVoIPSign()";
     let manifest = r#"{"pages": ["a"], "subPackages": [{"root": "sub/", "pages": ["b"]}]}"#;
     let report = Project::with(&[
         ("app.json", manifest),
