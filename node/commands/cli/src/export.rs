@@ -261,24 +261,23 @@ impl ExportArgs {
         if self.dump.is_some() {
             return Format::Bson;
         }
-        let name = self
-            .file
-            .as_deref()
-            .and_then(plain_name)
-            .unwrap_or_default();
-        let by_name = match name.rsplit_once('.') {
-            Some((_, "json")) => Format::Json,
-            Some((_, "csv")) => Format::Csv,
-            Some((_, "bson")) => Format::Bson,
-            Some((_, "xlsx")) => Format::Xlsx,
-            _ => Format::Jsonl,
-        };
-        self.format.unwrap_or(by_name)
+        // `check_options` refuses a name that selects no format.
+        self.chosen_format().unwrap_or_default()
+    }
+
+    /// The format of `--format`, or else of the file name.
+    fn chosen_format(&self) -> Result<Format, CliError> {
+        if let Some(format) = self.format {
+            return Ok(format);
+        }
+        let name = self.file.as_deref().and_then(plain_name);
+        Format::of_file_name(&name.unwrap_or_default())
+            .map_err(|refusal| CliError::usage(refusal.message))
     }
 
     /// Refuses options that would have no effect, or that would give a file that nothing reads.
     fn check_options(&self) -> Result<(), CliError> {
-        let is_workbook = self.format() == Format::Xlsx;
+        let is_workbook = self.chosen_format()? == Format::Xlsx;
         let gzip = self.gzip || self.file.as_deref().is_some_and(is_gzip_name);
         let problem = if is_workbook && gzip {
             "a workbook is already compressed; omit --gzip and the extension .gz"

@@ -33,6 +33,11 @@ pub const XLSX_DOCUMENTS_MAX: u64 = 1_048_575;
 /// The longest text in an Excel cell, in UTF-16 code units.
 pub const XLSX_CELL_CHARS_MAX: usize = 32_767;
 
+/// The extensions of table, document and archive formats that cannot be written.
+const FOREIGN_EXTENSIONS: &str = "xls xlsm xlsb xlt xltx ods et numbers tsv tab psv dbf \
+    parquet avro orc arrow feather sql sqlite sqlite3 xml yaml yml toml html htm md pdf doc docx \
+    zip 7z rar tar tgz bz2 xz zst lz4 br";
+
 /// The formats that can be written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -51,6 +56,22 @@ pub enum Format {
 }
 
 impl Format {
+    /// The format that a file name selects, given without `.gz`. A name that stands for no format selects JSON lines, and
+    /// one that stands for a format that cannot be written is refused.
+    pub fn of_file_name(name: &str) -> Result<Self, Message> {
+        let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
+        match extension.to_ascii_lowercase().as_str() {
+            "json" => Ok(Self::Json),
+            "csv" => Ok(Self::Csv),
+            "bson" => Ok(Self::Bson),
+            "xlsx" => Ok(Self::Xlsx),
+            other if FOREIGN_EXTENSIONS.split(' ').any(|known| known == other) => {
+                Err(messages::unsupported_extension(other))
+            }
+            _ => Ok(Self::Jsonl),
+        }
+    }
+
     /// Whether the format has columns.
     pub fn is_table(self) -> bool {
         matches!(self, Self::Csv | Self::Xlsx)

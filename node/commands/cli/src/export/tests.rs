@@ -193,6 +193,17 @@ async fn a_dry_run_and_what_is_missing_write_nothing() {
 }
 
 #[test]
+fn an_unsupported_extension_needs_an_explicit_format() {
+    let is_accepted = |words: &[&str]| {
+        let parsed = Cli::parse_from(["export", "c", "-f"].iter().chain(words));
+        parsed.export.check_options().is_ok()
+    };
+    assert!(!is_accepted(&["out.xls"]));
+    assert!(!is_accepted(&["out.tsv.gz"]));
+    assert!(is_accepted(&["out.xls", "--format", "csv"]));
+}
+
+#[test]
 fn suggested_arguments_are_safe_in_a_shell() {
     assert_eq!(shell_word("年龄:int,a.b:date"), "年龄:int,a.b:date");
     assert_eq!(shell_word("$(x) it's\n"), r"'$(x) it'\''s?'");

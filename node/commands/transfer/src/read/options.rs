@@ -92,6 +92,9 @@ pub struct Options {
     /// Sheet of a workbook, by name or by number from 1 [default: the only one with data]
     #[arg(long, value_name = "NAME")]
     pub sheet: Option<String>,
+    /// Give each of the merged cells of a workbook the value of the first
+    #[arg(long)]
+    pub fill_merged: bool,
     /// Line or sheet row that has the column names; everything above it is skipped [default: detected]
     #[arg(long, value_name = "LINE")]
     pub header_row: Option<u64>,

@@ -7,6 +7,7 @@ mod delimited;
 mod dialect;
 mod encode;
 mod header;
+mod merged;
 mod messages;
 mod names;
 mod record;
@@ -26,6 +27,7 @@ use super::{Column, FileFormat, Findings, Finisher, Message, Options, Reader, Re
 use delimited::{Delimited, Dialect};
 use encode::{ELEMENT_BYTES, Encoder};
 use header::{Header, SAMPLE_ROWS};
+use merged::Filler;
 use names::Field;
 use record::{Cell, Record};
 use shape::Shape;
@@ -73,6 +75,13 @@ impl Records {
             Self::Sheet(sheet) => sheet.read(record),
         }
     }
+
+    fn filled_by(mut self, filler: Option<&Filler>) -> Self {
+        if let (Self::Sheet(sheet), Some(filler)) = (&mut self, filler) {
+            sheet.fill_merged(filler.clone());
+        }
+        self
+    }
 }
 
 /// How to read a table that has been checked.
@@ -85,7 +94,31 @@ pub(super) struct TablePlan {
     has_title: bool,
     root: Field,
     readings: Vec<Reading>,
-    allows_padding: bool,
+    /// With `--fill-merged`, a filler that has not seen any row.
+    filler: Option<Filler>,
+}
+
+/// Where the column names are.
+struct Located {
+    /// The line of the header, or 0 if there is none.
+    line: u64,
+    /// Whether anything precedes the header.
+    has_title: bool,
+    /// A later line to propose if the header leaves columns without a name.
+    alternative: Option<u64>,
+}
+
+impl Located {
+    /// Adds the alternative to a refusal for a column without a name.
+    fn explain(&self, refusal: Refusal) -> Refusal {
+        let column = (refusal.parameters.get("column")).and_then(|column| column.as_str());
+        match (refusal.code, column, self.alternative) {
+            ("name_missing", Some(column), Some(proposed)) => {
+                messages::header_proposed(column, self.line, proposed)
+            }
+            _ => refusal,
+        }
+    }
 }
 
 pub(super) fn inspect(
@@ -98,9 +131,9 @@ pub(super) fn inspect(
     } else {
         Origin::Csv(dialect::detect(text, options, findings)?)
     };
-    let (header_line, has_title) = locate_header(origin.open(text)?, &origin, options, findings)?;
+    let header = locate_header(origin.open(text)?, &origin, options, findings)?;
     let mut records = origin.open(text)?;
-    let names = read_names(&mut records, header_line, options)?;
+    let names = read_names(&mut records, header.line, options)?;
     let root = names::tree(&names, options.flat_names)?;
     let dotted = root.children.iter().find(|field| field.name.contains('.'));
     (findings.notes).extend(dotted.map(|field| messages::name_has_dot(&field.name)));
@@ -114,33 +147,42 @@ pub(super) fn inspect(
     };
     let mut surveys = surveys(&names, options)?;
     let mut shape = Shape::new(&names, origin.separator().is_none());
-    let last = scan(records, &mut shape, &mut surveys, &context, findings)?;
-    shape.conclude(&last, findings)?;
+    let filler = match &origin {
+        Origin::Sheet(name) if options.fill_merged => {
+            let regions = workbook::merged_regions(&text.input, name, header.line)?;
+            let named = (0..names.len()).filter(|column| !names[*column].is_empty());
+            Some(Filler::new(regions, named.collect()))
+        }
+        _ => None,
+    };
+    let records = records.filled_by(filler.as_ref());
+    let explain = |refusal| header.explain(refusal);
+    let last = scan(records, &mut shape, &mut surveys, &context, findings).map_err(explain)?;
+    shape.conclude(&last, findings).map_err(explain)?;
     if let Origin::Sheet(name) = &origin
         && (shape.has_gaps || shape.rows == 0)
     {
-        workbook::check_gaps(&text.input, name, header_line, findings)?;
+        workbook::check_gaps(&text.input, name, header.line, options, findings)?;
     }
     context.decimal = unanimous(surveys.iter().filter_map(Survey::decimal));
     context.order = unanimous(surveys.iter().filter_map(Survey::order));
     Ok(TablePlan {
         origin,
-        header_line,
+        header_line: header.line,
         last_line: last.line,
-        has_title,
+        has_title: header.has_title,
         root,
         readings: readings(&surveys, &context, findings)?,
-        allows_padding: shape.allows_padding(),
+        filler,
     })
 }
 
-/// The line of the header, or 0 if there is none, and whether anything precedes it.
 fn locate_header(
     mut records: Records,
     origin: &Origin,
     options: &Options,
     findings: &mut Findings,
-) -> Result<(u64, bool), Refusal> {
+) -> Result<Located, Refusal> {
     let (mut sample, mut bytes, mut record) = (Vec::new(), 0, Record::default());
     while sample.len() < SAMPLE_ROWS && bytes < SAMPLE_BYTES_MAX && records.read(&mut record)? {
         bytes += record.text.len() + record.cells.len();
@@ -148,10 +190,11 @@ fn locate_header(
     }
     let Header::At(index) = header::find(&sample, origin.separator(), options)? else {
         findings.header_row = options.header_row;
-        return Ok((
-            options.header_row.unwrap_or(0),
-            options.header_row.is_some(),
-        ));
+        return Ok(Located {
+            line: options.header_row.unwrap_or(0),
+            has_title: options.header_row.is_some(),
+            alternative: None,
+        });
     };
     let line = sample[index].line;
     findings.header_row = Some(line);
@@ -162,7 +205,11 @@ fn locate_header(
             findings.notes.push(messages::header_has_values(line));
         }
     }
-    Ok((line, index > 0))
+    Ok(Located {
+        line,
+        has_title: index > 0,
+        alternative: header::alternative(&sample, index).filter(|_| options.header_row.is_none()),
+    })
 }
 
 /// Reads up to the end of the header.
@@ -221,7 +268,7 @@ fn scan(
         }
         shape.add(&record)?;
         // The cells of a row that will be rejected as too long are in the wrong columns.
-        if shape::fits(&record, surveys.len(), shape.allows_padding()) {
+        if shape::fits(&record, surveys.len()) {
             for (survey, cell) in surveys.iter_mut().zip(record.iter()) {
                 survey.add(cell, record.line, context);
                 if matches!(cell, Cell::Guarded(_)) && context.separator.is_some() {
@@ -285,7 +332,7 @@ impl TablePlan {
     pub(super) fn rows(&self, text: &Text, offset: u64) -> Result<TableRows, Refusal> {
         let names = self.readings.iter().map(|reading| reading.name.len());
         Ok(TableRows {
-            records: self.origin.open(text)?,
+            records: self.origin.open(text)?.filled_by(self.filler.as_ref()),
             record: Record::default(),
             offset,
             number: 0,
@@ -335,7 +382,7 @@ impl TableRows {
     fn encode(&self) -> Result<Vec<u8>, Message> {
         let (record, readings) = (&self.record, self.plan.readings.as_slice());
         let (cells, columns) = (record.cells.len(), readings.len());
-        if !shape::fits(record, columns, self.plan.allows_padding) {
+        if !shape::fits(record, columns) {
             return Err(messages::too_many_cells(cells, columns));
         }
         // A row of a wide table may fill only a few columns.

@@ -8,6 +8,13 @@ const LISTED_MAX: usize = 10;
 /// Characters of a name or an `_id` that a message quotes.
 const QUOTED_CHARS_MAX: usize = 60;
 
+pub(super) fn unsupported_extension(extension: &str) -> Message {
+    let message = format!(
+        "cannot write a .{extension} file; use the extension .jsonl, .json, .csv, .xlsx or .bson, or choose one of these formats with --format"
+    );
+    Message::new("export_unsupported_extension", message).with("extension", extension)
+}
+
 pub(super) fn too_many_rows() -> Message {
     let message = format!(
         "an Excel sheet holds at most {XLSX_DOCUMENTS_MAX} documents; export fewer with --filter or --limit, or use CSV"

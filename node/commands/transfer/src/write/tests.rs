@@ -246,3 +246,29 @@ fn a_table_resumes_after_the_synced_documents() {
 fn an_empty_json_array_is_valid() {
     assert_eq!(text(&[], &options(Format::Json)), "[]\n");
 }
+
+#[test]
+fn the_extension_of_an_unsupported_format_is_refused() {
+    for (name, format) in [
+        ("a.json", Format::Json),
+        ("a.xls.CSV", Format::Csv),
+        ("a.bson", Format::Bson),
+        ("a.xlsx", Format::Xlsx),
+        ("a.jsonl", Format::Jsonl),
+        ("a.ndjson", Format::Jsonl),
+        ("a.txt", Format::Jsonl),
+        ("a.2025-01-09", Format::Jsonl),
+        ("xls", Format::Jsonl),
+    ] {
+        assert_eq!(Format::of_file_name(name), Ok(format), "{name}");
+    }
+    for name in ["a.xls", "a.TSV", "a.parquet", "a.csv.zip"] {
+        let refusal = Format::of_file_name(name).unwrap_err();
+        assert!(
+            refusal
+                .message
+                .contains(".jsonl, .json, .csv, .xlsx or .bson"),
+            "{name}"
+        );
+    }
+}

@@ -117,10 +117,12 @@ fn fill(
     let (mut at, mut start) = (0, 0);
     for field in fields {
         let end = start + field.len();
-        let content = text.get(start..end).ok_or_else(|| invalid(record.line))?;
+        let mut content = text.get(start..end).ok_or_else(|| invalid(record.line))?;
         let is_quoted = dialect.has_quotes && raw.get(at) == Some(&b'"');
         if is_quoted {
-            at += quoted_length(&raw[at..], field, lines.current)?;
+            let (length, unquoted) = quoted(&raw[at..], content, lines.current)?;
+            at += length;
+            content = unquoted;
             lines.follows_return = false;
             lines.count(field);
         } else {
@@ -131,17 +133,18 @@ fn fill(
         record.cells.push(if field.is_empty() && !is_quoted {
             Cell::Empty
         } else if dialect.has_guards && is_guarded(content) {
-            Cell::Guarded((start + 1, end))
+            Cell::Guarded((start + 1, start + content.len()))
         } else {
-            Cell::Text((start, end))
+            Cell::Text((start, start + content.len()))
         });
         start = end;
     }
     Ok(())
 }
 
-/// The length of the quoted cell at the start of `raw`, which the parser has read as `field`.
-fn quoted_length(raw: &[u8], field: &[u8], line: u64) -> Result<usize, Refusal> {
+/// The length and the content of the quoted cell at the start of `raw`, which the parser has read as `field`. The parser
+/// appends whatever follows the closing quote, of which only white space is allowed.
+fn quoted<'a>(raw: &[u8], field: &'a str, line: u64) -> Result<(usize, &'a str), Refusal> {
     let (mut at, mut content_bytes) = (1, 0);
     loop {
         let Some(run) = raw[at..].iter().position(|byte| *byte == b'"') else {
@@ -155,10 +158,9 @@ fn quoted_length(raw: &[u8], field: &[u8], line: u64) -> Result<usize, Refusal> 
         at += 1;
         content_bytes += 1;
     }
-    if content_bytes == field.len() {
-        Ok(at)
-    } else {
-        Err(messages::stray_quote(line))
+    match field.split_at_checked(content_bytes) {
+        Some((content, rest)) if rest.trim_start().is_empty() => Ok((at + rest.len(), content)),
+        _ => Err(messages::stray_quote(line)),
     }
 }
 

@@ -4,8 +4,8 @@ use encoding_rs::UTF_8;
 
 use super::delimited::{Delimited, Dialect};
 use super::header::{self, Header, SAMPLE_ROWS};
-use super::messages;
 use super::record::{Cell, Record};
+use super::{messages, shape};
 use crate::read::input::Text;
 use crate::read::{Findings, Options, Refusal, Spaces};
 
@@ -107,7 +107,7 @@ impl Trial {
         let (mut total, mut fitting) = (1, 1);
         for row in rows {
             total += 1;
-            fitting += usize::from(row.cells.len() == width);
+            fitting += usize::from(row.cells.len() >= width && shape::fits(row, width));
         }
         // Rows may omit their last cells, so commas need no further evidence.
         let is_plausible = width > 1 && (dialect.separator == b',' || fitting * 2 > total);

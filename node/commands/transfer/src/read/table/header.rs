@@ -41,6 +41,8 @@ fn detect(sample: &[Record], separator: Option<u8>) -> Result<Option<usize>, Ref
         return Ok(sample.iter().position(|row| !row.is_blank));
     };
     let mut widest_above = filled[first];
+    // The first row that looks like a header but leaves columns without a name, as a row of details does.
+    let mut incomplete = None;
     for index in first + 1..sample.len().min(first + TITLE_ROWS_MAX + 1) {
         let (row, width) = (&sample[index], filled[index]);
         let (above, below) = (&sample[first..index], &sample[index + 1..]);
@@ -57,13 +59,27 @@ fn detect(sample: &[Record], separator: Option<u8>) -> Result<Option<usize>, Ref
                     matches!(separator, None | Some(b',')) || sample[first].cells.len() > 1;
                 let is_narrow = widest_above * 2 < width && is_marked;
                 if follows_gap || has_contrast || is_narrow {
-                    return Ok(Some(index));
+                    if names_most(row, below) {
+                        return Ok(Some(index));
+                    }
+                    incomplete.get_or_insert(index);
                 }
             }
         }
         widest_above = widest_above.max(width);
     }
-    Ok(Some(first))
+    Ok(Some(incomplete.unwrap_or(first)))
+}
+
+/// The line of a later row that names the columns, if the row at `header` does not.
+pub(super) fn alternative(sample: &[Record], header: usize) -> Option<u64> {
+    let is_complete = |index: usize| names_most(&sample[index], &sample[index + 1..]);
+    if is_complete(header) {
+        return None;
+    }
+    let mut later = (header + 1..sample.len()).take(TITLE_ROWS_MAX);
+    let index = later.find(|index| is_names(&sample[*index]) && is_complete(*index))?;
+    Some(sample[index].line)
 }
 
 /// Whether there are empty lines between the last of `above` and `row`.

@@ -102,6 +102,16 @@ pub(super) fn name_missing(column: usize, line: u64, value: &str) -> Message {
     )
 }
 
+pub(super) fn header_proposed(column: &str, line: u64, proposed: u64) -> Message {
+    message!(
+        "header_proposed",
+        "column {column} has values, but no name on line {line}; if the column names are on line {proposed}, use --header-row {proposed}; otherwise name the column in the file",
+        column,
+        line,
+        proposed
+    )
+}
+
 pub(super) fn name_repeated(name: &str, first: usize, second: usize) -> Message {
     let (name, first, second) = (excerpt(name), column_letters(first), column_letters(second));
     message!(
@@ -192,6 +202,25 @@ pub(super) fn formula_without_value(position: (u32, u32)) -> Message {
         "formula_without_value",
         "the formula in cell {cell} has no saved result; open the workbook in a spreadsheet program and save it",
         cell
+    )
+}
+
+pub(super) fn merged_overlap(position: (u32, u32)) -> Message {
+    let cell = cell_name(position);
+    message!(
+        "merged_overlap",
+        "the merged cells that start at {cell} overlap others; unmerge them, or omit --fill-merged",
+        cell
+    )
+}
+
+pub(super) fn merged_too_long(line: u64) -> Message {
+    let limit = ROW_BYTES_MAX;
+    message!(
+        "merged_too_long",
+        "the row on line {line} is longer than {limit} bytes with its merged cells filled; unmerge them, or omit --fill-merged",
+        line,
+        limit
     )
 }
 
@@ -289,6 +318,15 @@ pub(super) fn rows_short(count: u64, line: u64) -> Message {
     )
 }
 
+pub(super) fn rows_padded(count: u64, line: u64) -> Message {
+    message!(
+        "rows_padded",
+        "rows with empty cells after the last column: {count}, the first on line {line}; they are imported, so check them for a separator in an unquoted value",
+        count,
+        line
+    )
+}
+
 pub(super) fn totals_row(line: u64) -> Message {
     message!(
         "totals_row",
@@ -327,8 +365,44 @@ pub(super) fn cells_merged(position: (u32, u32)) -> Message {
     let cell = cell_name(position);
     message!(
         "cells_merged",
-        "the sheet has merged cells, such as {cell}; only the first cell of each has the value",
+        "the sheet has merged cells, such as {cell}; only the first cell of each has the value; use --fill-merged to copy it to the others",
         cell
+    )
+}
+
+pub(super) fn pictures_skipped() -> Message {
+    Message::new(
+        "pictures_skipped",
+        "the workbook has pictures, which are not imported; upload them as files if you need them",
+    )
+}
+
+pub(super) fn pictures_in_cells(field: &str) -> Message {
+    let field = excerpt(field);
+    message!(
+        "pictures_in_cells",
+        "the pictures of column {field:?} are not imported, only the text of their DISPIMG formulas; upload them as files and put their paths in the column",
+        field
+    )
+}
+
+pub(super) fn values_as_text(line: u64, field: &str, value: &str) -> Message {
+    let field = excerpt(field);
+    message!(
+        "values_as_text",
+        "column {field:?} has numbers or booleans, but some are text and are imported as strings, such as {value:?} on line {line}; use --infer-types to convert them",
+        field,
+        value,
+        line
+    )
+}
+
+pub(super) fn types_mixed(field: &str) -> Message {
+    let field = excerpt(field);
+    message!(
+        "types_mixed",
+        "column {field:?} has cells of several types, and each keeps its own; use --types to choose one",
+        field
     )
 }
 

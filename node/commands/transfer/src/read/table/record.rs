@@ -87,14 +87,15 @@ impl Record {
         (0..self.cells.len()).map(|column| self.cell(column))
     }
 
-    /// Appends `cell` at `column`, which must come after the existing cells.
+    /// Sets the cell at `column`, and adds empty cells before it as needed.
     pub(super) fn put(&mut self, column: usize, cell: Cell<&str>) {
-        self.cells.resize(column, Cell::Empty);
-        let cell = cell.map(|text| {
+        if self.cells.len() <= column {
+            self.cells.resize(column + 1, Cell::Empty);
+        }
+        self.cells[column] = cell.map(|text| {
             self.text.push_str(text);
             (self.text.len() - text.len(), self.text.len())
         });
-        self.cells.push(cell);
     }
 
     /// The number of cells that show anything.

@@ -29,8 +29,10 @@ pub(super) struct Shape {
     /// Rows with fewer cells than columns, and the line of the first.
     short_rows: u64,
     first_short_line: u64,
-    /// Rows with more cells than columns, and those among them with a value there.
-    long_rows: u64,
+    /// Rows with only empty cells after the last column, and the line of the first.
+    padded_rows: u64,
+    first_padded_line: u64,
+    /// Rows with a value after the last column.
     overflowing_rows: u64,
     first_overflow: Option<Refusal>,
     /// Whether any named cell is empty.
@@ -65,8 +67,12 @@ impl Shape {
             }
             self.overflowing_rows += 1;
             self.first_overflow.get_or_insert(refusal);
+        } else if cells > self.columns && !self.is_sheet {
+            if self.padded_rows == 0 {
+                self.first_padded_line = record.line;
+            }
+            self.padded_rows += 1;
         }
-        self.long_rows += u64::from(cells > self.columns);
         if self.is_sheet {
             let values = record.cells.iter().filter(|cell| **cell != Cell::Empty);
             self.has_gaps |= values.count() < self.columns - self.unnamed.len();
@@ -94,12 +100,6 @@ impl Shape {
             .count()
     }
 
-    /// Whether empty cells after the last column are harmless. If only some rows have them, those rows probably contain an
-    /// unquoted separator.
-    pub(super) fn allows_padding(&self) -> bool {
-        self.is_sheet || self.long_rows == self.rows
-    }
-
     /// `last` is the last row of data.
     pub(super) fn conclude(&self, last: &Record, findings: &mut Findings) -> Result<(), Refusal> {
         // A few long rows are rejected one by one. If most are long, the header is at fault.
@@ -116,6 +116,10 @@ impl Shape {
             (self.blank_rows > 0).then(|| messages::rows_blank(self.blank_rows)),
             (self.short_rows > 0)
                 .then(|| messages::rows_short(self.short_rows, self.first_short_line)),
+            // If only some rows have extra cells, those rows may contain an unquoted separator.
+            (1..self.rows - self.overflowing_rows)
+                .contains(&self.padded_rows)
+                .then(|| messages::rows_padded(self.padded_rows, self.first_padded_line)),
             is_totals.then(|| messages::totals_row(last.line)),
         ];
         findings.notes.extend(notes.into_iter().flatten());
@@ -124,7 +128,7 @@ impl Shape {
     }
 }
 
-/// Whether `record` has no cells after its columns, or only empty ones where those are allowed.
-pub(super) fn fits(record: &Record, columns: usize, allows_padding: bool) -> bool {
-    (columns..record.cells.len()).all(|extra| allows_padding && !record.cell(extra).is_filled())
+/// Whether `record` has no values after its columns.
+pub(super) fn fits(record: &Record, columns: usize) -> bool {
+    (columns..record.cells.len()).all(|extra| !record.cell(extra).is_filled())
 }

@@ -8,6 +8,7 @@ use calamine::{DataRef, ExcelDateTime};
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
 
+use super::merged::Filler;
 use super::record::{COLUMNS_MAX, Cell, Record};
 use super::{messages, workbook};
 use crate::read::{Input, ROW_BYTES_MAX, Refusal};
@@ -25,6 +26,7 @@ pub(super) struct Sheet {
     /// `None` after the last batch.
     batches: Option<Receiver<Batch>>,
     current: std::vec::IntoIter<Record>,
+    filler: Option<Box<Filler>>,
 }
 
 impl Sheet {
@@ -39,7 +41,13 @@ impl Sheet {
         Ok(Self {
             batches: Some(batches),
             current: Vec::new().into_iter(),
+            filler: None,
         })
+    }
+
+    /// Fills the merged cells of the rows that are read from now on.
+    pub(super) fn fill_merged(&mut self, filler: Filler) {
+        self.filler = Some(Box::new(filler));
     }
 
     /// Reads the next row that has a value into `record`; false at the end.
@@ -47,6 +55,9 @@ impl Sheet {
         while let Some(batches) = &self.batches {
             if let Some(next) = self.current.next() {
                 *record = next;
+                if let Some(filler) = &mut self.filler {
+                    filler.fill(record)?;
+                }
                 return Ok(true);
             }
             match batches.recv().map_err(messages::workbook_damaged)?? {

@@ -10,6 +10,9 @@ use crate::read::{DateOrder, Decimal, LongNumbers, Message, Options, Refusal, da
 /// than any identifier.
 const ROUNDED_IDS: std::ops::Range<f64> = 1e15..1e32;
 
+/// How the text starts that WPS saves for a picture in a cell.
+const PICTURE_FORMULAS: [&str; 2] = ["=DISPIMG(", "=_xlfn.DISPIMG("];
+
 /// How the cells of a column become values.
 #[derive(Debug, Clone)]
 pub(super) struct Reading {
@@ -79,6 +82,9 @@ pub(super) struct Survey {
     amounts: u64,
     /// A cell of text that is none of these.
     other: Example,
+    /// The first cell of text in a column whose type is inferred.
+    first_text: Example,
+    has_pictures: bool,
     /// Typed cells of a sheet.
     number_cells: u64,
     bool_cells: u64,
@@ -137,6 +143,7 @@ impl Survey {
     fn add_text(&mut self, text: &str, line: u64, context: &Context<'_>) {
         /// After this many cells of other text, a column that is mostly such text needs no further look.
         const OTHER_CELLS_MIN: u64 = 100;
+        self.has_pictures |= PICTURE_FORMULAS.iter().any(|start| text.starts_with(start));
         let options = context.options;
         let is_inferred = options.infer_types || options.infer_dates || context.separator.is_none();
         if self.declared.is_none() && !is_inferred {
@@ -148,6 +155,7 @@ impl Survey {
             return;
         }
         self.texts += 1;
+        self.first_text.note(line, text);
         let typed = self.numbers.valid + self.dates.valid + self.bools + self.amounts;
         let is_known = match self.declared {
             Some(Type::Int | Type::Double) => self.add_number(&numbers::cleaned(text), line),
@@ -232,7 +240,15 @@ impl Survey {
         context: &Context<'_>,
         notes: &mut Vec<Message>,
     ) -> Result<Reading, Refusal> {
+        let notes_before = notes.len();
         let mut wanted = self.declared.or_else(|| self.infer(context, notes));
+        if wanted.is_none() && notes.len() == notes_before && self.is_mixed() {
+            notes.push(messages::types_mixed(&self.name));
+        }
+        notes.extend(
+            self.has_pictures
+                .then(|| messages::pictures_in_cells(&self.name)),
+        );
         if let Some((line, value)) = &self.rounded.0 {
             let is_exact = numbers::exact_integer(self.largest_rounded).is_some();
             match (self.declared, context.options.json.long_numbers) {
@@ -301,6 +317,11 @@ impl Survey {
             return Some(Type::Date);
         } else if dates == total {
             notes.push(messages::dates_kept(&self.name));
+        } else if let Some((line, value)) = &self.first_text.0
+            && (numbers == total || bools == total)
+            && self.is_mixed()
+        {
+            notes.push(messages::values_as_text(*line, &self.name, value));
         } else if self.amounts > 0 && numbers + self.amounts == total {
             notes.push(messages::amounts_kept(&self.name));
         } else if let Some((line, value)) = &self.other.0
@@ -310,6 +331,17 @@ impl Survey {
             notes.push(messages::column_mixed(*line, &self.name, value));
         }
         None
+    }
+
+    /// Whether the cells have more than one type of their own.
+    fn is_mixed(&self) -> bool {
+        let counts = [
+            self.texts,
+            self.number_cells,
+            self.bool_cells,
+            self.date_cells,
+        ];
+        counts.iter().filter(|count| **count > 0).count() > 1
     }
 
     fn is_codes(&self) -> bool {

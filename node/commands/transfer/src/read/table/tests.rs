@@ -134,10 +134,40 @@ fn faults_of_the_whole_file_are_refused_with_their_line() {
 
 #[test]
 fn a_row_with_too_many_cells_is_rejected_alone() {
-    let imported = import("a,b\n1,2\nx,y,z\n3,4\nx,y,\n5\n", "--infer-types");
-    assert_eq!(imported.errors(), ["too_many_cells"; 2]);
-    assert_eq!(imported.rows[4], Ok(doc! {"a": 5}));
+    let imported = import("a,b\n1,2\nx,y,z\n3,4\n5\n", "--infer-types");
+    assert_eq!(imported.errors(), ["too_many_cells"]);
+    assert_eq!(imported.rows[3], Ok(doc! {"a": 5}));
     assert_eq!(imported.notes(), ["rows_short"]);
+}
+
+#[test]
+fn empty_cells_after_the_last_column_never_reject_a_row() {
+    let text = "day,item,sum\nMon,tea,12,\nTue,rice,8, ,\nAll,,20\n";
+    let expected = [
+        doc! {"day": "Mon", "item": "tea", "sum": 12},
+        doc! {"day": "Tue", "item": "rice", "sum": 8},
+        doc! {"day": "All", "sum": 20},
+    ];
+    for separator in [",", ";", "\t"] {
+        let imported = import(text.replace(',', separator), "--infer-types");
+        assert_eq!(imported.documents(), expected, "{separator}");
+        assert_eq!(imported.notes().last(), Some(&"rows_padded"));
+    }
+}
+
+#[test]
+fn white_space_after_a_closing_quote_is_dropped() {
+    let expected = [
+        doc! {"id": "42 ", "note": "a\"\nb", "sum": ""},
+        doc! {"id": "43", "note": "c", "sum": "8"},
+    ];
+    for space in ["\t", "  ", "\u{3000}"] {
+        let text = "id,\"note\"#,sum\n\"42 \"#,\"a\"\"\nb\"#,\"\"#\r\n\"43\"#,c,\"8\"#";
+        assert_eq!(import(text.replace('#', space), "").documents(), expected);
+    }
+    for text in ["a,b\n\"1\"\tx,2\n", "a,b\n\"1\" \"2\",3\n"] {
+        assert_refused(text, "", "stray_quote", "line 2");
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufReader, Read};
 
-use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx};
+use calamine::{DataRef, Dimensions, Reader as _, SheetType, SheetVisible, Xlsx};
 use zip::ZipArchive;
 
 use super::messages;
@@ -29,7 +29,9 @@ pub(super) fn choose_sheet(
     options: &Options,
     findings: &mut Findings,
 ) -> Result<String, Refusal> {
-    check_archive(input)?;
+    let parts = check_archive(input)?;
+    let has_pictures = (parts.iter()).any(|name| name.contains("/media/") && !name.ends_with('/'));
+    (findings.notes).extend(has_pictures.then(messages::pictures_skipped));
     let mut workbook = open(input)?;
     let mut sheets = workbook.sheets_metadata().to_vec();
     sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet);
@@ -73,19 +75,34 @@ fn has_data(workbook: &mut Workbook, sheet: &str) -> Result<bool, Refusal> {
     Ok(false)
 }
 
-/// Refuses formulas that were saved without their results, and notes merged cells. Both look like empty cells.
+/// The merged regions that start below the header.
+pub(super) fn merged_regions(
+    input: &Input,
+    sheet: &str,
+    header_row: u64,
+) -> Result<Vec<Dimensions>, Refusal> {
+    let regions = open(input)?.merge_cells_by_sheet_name(sheet);
+    let mut regions = regions.map_err(messages::workbook_damaged)?;
+    regions.retain(|region| u64::from(region.start.0) >= header_row);
+    Ok(regions)
+}
+
+/// Refuses formulas that were saved without their results, and notes merged cells that are not filled. Both look like
+/// empty cells.
 pub(super) fn check_gaps(
     input: &Input,
     sheet: &str,
     header_row: u64,
+    options: &Options,
     findings: &mut Findings,
 ) -> Result<(), Refusal> {
-    let mut workbook = open(input)?;
-    let merged = (workbook.merge_cells_by_sheet_name(sheet)).map_err(messages::workbook_damaged)?;
-    let is_data = |row: u32| u64::from(row) >= header_row;
-    if let Some(region) = merged.iter().find(|region| is_data(region.start.0)) {
+    if !options.fill_merged
+        && let Some(region) = merged_regions(input, sheet, header_row)?.first()
+    {
         findings.notes.push(messages::cells_merged(region.start));
     }
+    let mut workbook = open(input)?;
+    let is_data = |row: u32| u64::from(row) >= header_row;
     let mut cells = (workbook.worksheet_cells_reader(sheet)).map_err(messages::workbook_damaged)?;
     while let Some(cell) =
         (cells.next_cell_with_formula_metadata()).map_err(messages::workbook_damaged)?
@@ -97,7 +114,8 @@ pub(super) fn check_gaps(
     Ok(())
 }
 
-fn check_archive(input: &Input) -> Result<(), Refusal> {
+/// Checks the kind, the sizes and the checksums of the archive, and returns the names of its parts in lower case.
+fn check_archive(input: &Input) -> Result<Vec<String>, Refusal> {
     if input.size_bytes(FILE_MIB_MAX << 20)? > FILE_MIB_MAX << 20 {
         return Err(messages::workbook_too_large(FILE_MIB_MAX));
     }
@@ -142,5 +160,5 @@ fn check_archive(input: &Input) -> Result<(), Refusal> {
             ));
         }
     }
-    Ok(())
+    Ok(names)
 }

@@ -23,8 +23,14 @@ fn archive(parts: &[(String, String)]) -> Vec<u8> {
     zip.finish().unwrap().into_inner()
 }
 
-/// A cell is XML, a number, or text. Rows are separated by line ends and cells by `|`.
+/// A cell is XML, a number, or text. Rows are separated by line ends and cells by `|`. Merged ranges may follow ` merged `.
 fn sheet(table: &str) -> String {
+    let (table, ranges) = table.split_once(" merged ").unwrap_or((table, ""));
+    let ranges = ranges.split_whitespace();
+    let merged: Vec<String> = ranges
+        .map(|range| format!(r#"<mergeCell ref="{range}"/>"#))
+        .collect();
+    let merged = merged.concat();
     let cell = |cell: &str| match cell {
         "" => "<c/>".to_owned(),
         _ if cell.starts_with('<') => cell.to_owned(),
@@ -41,7 +47,7 @@ fn sheet(table: &str) -> String {
         )
     };
     let rows: String = table.lines().map(row).collect();
-    format!("<worksheet><sheetData>{rows}</sheetData></worksheet>")
+    format!("<worksheet><sheetData>{rows}</sheetData><mergeCells>{merged}</mergeCells></worksheet>")
 }
 
 fn workbook(properties: &str, sheets: &[(&str, &str)]) -> Vec<u8> {
@@ -183,4 +189,81 @@ fn damaged_oversized_and_foreign_archives_are_refused() {
     let parts = ["mimetype", "content.xml"].map(|name| (name.to_owned(), String::new()));
     assert_refused(archive(&parts), "", "unsupported_file", ".ods");
     assert_refused(archive(&parts[..1]), "", "unsupported_file", "ZIP");
+}
+
+#[test]
+fn a_column_of_several_types_gets_a_note() {
+    let prices = single("name|price\na|12.5\nb|'13\nc|14");
+    let imported = import(&prices, "");
+    assert_eq!(imported.notes(), ["values_as_text"]);
+    for detail in ["\"price\"", "line 3", "--infer-types"] {
+        assert!(imported.findings.notes[0].message.contains(detail));
+    }
+    let inferred = import(&prices, "--infer-types");
+    assert_eq!(inferred.documents()[1], doc! {"name": "b", "price": 13});
+    assert!(inferred.notes().is_empty());
+    for (table, note) in [
+        ("v\n<c t=\"b\"><v>1</v></c>\nfalse", "values_as_text"),
+        ("v\n<c t=\"b\"><v>1</v></c>\n2", "types_mixed"),
+        ("v\na\nb\n3", "types_mixed"),
+    ] {
+        assert_eq!(import(single(table), "").notes(), [note], "{table}");
+    }
+}
+
+#[test]
+fn pictures_are_reported_as_not_imported() {
+    let cell = r#"<c t="str"><f>_xlfn.DISPIMG("ID_1",1)</f><v>=DISPIMG("ID_1",1)</v></c>"#;
+    let imported = import(single(&format!("name|photo\na|{cell}\nb|{cell}")), "");
+    assert_eq!(imported.notes(), ["pictures_in_cells"]);
+    assert!(imported.findings.notes[0].message.contains("\"photo\""));
+    let mut zip = ZipWriter::new_append(Cursor::new(single("a\n1"))).unwrap();
+    (zip.start_file("xl/media/image1.png", SimpleFileOptions::default())).unwrap();
+    let floating = import(zip.finish().unwrap().into_inner(), "");
+    assert_eq!(floating.notes(), ["pictures_skipped"]);
+}
+
+#[test]
+fn the_header_below_a_row_of_details_is_found_or_proposed() {
+    let table = "no|name|city|remark\n1|Ann|Rome|x\n2|Bob|Oslo|y";
+    let first = doc! {"no": 1, "name": "Ann", "city": "Rome", "remark": "x"};
+    let found = import(single(&format!("March\nUnit: A||By: B\n{table}")), "");
+    assert_eq!(found.findings.header_row, Some(3));
+    assert_eq!(found.documents()[0], first);
+    let wide = format!("March\nUnit: A|By: B|Page: C\n{table}");
+    for file in [single(&wide), wide.replace('|', ",").into_bytes()] {
+        assert_refused(&file, "", "header_proposed", "--header-row 3");
+        assert_eq!(import(&file, "--header-row 3").rows.len(), 2);
+    }
+}
+
+#[test]
+fn merged_cells_are_filled_on_request() {
+    let book = single(
+        "Scores\nclass|name|oral|written\nOne|a|9|8\n|b|7\n|c\nTwo|d|6|5\n\n|e|4|3\n|f|2|1 \
+         merged A6:A8 A1:D1 A3:A5 C4:E5",
+    );
+    let plain = import(&book, "");
+    assert_eq!(plain.documents()[2], doc! {"name": "c"});
+    assert!(plain.findings.notes[1].message.contains("--fill-merged"));
+    let filled = import(&book, "--fill-merged");
+    let expected = [
+        doc! {"class": "One", "name": "a", "oral": 9, "written": 8},
+        doc! {"class": "One", "name": "b", "oral": 7, "written": 7},
+        doc! {"class": "One", "name": "c", "oral": 7, "written": 7},
+        doc! {"class": "Two", "name": "d", "oral": 6, "written": 5},
+        doc! {"class": "Two", "name": "e", "oral": 4, "written": 3},
+        doc! {"name": "f", "oral": 2, "written": 1},
+    ];
+    assert_eq!(filled.documents(), expected);
+    assert_eq!(filled.notes(), ["title_skipped"]);
+}
+
+#[test]
+fn merged_cells_that_overlap_or_exceed_the_row_limit_are_refused() {
+    let overlapping = single("a|b\n1|2\n3 merged B2:B3 A3:B3");
+    assert_refused(overlapping, "--fill-merged", "merged_overlap", "A3");
+    let names: Vec<String> = (0..702).map(|column| format!("c{column}")).collect();
+    let table = format!("{}\n{} merged A2:ZZ2", names.join("|"), "x".repeat(100_000));
+    assert_refused(single(&table), "--fill-merged", "merged_too_long", "line 2");
 }

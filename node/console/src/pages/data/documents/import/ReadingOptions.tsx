@@ -18,7 +18,7 @@ const CHOICES = {
 const TEXTS = ['timezone', 'sheet', 'from', 'id_field'] as const;
 const NUMBERS = ['header_row', 'footer_rows'] as const;
 const LISTS = ['fields', 'types', 'convert'] as const;
-const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names'] as const;
+const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names', 'fill_merged'] as const;
 
 type Choice = keyof typeof CHOICES;
 type Name = Choice | (typeof TEXTS | typeof NUMBERS | typeof LISTS | typeof SWITCHES)[number] | 'infer_types' | 'infer_dates';
