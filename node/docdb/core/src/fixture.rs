@@ -74,7 +74,11 @@ impl Fixture {
     }
 
     pub(crate) fn raise_level(&self) {
-        self.apply(&Management::RaiseLevel(LEVEL).encode("", 0).unwrap());
+        self.raise_level_to(LEVEL);
+    }
+
+    pub(crate) fn raise_level_to(&self, level: u32) {
+        self.apply(&Management::RaiseLevel(level).encode("", 0).unwrap());
     }
 
     pub(crate) fn apply(&self, payload: &[u8]) -> Vec<u8> {

@@ -19,6 +19,7 @@ use crate::limits::{STEP_BYTES_MAX, STEP_DOCUMENTS_MAX, STEP_WRITTEN_BYTES_MAX};
 use crate::op::{IndexOptions, IndexSpec, OpReply};
 use crate::owner_index;
 use crate::state::State;
+use crate::text;
 use crate::value::key::KEY_ENCODING_VERSION;
 use crate::write::{Failure, Writer, stored_document};
 
@@ -67,7 +68,9 @@ pub(crate) fn new_index(state: &mut State, spec: &IndexSpec, options: &IndexOpti
         spec: spec.clone(),
         state: IndexState::Building { cursor: Vec::new() },
         multikey: vec![false; spec.fields.len()],
-        key_encoding: if is_paired {
+        key_encoding: if text::is_index(spec) && state.level() >= 2 {
+            text::SPLIT_KEY_ENCODING
+        } else if is_paired {
             PAIRED_KEY_ENCODING
         } else {
             KEY_ENCODING_VERSION

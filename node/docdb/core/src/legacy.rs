@@ -1,7 +1,7 @@
-//! The query semantics of release 0.1.0, where later releases return a corrected result.
+//! The query semantics of earlier feature levels, where later releases return a corrected result.
 //!
 //! Filters and updates are evaluated when a command is applied, so a command must keep the result that it had under its
-//! feature level. Writes at level 0 are therefore planned and applied inside a [`Scope`]. Reads always use the corrected
+//! feature level. Writes are therefore planned and applied inside a [`Scope`]. Reads always use the corrected
 //! semantics. A command is evaluated by one thread, so the scope belongs to the thread.
 //!
 //! What the catalog keeps in parsed form, such as a schema, outlives the scope. It must call [`is_active`] when it is
@@ -11,20 +11,20 @@ use std::cell::Cell;
 use std::marker::PhantomData;
 
 thread_local! {
-    static ACTIVE: Cell<bool> = const { Cell::new(false) };
+    static LEVEL: Cell<u32> = const { Cell::new(u32::MAX) };
 }
 
 /// Selects the semantics of a feature level until it is dropped.
 #[must_use = "the scope ends when it is dropped"]
 pub(crate) struct Scope {
-    was_active: bool,
+    outer_level: u32,
     thread: PhantomData<*const ()>,
 }
 
 impl Scope {
     pub(crate) fn of_level(level: u32) -> Self {
         Self {
-            was_active: ACTIVE.replace(level == 0),
+            outer_level: LEVEL.replace(level),
             thread: PhantomData,
         }
     }
@@ -32,11 +32,16 @@ impl Scope {
 
 impl Drop for Scope {
     fn drop(&mut self) {
-        ACTIVE.set(self.was_active);
+        LEVEL.set(self.outer_level);
     }
 }
 
 /// Whether the result of release 0.1.0 is required.
 pub(crate) fn is_active() -> bool {
-    ACTIVE.get()
+    is_below(1)
+}
+
+/// Whether the result of a feature level below `level` is required.
+pub(crate) fn is_below(level: u32) -> bool {
+    LEVEL.get() < level
 }

@@ -24,10 +24,21 @@ use crate::limits::{
 use crate::op::IndexSpec;
 use crate::value::{Path, encode_value, values_at};
 use crate::{keys, legacy};
-use tokens::Normalized;
+use tokens::{Normalized, Tokenizer};
 
 /// Marks a field of an index as text: `$text.title` indexes the words of `title`.
 pub const PATH_PREFIX: &str = "$text.";
+
+/// The key encoding of a text index whose tokens also end between a letter and a digit. Values are encoded as in version 1.
+pub(crate) const SPLIT_KEY_ENCODING: u8 = 3;
+
+/// The tokenizer that the entries of a text index were made with.
+fn tokenizer(index: &Index) -> Tokenizer {
+    match index.key_encoding {
+        SPLIT_KEY_ENCODING => Tokenizer::SplitWords,
+        _ => Tokenizer::WholeWords,
+    }
+}
 
 pub(crate) fn is_index(spec: &IndexSpec) -> bool {
     (spec.fields.first()).is_some_and(|field| field.path.starts_with(PATH_PREFIX))
@@ -60,7 +71,11 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
 }
 
 /// The strings of a document at some paths, including those in arrays.
-fn strings(document: &RawDocument, paths: &[Path]) -> Result<Vec<Normalized>> {
+fn strings(
+    document: &RawDocument,
+    paths: &[Path],
+    tokenizer: Tokenizer,
+) -> Result<Vec<Normalized>> {
     let mut strings = Vec::new();
     for path in paths {
         let values = values_at(document, path)?.into_iter();
@@ -76,7 +91,8 @@ fn strings(document: &RawDocument, paths: &[Path]) -> Result<Vec<Normalized>> {
             ),
         ));
     }
-    Ok(strings.into_iter().map(Normalized::new).collect())
+    let normalize = |string| tokenizer.normalize(string);
+    Ok(strings.into_iter().map(normalize).collect())
 }
 
 /// The keys of a document in a text index, ascending.
@@ -86,7 +102,7 @@ pub(crate) fn index_keys(
     document: &RawDocument,
     id: &[u8],
 ) -> Result<Vec<Vec<u8>>> {
-    let strings = strings(document, paths)?;
+    let strings = strings(document, paths, tokenizer(index))?;
     let mut tokens: Vec<&str> = strings.iter().flat_map(Normalized::indexed).collect();
     tokens.sort_unstable();
     tokens.dedup();

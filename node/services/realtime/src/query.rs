@@ -108,9 +108,16 @@ impl Compiled {
                 "a watch cannot be ordered by distance: use '$geoWithin' with '$centerSphere' instead of '$near' or '$nearSphere'",
             ));
         }
+        let sort = Sort::parse(&query.sort)?;
+        // Clients sort the documents of a watch themselves, and they know no collation.
+        if filter.is_collated() && !sort.is_empty() {
+            return Err(Error::operator(
+                "a watch cannot be ordered with '$collation' {locale: \"zh\"}; remove '$collation', and sort the documents in the app or order by a field that holds the pinyin",
+            ));
+        }
         Ok(Self {
             filter,
-            sort: Sort::parse(&query.sort)?,
+            sort,
             query,
         })
     }
@@ -232,6 +239,22 @@ mod tests {
                 .matches(&place)
                 .unwrap()
         );
+    }
+
+    #[test]
+    fn an_ordered_watch_refuses_a_collation_by_name() {
+        let ordered = |locale: &str| WatchQuery {
+            sort: rawdoc! { "n": 1 },
+            restriction: rawdoc! { "_openid": "u" },
+            ..query(rawdoc! { "$collation": { "locale": locale } })
+        };
+        let refused = Compiled::new(ordered("zh")).unwrap_err();
+        assert!(
+            refused.message.contains("ordered with '$collation'"),
+            "{refused}"
+        );
+        Compiled::new(ordered("simple")).unwrap();
+        Compiled::new(query(rawdoc! { "$collation": { "locale": "zh" } })).unwrap();
     }
 
     #[test]

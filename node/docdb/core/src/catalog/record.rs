@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{Access, Collection, Index, IndexState, Noted};
 use crate::codec::{self, Magic};
-use crate::index_entries::PAIRED_KEY_ENCODING;
 use crate::keys::{CollectionId, IndexId};
 use crate::kv::{StorageError, StorageResult};
 use crate::op::{IndexOptions, IndexSpec, ValidationLevel};
 use crate::raw_bson;
+use crate::text::SPLIT_KEY_ENCODING;
 use crate::total::{Total, TotalState};
 use crate::validator::Validator;
 use crate::value::Path;
@@ -134,9 +134,9 @@ impl Collection {
             .into_iter()
             .chain(std::iter::repeat_with(IndexOptions::default));
         for (index, options) in record.indexes.into_iter().zip(options) {
-            if !(KEY_ENCODING_VERSION..=PAIRED_KEY_ENCODING).contains(&index.key_encoding) {
+            if !(KEY_ENCODING_VERSION..=SPLIT_KEY_ENCODING).contains(&index.key_encoding) {
                 return Err(StorageError::corrupt(format!(
-                    "index `{}` of collection `{}` has key encoding {}, but this release reads only up to {PAIRED_KEY_ENCODING}; upgrade this node",
+                    "index `{}` of collection `{}` has key encoding {}, but this release reads only up to {SPLIT_KEY_ENCODING}; upgrade this node",
                     index.spec.name, collection.name, index.key_encoding
                 )));
             }
@@ -385,9 +385,10 @@ mod tests {
             )
         };
         assert!(load(KEY_ENCODING_VERSION).is_ok());
-        let error = load(PAIRED_KEY_ENCODING + 1).unwrap_err().to_string();
+        assert!(load(SPLIT_KEY_ENCODING).is_ok());
+        let error = load(SPLIT_KEY_ENCODING + 1).unwrap_err().to_string();
         assert!(
-            error.contains("`by_a`") && error.contains("key encoding 3"),
+            error.contains("`by_a`") && error.contains("key encoding 4"),
             "{error}"
         );
     }

@@ -210,7 +210,8 @@ impl Filter {
         variables.unwrap_or_default()
     }
 
-    pub(crate) fn is_collated(&self) -> bool {
+    /// Whether the filter has a `$collation` that changes the order of strings in a sort.
+    pub fn is_collated(&self) -> bool {
         let is_collation = |node: &Node| matches!(node, Node::Modifier(Modifier::Collation));
         let found = self
             .root

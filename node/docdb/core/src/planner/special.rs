@@ -89,7 +89,7 @@ pub(super) fn text(collection: &Collection, search: &Search, query: &Query) -> R
         ));
     }
     let at = search.bind(collection)?;
-    let ranges = search.ranges(&keys::index_prefix(collection.indexes[at].id));
+    let ranges = search.ranges(&keys::index_prefix(collection.indexes[at].id))?;
     Ok(Plan::gathering(Access::Index { at, ranges }, false, query))
 }
 

@@ -2,7 +2,7 @@
 
 use bson::{Document, doc};
 
-use super::tokens::Normalized;
+use super::tokens::{Normalized, Tokenizer};
 use crate::fixture::{COLLECTION, Fixture, aggregate_op, count_op, find, find_op, raw};
 use crate::op::{FindOp, IndexOptions, Op, OpReply, UpdateOp};
 
@@ -65,6 +65,70 @@ fn tokens_of_version_1_never_change() {
         }
     }
     assert_eq!(&hasher.finalize().to_hex()[..16], "73ff1d7c11ec0552");
+}
+
+#[test]
+fn tokens_of_split_words_never_change() {
+    let text = Tokenizer::SplitWords.normalize("小米１４Pro, 330ml é2é ту154 a-1");
+    let tokens: Vec<_> = text.indexed().collect();
+    assert_eq!(tokens.join(" "), "小米 米 14 pro 330 ml e 2 e ту 154 a 1");
+}
+
+/// Products with a text index that was created at a feature level.
+fn products(level: u32) -> Fixture {
+    let db = Fixture::at_level_zero();
+    db.raise_level_to(level);
+    db.create(COLLECTION);
+    db.insert(&[
+        doc! { "_id": 1, "title": "iPhone15手机壳" },
+        doc! { "_id": 2, "title": "华为Mate60手机" },
+        doc! { "_id": 3, "title": "可乐330ml" },
+        doc! { "_id": 4, "title": "小米14Pro" },
+        doc! { "_id": 5, "title": "iPhone 14, 15 W" },
+        doc! { "_id": 6, "title": "ab12".repeat(20) },
+    ]);
+    text_index(&db, "text").unwrap();
+    db
+}
+
+fn found(db: &Fixture, text: &str) -> Vec<i32> {
+    let op = find_op(find(&search(text), &doc! {}, 0, None));
+    ids(&db.documents(&op).unwrap())
+}
+
+#[test]
+fn a_change_between_letters_and_digits_ends_a_token() {
+    let db = products(2);
+    for (text, expected) in [
+        ("iphone", vec![1, 5]),
+        ("mate", vec![2]),
+        ("Mate 60", vec![2]),
+        ("\"Mate 60\"", vec![2]),
+        ("330", vec![3]),
+        ("33", vec![]),
+        ("\"小米14\"", vec![4]),
+        ("iPhone15", vec![1]),
+        ("iPhone14", vec![5]),
+        ("iPhone14 iPhone15 330ml 14pro", vec![1, 3, 4, 5]),
+        ("iphone -iPhone15", vec![5]),
+        (&"ab12".repeat(20), vec![6]),
+    ] {
+        assert_eq!(found(&db, text), expected, "{text}");
+    }
+}
+
+#[test]
+fn an_index_of_level_1_keeps_whole_words_until_it_is_created_again() {
+    let db = products(1);
+    db.raise_level();
+    db.insert(&[doc! { "_id": 7, "title": "Mate60" }]);
+    assert_eq!(found(&db, "mate60"), [2, 7]);
+    assert_eq!(found(&db, "iphone"), [5]);
+    assert!(found(&db, "mate 330 iPhone14").is_empty());
+    let (collection, name) = (COLLECTION.into(), "text".into());
+    db.write(Op::DropIndex { collection, name }).unwrap();
+    text_index(&db, "text").unwrap();
+    assert_eq!(found(&db, "mate"), [2, 7]);
 }
 
 #[test]

@@ -1,10 +1,11 @@
-//! The tokenizer of text indexes, version 1.
+//! The tokenizers of text indexes.
 //!
 //! Text is split into words and into runs of CJK characters. A word is one token, without case and accents. A run has
-//! no word boundaries, so each pair of adjacent characters is a token, and so is its last character.
+//! no word boundaries, so each pair of adjacent characters is a token, and so is its last character. From
+//! feature level 2, a new index also splits a word wherever it changes between letters and digits.
 //!
 //! Tokens are stored, and replicas must agree on them. This module therefore has its own character tables and uses
-//! neither those of the standard library nor a dictionary. Its output must never change: another tokenizer needs
+//! neither those of the standard library nor a dictionary. Their output must never change: another tokenizer needs
 //! another `key_encoding`, which every index records.
 
 /// A longer word is cut to this many characters.
@@ -59,11 +60,44 @@ fn is_cjk(c: char) -> bool {
     matches!(classify(c), Class::Cjk(_))
 }
 
+/// How an index treats a word that has both letters and digits.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Tokenizer {
+    /// `iphone15` is one token.
+    WholeWords,
+    /// `iphone15` is `iphone` followed by `15`.
+    SplitWords,
+}
+
+impl Tokenizer {
+    pub(super) fn normalize(self, text: &str) -> Normalized {
+        Normalized(self.split_words(Normalized::new(text).0))
+    }
+
+    /// Puts a space between the tokens of each word of normalized text.
+    pub(super) fn split_words(self, words: String) -> String {
+        if matches!(self, Self::WholeWords) {
+            return words;
+        }
+        let mut split = String::with_capacity(words.len());
+        let mut previous = ' ';
+        for c in words.chars() {
+            if previous != ' ' && c != ' ' && previous.is_ascii_digit() != c.is_ascii_digit() {
+                split.push(' ');
+            }
+            split.push(c);
+            previous = c;
+        }
+        split
+    }
+}
+
 /// The words and runs of a text, each preceded and followed by one space.
 #[derive(Debug, Clone)]
 pub(super) struct Normalized(String);
 
 impl Normalized {
+    /// Normalizes a text and leaves its words whole.
     pub(super) fn new(text: &str) -> Self {
         let mut normalized = String::with_capacity(text.len() + 2);
         // Whether the open word or run is a run, and its length.
