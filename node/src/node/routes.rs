@@ -164,6 +164,9 @@ fn routes(
         node.config.disk_reserve_bytes,
     );
     let alerts = yunbase_alerts::grpc_routes(services.alerts.clone(), authenticator.clone());
+    let senders = yunbase_senders::grpc_routes(services.senders.clone(), authenticator.clone());
+    let publishable =
+        yunbase_auth::publishable::grpc_routes(services.auth.clone(), authenticator.clone());
     let policies = PolicyService::new(services.store.clone(), authenticator);
     let policies = Routes::new(policies.into_server()).into_axum_router();
     let for_operators = grpc_services(node, services, files)
@@ -173,6 +176,8 @@ fn routes(
                 .merge(sites.grpc)
                 .merge(alerts)
                 .merge(upstreams)
+                .merge(senders)
+                .merge(publishable)
                 .merge(policies.reset_fallback()),
         )?
         .merge(transfers.into_routes())

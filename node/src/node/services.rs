@@ -28,6 +28,7 @@ use yunbase_net::port_metrics::PortMetrics;
 use yunbase_policy::Enforcer;
 use yunbase_realtime as realtime;
 use yunbase_realtime::Realtime;
+use yunbase_senders::Senders;
 use yunbase_wechat::Wechat;
 
 use super::opened::Opened;
@@ -62,6 +63,7 @@ pub(super) struct Services {
     pub(super) backups: Arc<LocalCluster>,
     pub(super) backup_ages: watch::Sender<Option<Vec<Age>>>,
     pub(super) wechat: Arc<Wechat>,
+    pub(super) senders: Arc<Senders>,
     /// Set once the bootstrap key has been created, or found to be revoked.
     pub(super) key_is_settled: Arc<AtomicBool>,
 }
@@ -144,8 +146,18 @@ impl Services {
             keys: keys.clone(),
             timeout,
         });
+        let wechat = wechat::new(node, &auth, &keys, &functions)?;
+        let senders = Senders::new(
+            (node.fail_fast(), timeout),
+            map.clone(),
+            functions.door().calls,
+            Arc::new(SystemClock),
+        )?;
+        auth.look_up_phones_with(Arc::<Wechat>::downgrade(&wechat));
+        auth.send_codes_with(Arc::<Senders>::downgrade(&senders));
         Ok(Self {
-            wechat: wechat::new(node, &auth, &keys, &functions)?,
+            wechat,
+            senders,
             alerts: alerts::new(node, &store, documents.clone()),
             documents,
             backups,

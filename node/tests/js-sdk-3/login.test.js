@@ -212,12 +212,10 @@ test('AU12 AU13 AU16: users change their profile and password and leave', async 
   assert.equal(gone.error.status, 'invalid_username_or_password');
 });
 
-test('AU05 AU14 AU17 AU18: what needs a sender or a captcha says so', async () => {
+test('AU17 AU18: what needs a captcha or a QR code says so', async () => {
   hop();
-  const sms = await auth.getVerification({ phone_number: '+86 13800000000' }).catch((error) => error);
-  assert.equal(sms.error ?? sms.status, 'provider_not_enabled');
   for (const [method, route, error] of [
-    ['POST', '/v1/reset', 'provider_not_enabled'], ['GET', '/v1/captcha/init', 'provider_not_enabled'],
+    ['GET', '/v1/captcha/init', 'provider_not_enabled'],
     ['POST', '/v1/qrcode/generate', 'unimplemented'], ['POST', '/v2/signin/publichkey', 'unimplemented'],
   ]) {
     const answer = await rest(method, route, method === 'POST' ? { body: {} } : {});

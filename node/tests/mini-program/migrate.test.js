@@ -83,7 +83,7 @@ test('a dry run changes nothing, and its diff is what a real run does', () => {
   const words = ['migrate', project, '--url', 'https://a.example.com', '--url', 'https://b.example.com:8443/'];
   const printed = yunbase(...words, '--dry-run');
   assert.deepEqual(contents(project), PROJECT);
-  assert.match(printed, /\* run this service yourself.*\n +miniprogram\/pages\/index\/index\.js:4\n/);
+  assert.match(printed, /\* Run this service yourself.*\n +miniprogram\/pages\/index\/index\.js:4\n/);
   assert.match(printed, /Edit yunbase\.json:\n.*\n.*PRIVATE gives empty lists.*\n +"teas": \{"rules": "ADMINWRITE"\}\n/);
   assert.doesNotMatch(printed, /Do this first/);
   assert.match(printed, /socket +wss:\/\/a\.example\.com;wss:\/\/b\.example\.com:8443/);

@@ -26,7 +26,7 @@ const METHODS = {
     { type: 'image', media: JPEG }, { type: 'image', mediaId: `image/jpeg:${image('\r\n--').toString('hex')}` },
   ],
   'officialAccount.newtmpl.getTemplate': [{}, { data: [{ priTmplId: 'T1', title: 'Order shipped' }] }],
-  'phonenumber.getPhoneNumber': [{ code: 'c' }, { phoneInfo: { phoneNumber: '13800000000', watermark: { appid: APPID } } }],
+  'phonenumber.getPhoneNumber': [{ code: 'c' }, { phoneInfo: { phoneNumber: '13800000000', purePhoneNumber: '13800000000', countryCode: '86', watermark: { appid: APPID } } }],
   'security.imgSecCheck': [{ media: JPEG }, {}],
   'security.mediaCheckAsync': [{ mediaUrl: 'https://media.test/1', mediaType: 2 }, { traceId: 't' }],
   'security.msgSecCheck': [{ content: 'risky', version: 2, scene: 1, openid: 'o-ann' }, { result: { suggest: 'risky' }, traceId: 't' }],

@@ -11,6 +11,7 @@ use yunbase_client::proto::auth_client::AuthClient;
 use yunbase_client::proto::cluster_client::ClusterClient;
 use yunbase_client::proto::operators_client::OperatorsClient;
 use yunbase_client::proto::wechat_client::WechatClient;
+use yunbase_proto::code_senders_client::CodeSendersClient;
 use yunbase_proto::message_push_client::MessagePushClient;
 use yunbase_proto::payments_client::PaymentsClient;
 use yunbase_proto::upstreams_client::UpstreamsClient;
@@ -192,6 +193,14 @@ calls! {
     set_push_app("SetPushApp"): SetPushAppRequest => SetPushAppResponse;
     list_push_apps("ListPushApps"): ListPushAppsRequest => ListPushAppsResponse;
     remove_push_app("RemovePushApp"): RemovePushAppRequest => RemovePushAppResponse;
+}
+
+calls! {
+    Connection, pub(crate), CliError, "CodeSenders", CodeSendersClient, yunbase_proto;
+    set_code_sender("SetCodeSender"): SetCodeSenderRequest => CodeSender;
+    list_code_senders("ListCodeSenders"): ListCodeSendersRequest => ListCodeSendersResponse;
+    remove_code_sender("RemoveCodeSender"): RemoveCodeSenderRequest => CodeSenderResponse;
+    test_code_sender("TestCodeSender"): TestCodeSenderRequest => CodeSenderResponse;
 }
 
 calls! {

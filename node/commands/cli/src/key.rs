@@ -1,4 +1,6 @@
-//! `yunbase key`: secret keys of a cluster.
+//! `yunbase key`: the secret and the publishable keys of a cluster.
+
+mod publishable;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
@@ -31,6 +33,9 @@ enum Verb {
         // Not from YUNBASE_ENV: what a key opens shall not depend on a variable that nobody thinks of.
         #[arg(long, short = 'e', alias = "only-env")]
         env: Option<String>,
+        /// Create a key for web pages, which gives only what the rules give a visitor
+        #[arg(long, conflicts_with = "temporary")]
+        publishable: bool,
         /// Create a key that expires and is valid only with its session token
         #[arg(long, requires = "hours")]
         temporary: bool,
@@ -45,10 +50,13 @@ enum Verb {
         /// List only keys that are valid for this environment
         #[arg(long, short = 'e')]
         env: Option<String>,
+        /// List the publishable keys instead
+        #[arg(long)]
+        publishable: bool,
     },
     /// Revoke a key
     Delete {
-        /// Secret id of the key
+        /// Secret id of the key, or a publishable key
         #[arg(id = "key", value_name = "SECRET_ID")]
         id: String,
         #[command(flatten)]
@@ -68,6 +76,19 @@ impl KeyCommand {
 
 async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, CliError> {
     match verb {
+        Verb::Create {
+            publishable: true,
+            env,
+            change,
+            ..
+        } => publishable::create(management, env, change.dry_run).await,
+        Verb::List {
+            publishable: true,
+            env,
+        } => publishable::list(management, env).await,
+        Verb::Delete { id, change } if publishable::env_of(&id).is_some() => {
+            publishable::delete(management, &id, change.dry_run).await
+        }
         Verb::Create { env, change, .. } if change.dry_run => {
             let Some(env) = env else {
                 return Ok(would("create a key for all environments"));
@@ -93,7 +114,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
             }
             Ok(Printed::Value(printed))
         }
-        Verb::List { env } => {
+        Verb::List { env, .. } => {
             let opens = |key: &Key| {
                 env.as_ref()
                     .is_none_or(|env| key.env.is_empty() || key.env == *env)

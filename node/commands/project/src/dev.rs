@@ -1,5 +1,6 @@
 //! `yunbase dev`: a real cluster of one, three or five processes on this machine, for development and evaluation.
 
+mod codes;
 mod functions;
 mod lan;
 mod ports;

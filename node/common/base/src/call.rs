@@ -43,6 +43,18 @@ pub struct EndUser {
     pub session: String,
 }
 
+/// How the `openid` of a visitor begins.
+#[doc(hidden)]
+pub const VISITOR_PREFIX: &str = "visitor:";
+
+impl EndUser {
+    /// Whether the caller has a publishable key instead of an account.
+    #[doc(hidden)]
+    pub fn is_visitor(&self) -> bool {
+        self.uid.is_empty() && self.openid.starts_with(VISITOR_PREFIX)
+    }
+}
+
 /// How an end user signed in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LoginType {

@@ -80,6 +80,8 @@ impl Setting {
     pub fn value(&self, preset: Preset) -> &'static str {
         match (preset, self.kind) {
             (Preset::Production, _) => self.production,
+            // An upgrade must not turn an AppSecret into a key.
+            (Preset::Open, _) if self.name == names::APPSECRET => self.production,
             (Preset::Open, Kind::Switch | Kind::Rule) => "true",
             (Preset::Open, Kind::Bytes | Kind::Count) => UNLIMITED,
         }
@@ -104,7 +106,10 @@ settings! {
     PASSWORD = "sign_in.password", Switch, "true";
     CUSTOM = "sign_in.custom", Switch, "true";
     WECHAT = "sign_in.wechat", Switch, "true";
+    CODE = "sign_in.code", Switch, "true";
     SIGN_UP = "sign_up", Switch, "false";
+    CODE_SIGN_UP = "sign_up_by_code", Switch, "false";
+    APPSECRET = "appsecret_access", Switch, "false";
     UNSIGNED_URLS = "unsigned_file_urls", Switch, "false";
     TRIGGERS = "triggers", Switch, "true";
     DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";
@@ -273,7 +278,8 @@ mod tests {
     fn the_open_preset_allows_everything_and_overrides_outlast_a_change_of_preset() {
         let mut policy = Policy::default();
         for setting in SETTINGS {
-            assert!(policy.allows(setting.name) || policy.value(setting.name) == UNLIMITED);
+            let is_open = policy.allows(setting.name) || policy.value(setting.name) == UNLIMITED;
+            assert_eq!(is_open, setting.name != APPSECRET);
             let production = setting.value(Preset::Production);
             assert_eq!(normalized(setting.kind, production).unwrap(), production);
         }

@@ -159,6 +159,19 @@ impl Rules {
         }
     }
 
+    /// The permission that applies to `user`. A visitor owns nothing, so only a custom rule lets one write.
+    pub(crate) fn permission_of(
+        &self,
+        action: Action,
+        user: &yunbase_base::call::EndUser,
+    ) -> Permission<'_> {
+        match self.permission(action) {
+            permission if !user.is_visitor() || matches!(self, Self::Custom(_)) => permission,
+            Permission::Everyone if action == Action::Read => Permission::Everyone,
+            _ => Permission::Nobody,
+        }
+    }
+
     /// Who may do `action`.
     pub fn permission(&self, action: Action) -> Permission<'_> {
         match (self, action) {

@@ -319,7 +319,7 @@ impl<'a> Judge<'a> {
         query: &Query,
         data: Data<'_>,
     ) -> Result<(Condition, Option<&'a Expression>), Failure> {
-        match self.rules.permission(action) {
+        match self.rules.permission_of(action, self.asker.user) {
             Permission::Everyone => Ok((Condition::Always, None)),
             Permission::Nobody => Err(self.closed(action)),
             Permission::Owner => Ok((owner(self.asker.user), None)),
@@ -421,7 +421,7 @@ impl<'a> Judge<'a> {
         &mut self,
         documents: Vec<RawDocumentBuf>,
     ) -> Result<Vec<RawDocumentBuf>, Failure> {
-        let permission = self.rules.permission(Action::Create);
+        let permission = self.rules.permission_of(Action::Create, self.asker.user);
         if permission == Permission::Nobody {
             return Err(self.closed(Action::Create));
         }
@@ -478,7 +478,8 @@ impl<'a> Judge<'a> {
         guard: &mut Guard,
     ) -> Result<(), Failure> {
         let query = facts_of(filter)?;
-        let may_create = self.rules.permission(Action::Create) != Permission::Nobody;
+        let may_create =
+            self.rules.permission_of(Action::Create, self.asker.user) != Permission::Nobody;
         let changed = match self.condition(Action::Update, &query, data).await {
             Ok((condition, source)) => {
                 if let Some(source) = source
@@ -489,12 +490,16 @@ impl<'a> Judge<'a> {
                 }
                 condition
             }
-            Err(_) if may_create && self.rules.permission(Action::Update) == Permission::Nobody => {
+            Err(_)
+                if may_create
+                    && self.rules.permission_of(Action::Update, self.asker.user)
+                        == Permission::Nobody =>
+            {
                 Condition::Never
             }
             Err(refused) => return Err(refused),
         };
-        let created = match self.rules.permission(Action::Create) {
+        let created = match self.rules.permission_of(Action::Create, self.asker.user) {
             Permission::Nobody => Condition::Never,
             Permission::When(_) => match inserted_by(filter, update, self.asker) {
                 Some(document) => {
@@ -529,9 +534,14 @@ impl<'a> Judge<'a> {
 
     fn closed(&self, action: Action) -> Failure {
         denied(format!(
-            "collection '{}' does not allow `{}` by end users ({})",
+            "collection '{}' does not allow `{}` by {} ({})",
             self.collection,
             action.as_str(),
+            if self.asker.user.is_visitor() {
+                "visitors who are not signed in"
+            } else {
+                "end users"
+            },
             self.rules.mode()
         ))
     }

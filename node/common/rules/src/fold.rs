@@ -244,6 +244,16 @@ impl<'a> Folder<'a> {
                 Value::Known(Bson::Array(values))
             }
             Kind::Template(pieces) => Value::Known(Bson::String(self.text(pieces)?)),
+            Kind::Auth(None) if self.scope.user.is_visitor() => Value::Known(Bson::Null),
+            // Null would equal a missing field, and any text would differ from null.
+            Kind::Auth(Some(AuthField::Openid | AuthField::Uid))
+                if self.scope.user.is_visitor() =>
+            {
+                return Err(Stop::Unclear(
+                    "the rule needs a user, but the caller has only a publishable key; sign in"
+                        .to_owned(),
+                ));
+            }
             Kind::Auth(field) => Value::Known(self.auth(*field)),
             Kind::Now => Value::Now(self.scope.now_ms),
             Kind::Data(path) => self.data(path)?,

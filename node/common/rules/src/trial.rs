@@ -93,8 +93,12 @@ pub async fn test(
     {
         return verdict(false, format!("`{OWNER}` cannot be changed"));
     }
-    match rules.permission(trial.action) {
+    match rules.permission_of(trial.action, asker.user) {
         Permission::Everyone => verdict(true, format!("{mode} allows `{action}` for everyone")),
+        Permission::Nobody if asker.user.is_visitor() => verdict(
+            false,
+            format!("{mode} does not allow `{action}` without signing in"),
+        ),
         Permission::Nobody => verdict(
             false,
             format!("{mode} does not allow `{action}` for end users"),

@@ -6,6 +6,7 @@ mod documents;
 mod multipart;
 mod packages;
 mod rules;
+mod script;
 
 /// One parser.
 pub struct Target {
@@ -28,6 +29,7 @@ pub const TARGETS: &[Target] = &[
     target("zip", packages::zip, packages::zip_seeds),
     target("ejson", documents::ejson, documents::seeds),
     target("rules", rules::run, rules::seeds),
+    target("script", script::run, script::seeds),
     target("regex", documents::regex, documents::regex_seeds),
     target("keys", documents::keys, documents::seeds),
 ];

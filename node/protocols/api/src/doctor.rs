@@ -106,6 +106,9 @@ impl DoctorService {
                 let policy = self.map.policy(env).unwrap_or_default();
                 let mut issues = environment::of_policy(env, &policy);
                 issues.extend(environment::of_rules(&self.environments, env).await?);
+                issues.extend(
+                    environment::of_browser_keys(&self.environments, &self.map, env).await?,
+                );
                 findings.extend(issues.into_iter().map(|issue| finding(issue, 0, env)));
             }
         }

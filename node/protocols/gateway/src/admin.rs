@@ -66,6 +66,7 @@ pub(super) async fn answer(
             Identity::administrator(state, proven, named()?)?
         }
     };
+    identity.note_browser(state, parts);
     identity.name().clone_into(&mut trace.caller);
     trace.env.clone_from(&identity.env);
     let action = params.action()?;

@@ -1,6 +1,7 @@
-//! Authenticates bearer tokens. An API key identifies an administrator, and an access token an end user.
+//! Authenticates bearer tokens. An API key identifies an administrator, an access token an end user, and a publishable
+//! key a visitor.
 //!
-//! The two have different formats. An API key is `<id>.<secret>`. An access token is a JSON Web Token: three parts, the
+//! They have different formats. An API key is `<id>.<secret>`. An access token is a JSON Web Token: three parts, the
 //! first of which is a base64-encoded JSON object. A token names its environment, but that is only a hint until the
 //! [`TokenVerifier`](yunbase_base::call::TokenVerifier) has verified it.
 
@@ -46,10 +47,24 @@ impl Identity {
         })
     }
 
+    /// Records a secret key that comes from a web page.
+    pub(super) fn note_browser(&self, state: &GatewayState, parts: &axum::http::request::Parts) {
+        if let (Access::Key { id, .. }, Some(auth)) = (&self.access, &state.auth)
+            && let Some(origin) = yunbase_net::head::text(&parts.headers, "origin")
+            && state
+                .functions
+                .as_ref()
+                .is_none_or(|functions| functions.keys.right_of(id).is_none())
+        {
+            auth.note_browser_key(&self.env, id, origin);
+        }
+    }
+
     /// For the access log: the public half of a key, or the id of a user.
     pub(super) fn name(&self) -> &str {
         match &self.caller {
             Caller::Administrator { key_id } => key_id,
+            Caller::User(user) if user.is_visitor() => &user.openid,
             Caller::User(user) => &user.uid,
             Caller::System => "",
         }
@@ -71,6 +86,22 @@ pub(super) fn identify(
             message,
             Retry::Never,
         ));
+    }
+    if let (Some((id, own)), Some(auth)) = (yunbase_auth::publishable::parse(token), &state.auth) {
+        let (address, own) = (
+            named.address,
+            state
+                .keys
+                .resolve_alias(own, None)
+                .unwrap_or_else(|| own.to_owned()),
+        );
+        let env = named.settle(state, Some(own))?;
+        environment::check(state, &env, None)?;
+        return Ok(Identity {
+            caller: Caller::User(auth.visitor(&env, id, address).into()),
+            env,
+            access: Access::User,
+        });
     }
     if !is_access_token(token) {
         let proven = authenticate_api_key(token, &*state.keys, now_unix_ms)?;

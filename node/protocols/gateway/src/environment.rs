@@ -4,6 +4,8 @@
 //! finally the only existing one. The request may name an alias. A key for one environment gets the same response for every other, whether or not it
 //! exists.
 
+use std::net::IpAddr;
+
 use axum::http::request::Parts;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::records::CLUSTER_ENV;
@@ -17,6 +19,8 @@ use crate::GatewayState;
 pub(super) struct Named {
     stated: Option<String>,
     by_host: Option<String>,
+    /// Of the client. It distinguishes visitors.
+    pub(super) address: Option<IpAddr>,
 }
 
 impl Named {
@@ -27,6 +31,7 @@ impl Named {
         let label = head::host(parts).split_once('.').map(|(label, _)| label);
         Self {
             stated: in_body.or_else(in_query),
+            address: crate::functions::address_of(parts),
             by_host: label
                 .filter(|label| state.keys.has_env(label))
                 .map(str::to_owned),
@@ -34,10 +39,11 @@ impl Named {
     }
 
     /// For a request whose path names the environment.
-    pub(super) fn stating(env: String) -> Self {
+    pub(super) fn stating(env: String, parts: &Parts) -> Self {
         Self {
             stated: Some(env),
             by_host: None,
+            address: crate::functions::address_of(parts),
         }
     }
 

@@ -288,7 +288,7 @@ pub(crate) fn address_of(parts: &Parts) -> Option<std::net::IpAddr> {
 }
 
 /// Extends the request's deadline for a function call, and returns the new deadline.
-fn wait_longer(parts: &Parts) -> Instant {
+pub(crate) fn wait_longer(parts: &Parts) -> Instant {
     let until = Instant::now() + CALL_MAX;
     if let Some(patience) = parts.extensions.get::<DeadlineExtension>() {
         patience.extend(until);
@@ -297,7 +297,7 @@ fn wait_longer(parts: &Parts) -> Instant {
 }
 
 /// Rejects an event that is not JSON: the function would receive something other than what its caller sent.
-fn check_event(event: &[u8], depth_max: usize) -> Result<(), Failure> {
+pub(crate) fn check_event(event: &[u8], depth_max: usize) -> Result<(), Failure> {
     let bad = |why: String| {
         let message = format!("the function input is not valid JSON: {why}");
         Failure::new(ErrorCode::FunctionParamInvalid, message, Retry::Never)

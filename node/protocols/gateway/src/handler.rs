@@ -2,6 +2,7 @@
 //!
 //! The client always receives a valid protocol response by the deadline, regardless of what happens in the handler.
 
+mod server_api;
 mod streamed;
 
 use std::panic::AssertUnwindSafe;
@@ -25,6 +26,7 @@ use yunbase_net::body::{self, HeldBody};
 use yunbase_net::head;
 use yunbase_net::large::LARGE_BODY_BYTES;
 
+pub(super) use self::server_api::server_api;
 use crate::envelope::{self, Answer};
 use crate::outgoing::Outgoing;
 use crate::{GatewayState, admin, client_credential, functions, rest, storage, streams, web};

@@ -1,5 +1,5 @@
 //! The CloudBase HTTP protocol, as the official SDKs speak it: actions on `POST /admin` and `POST /web`, the REST
-//! endpoints under `/v1`, HTTP access to functions, and streams to HTTP functions, services and AI providers.
+//! endpoints under `/v1`, HTTP access to functions, WeChat's API under `/tcb`, and streams to HTTP functions, services and AI providers.
 //!
 //! This crate turns an HTTP request into an authenticated [`Call`](yunbase_base::call::Call): it checks limits, signatures
 //! and tokens, and converts between EJSON and BSON. Each action is answered with HTTP 200 and one JSON object that carries
@@ -24,6 +24,7 @@ mod rest;
 mod signature;
 mod storage;
 mod streams;
+mod tcb;
 mod unknown;
 mod web;
 mod wechat;
@@ -118,6 +119,10 @@ pub fn router(state: GatewayState) -> Router {
         .route("/v1/cloudrun/{*path}", any(handler::stream))
         .route("/v1/ai/{*path}", any(handler::stream))
         .route(client_credential::PATH, post(handler::client_credential))
+        .route("/tcb/{name}", any(handler::server_api))
+        .route("/cgi-bin/token", any(handler::server_api))
+        .route("/cgi-bin/stable_token", any(handler::server_api))
+        .route("/wechat/api/{env}/{*path}", any(handler::server_api))
         .route("/http/{env}", any(handler::http_access))
         .route("/http/{env}/", any(handler::http_access))
         .route("/http/{env}/{*path}", any(handler::http_access))

@@ -132,6 +132,7 @@ impl Proving<'_> {
             Some(identity) => identity,
             None => self.holder()?,
         };
+        identity.note_browser(self.state, self.parts);
         identity.name().clone_into(&mut trace.caller);
         trace.env.clone_from(&identity.env);
         Ok(identity)

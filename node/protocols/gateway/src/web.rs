@@ -65,6 +65,7 @@ pub(super) async fn answer(
         Failure::new(ErrorCode::CheckLoginFailed, message, Retry::Never)
     })?;
     let identity = bearer::identify(state, &token, named, now_unix_ms)?;
+    identity.note_browser(state, parts);
     identity.name().clone_into(&mut trace.caller);
     trace.env.clone_from(&identity.env);
     state
@@ -73,7 +74,7 @@ pub(super) async fn answer(
     if let (Some(auth), true) = (&state.auth, is_login_action(&action)) {
         let scope = scope(auth, &identity.env, parts, request_id, deadline)?;
         let user = match &identity.caller {
-            Caller::User(user) => Some(&**user),
+            Caller::User(user) => Some(&**user).filter(|user| !user.is_visitor()),
             Caller::Administrator { .. } | Caller::System => None,
         };
         return Box::pin(login(auth, &scope, &action, body, user)).await;

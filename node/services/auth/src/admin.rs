@@ -4,6 +4,8 @@ use bson::doc;
 use serde_json::{Value, json};
 use yunbase_base::collections::SESSIONS;
 
+use crate::codes::contact_of;
+use crate::contact::{EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult};
 use crate::records::{SessionRecord, USERS, UserRecord};
 use crate::store::{PAGE_MAX, Scope, Search};
@@ -36,7 +38,7 @@ impl Auth {
         let found = match named {
             Named::Uid(uid) => self.user(scope, uid).await?,
             Named::Username(name) => {
-                let identity = Identity::Name(name.to_owned());
+                let identity = Identity::typed(name);
                 self.user_by(scope, &identity).await?
             }
         };
@@ -109,7 +111,9 @@ impl Auth {
     ) -> AuthResult<Value> {
         let user = match (uuid, platform, platform_id) {
             (Some(uid), ..) => self.named(scope, Named::Uid(uid)).await?,
-            (None, Some("USERNAME"), Some(id)) => self.named(scope, Named::Username(id)).await?,
+            (None, Some("USERNAME" | "EMAIL" | "PHONE"), Some(id)) => {
+                self.named(scope, Named::Username(id)).await?
+            }
             (None, Some("CUSTOM"), Some(id)) => {
                 let identity = Identity::Custom(id.to_owned());
                 self.user_by(scope, &identity).await?.ok_or_else(no_user)?
@@ -122,10 +126,11 @@ impl Auth {
             }
             _ => {
                 return Err(AuthError::argument(
-                    "specify a user by `uuid`, or by `platform` (USERNAME, CUSTOM, OPENID or UNIONID) and `platformId`",
+                    "specify a user by `uuid`, or by `platform` (USERNAME, EMAIL, PHONE, CUSTOM, OPENID or UNIONID) and `platformId`",
                 ));
             }
         };
+        let identities = self.identities(scope, &user.uid).await?;
         Ok(json!({
             "uuid": user.uid,
             "uid": user.uid,
@@ -135,6 +140,8 @@ impl Auth {
             "gender": user.profile.gender,
             "avatarUrl": user.profile.picture,
             "username": user.username,
+            "email": contact_of(&identities, EMAIL_PREFIX),
+            "phone": contact_of(&identities, PHONE_PREFIX),
             "customUserId": user.custom_id,
             "wxOpenId": user.openid,
             "wxUnionId": user.unionid,

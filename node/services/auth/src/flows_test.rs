@@ -90,7 +90,7 @@ async fn refresh_tokens_turn_over_and_a_repeated_request_gets_the_same_answer() 
     let first = a.newcomer(ENV, "alice").await;
     let second = b.refresh(&b.at(ENV), &first.refresh_token).await.unwrap();
     assert_ne!(first.refresh_token, second.refresh_token);
-    bed.pass(5_000);
+    bed.pass(3_600_000);
     let repeated = a.refresh(&a.at(ENV), &first.refresh_token).await.unwrap();
     assert_eq!(repeated.refresh_token, second.refresh_token);
     let third = a.refresh(&a.at(ENV), &second.refresh_token).await.unwrap();

@@ -10,12 +10,16 @@
 //! | `jws`, `signing_keys`, `access_token` | ES256 access tokens and key rotation |
 //! | `sign_in`, `tickets`, `wechat`, `wechat_apps` | anonymous, password, custom and WeChat sign-in |
 //! | `passwords`, `throttle` | argon2id with bounded concurrency; delays after wrong passwords |
+//! | `codes`, `contact` | codes by e-mail and SMS |
+//! | `publishable` | keys for web pages |
 //! | `rest`, `web_actions` | `/auth/v1`, `/auth/v2`, and the login actions of js-sdk 1 |
 //! | `admin`, `service` | user administration and its gRPC service |
 
 mod access_token;
 pub mod admin;
 pub mod audit;
+mod codes;
+mod contact;
 mod error;
 pub mod grpc;
 mod jws;
@@ -24,6 +28,8 @@ mod known_as;
 mod limits;
 pub mod operators;
 mod passwords;
+#[doc(hidden)]
+pub mod publishable;
 mod random;
 pub mod records;
 pub mod rest;
@@ -42,12 +48,14 @@ pub(crate) mod wechat;
 mod wechat_apps;
 
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use moka::sync::Cache;
 
 pub use access_token::AccessTokens;
+pub use codes::{CODE_MINUTES, CodeSender};
+pub use contact::Contact;
 pub use error::{AuthError, AuthResult, Reason};
 pub use known_as::KnownAs;
 pub use limits::AuthLimits;
@@ -57,6 +65,7 @@ pub(crate) use sessions::{RefreshToken, equal, hash, keyed};
 pub use store::Scope;
 pub(crate) use throttle::Counted;
 pub use web_actions::{is_login_action, web_login_action};
+pub use wechat::PhoneNumbers;
 
 pub(crate) use passwords::Passwords;
 pub(crate) use random::bytes as random_bytes;
@@ -85,6 +94,10 @@ pub struct Auth {
     secret_box: SecretBox,
     development_sign_in: bool,
     secrets: Cache<String, Arc<[u8]>>,
+    code_sender: OnceLock<Weak<dyn CodeSender>>,
+    phone_numbers: OnceLock<Weak<dyn PhoneNumbers>>,
+    /// The keys that `note_browser_key` has recorded lately.
+    browser_keys: Cache<String, ()>,
 }
 
 impl Auth {
@@ -106,6 +119,12 @@ impl Auth {
             signing: SigningKeys::new(limits.cache_entries_max),
             wechat: WechatClient::new(&limits)?,
             secrets: Cache::new(limits.cache_entries_max),
+            code_sender: OnceLock::new(),
+            phone_numbers: OnceLock::new(),
+            browser_keys: Cache::builder()
+                .max_capacity(limits.cache_entries_max)
+                .time_to_live(Duration::from_secs(3600))
+                .build(),
             random,
             limits,
             verified_tokens: verified_tokens::VerifiedTokens::default(),

@@ -87,7 +87,7 @@ impl Default for AuthLimits {
             access_token_ms: 120 * MINUTE_MS,
             refresh_token_ms: 31 * DAY_MS,
             clock_skew_ms: MINUTE_MS,
-            refresh_repeat_ms: 10_000,
+            refresh_repeat_ms: 31 * DAY_MS,
             refresh_generations_max: 4464,
             signing_key_ms: 30 * DAY_MS,
             signing_key_lead_ms: 5 * MINUTE_MS,

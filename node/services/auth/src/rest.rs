@@ -5,6 +5,7 @@
 //! deadline, and responses must not be cached.
 
 mod account;
+mod codes;
 mod providers;
 mod request;
 mod sign_in;
@@ -89,7 +90,7 @@ impl Endpoint {
         } = self.auth.limits;
         let work = async {
             let request = Request::read(&self.auth, request, request_id).await?;
-            dispatch(&self.auth, &request).await
+            Box::pin(dispatch(&self.auth, &request)).await
         };
         let guarded = AssertUnwindSafe(work).catch_unwind();
         match tokio::time::timeout(request_deadline, guarded).await {
@@ -121,6 +122,10 @@ async fn dispatch(auth: &Auth, request: &Request) -> AuthResult<Value> {
         () if is(&post, "signup") => sign_in::sign_up(auth, request).await,
         () if is(&post, "signin/custom") => sign_in::with_ticket(auth, request).await,
         () if is(&post, "signin/with/provider") => sign_in::with_provider(auth, request).await,
+        () if is(&post, "verification") => codes::send(auth, request).await,
+        () if is(&post, "verification/verify") => codes::verify(auth, request).await,
+        () if is(&post, "reset") => codes::reset(auth, request).await,
+        () if is(&patch, "user/contact") => account::set_contact(auth, request).await,
         () if is(&post, "token") => sign_in::refresh(auth, request).await,
         () if is(&post, "revoke") => sign_in::revoke(auth, request).await,
         () if is(&post, "user/signout") => account::sign_out(auth, request).await,
@@ -148,14 +153,11 @@ async fn dispatch(auth: &Auth, request: &Request) -> AuthResult<Value> {
 
 /// What a request that is not carried out asks for: each names what it would take.
 fn missing(method: &Method, action: &str) -> AuthError {
-    let sender = "it requires an SMS or e-mail sender, which this version does not support";
     let (reason, why) = match action {
-        "verification"
-        | "verification/verify"
-        | "signin/verificationcode"
-        | "reset"
-        | "signin/password/update"
-        | "user/contact" => (Reason::ProviderNotEnabled, sender),
+        "signin/verificationcode" | "signin/password/update" => (
+            Reason::ProviderNotEnabled,
+            "codes are verified only by /auth/v1/verification/verify; remove `version: 'v2'`",
+        ),
         "captcha/init" | "captcha/data" | "captcha/data/verify" => (
             Reason::ProviderNotEnabled,
             "this version has no captcha service and never requires a captcha",

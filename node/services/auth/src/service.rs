@@ -105,7 +105,7 @@ fn refused(failure: Failure) -> Status {
 }
 
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
-fn status_of(error: AuthError) -> Status {
+pub(crate) fn status_of(error: AuthError) -> Status {
     let code = match error.reason {
         // Not how the administrator signed in, but what was asked for.
         Reason::Unauthenticated | Reason::TokenExpired => Code::FailedPrecondition,
@@ -151,7 +151,7 @@ impl AuthRpc for AuthService {
             .admit(&request, "ListUsers", Action::UserView, env)
             .await?;
         let asked = request.into_inner();
-        let (users, more) = if asked.username.is_empty() {
+        let (mut users, more) = if asked.username.is_empty() {
             let limit = if asked.limit == 0 {
                 PAGE_DEFAULT
             } else {
@@ -170,6 +170,8 @@ impl AuthRpc for AuthService {
                 Err(error) => return Err(status_of(error)),
             }
         };
+        let named = self.auth.name_by_contact(&scope, &mut users);
+        named.await.map_err(status_of)?;
         Ok(Response::new(proto::ListUsersResponse {
             users: users.into_iter().map(shown).collect(),
             more,

@@ -1,9 +1,8 @@
 //! End-user sessions: creation, refresh, validation and termination. Each session is one document, so all nodes agree
 //! on it at each commit.
 //!
-//! Refresh tokens are single-use: using one issues the next and invalidates it. A token that is reused much later has
-//! been stolen, so the whole session ends. A token that is reused immediately is treated as a repeated request (a lost
-//! response, or two tabs) and returns the same next token, because each secret is derived from the previous one.
+//! Using a refresh token issues the next. Until that one is used, the previous one returns it again, because the response may have
+//! been lost; each secret is derived from the previous one. An older token has been stolen, so the whole session ends.
 
 use bson::doc;
 use hmac::{Hmac, Mac};
@@ -319,6 +318,9 @@ impl Auth {
             Some(session) if session.uid == user.uid && session.expires_at_ms > scope.now_ms => {
                 Ok(())
             }
+            _ if user.is_visitor() => Err(AuthError::unauthenticated(
+                "the publishable key does not exist in this environment; see `yunbase key list --publishable`",
+            )),
             _ => Err(session_ended()),
         }
     }

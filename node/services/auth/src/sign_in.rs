@@ -47,7 +47,8 @@ impl Auth {
     pub(super) fn require_method(&self, scope: &Scope, method: LoginType) -> AuthResult<()> {
         let setting = match method {
             LoginType::Anonymous => names::ANONYMOUS,
-            LoginType::Username | LoginType::Email | LoginType::Phone => names::PASSWORD,
+            LoginType::Username => names::PASSWORD,
+            LoginType::Email | LoginType::Phone => names::CODE,
             LoginType::Custom => names::CUSTOM,
             LoginType::Wechat => names::WECHAT,
         };
@@ -129,10 +130,14 @@ impl Auth {
         if username.len() > INPUT_BYTES_MAX || password.len() > INPUT_BYTES_MAX {
             return Err(wrong());
         }
-        let mut counted = vec![Counted::Name(username.to_owned())];
+        let identity = Identity::typed(username);
+        // All spellings of an address share one counter.
+        let mut counted = vec![Counted::Name(match &identity {
+            Identity::Contact(contact) => contact.id(),
+            _ => username.to_owned(),
+        })];
         counted.extend(from_outside(scope).map(Counted::Address));
         let charged = self.charge(scope, &counted).await?;
-        let identity = Identity::Name(username.to_owned());
         let user = match self.user_by(scope, &identity).await? {
             Some(user) => Some(user),
             // The second read of an existing user takes time too.
@@ -248,6 +253,19 @@ impl Auth {
         self.require_method(scope, LoginType::Username)?;
         let password = new.password.as_deref().unwrap_or_default();
         passwords::check_new(password, &self.limits)?;
+        let user = self.anonymous_user_of(scope, access_token).await?;
+        self.rename_user(scope, &user, &new.username).await?;
+        self.set_password(scope, &user.uid, password, None).await?;
+        let user = self.edit_profile(scope, &user.uid, &new.profile).await?;
+        self.begin_session(scope, &user, SignIn::by(LoginType::Username))
+            .await
+    }
+
+    pub(super) async fn anonymous_user_of(
+        &self,
+        scope: &Scope,
+        access_token: &str,
+    ) -> AuthResult<UserRecord> {
         let caller = self.end_user(scope, access_token).await?;
         let user = self.require_user(scope, &caller.uid).await?;
         if !user.anonymous {
@@ -256,11 +274,7 @@ impl Auth {
                 "the user of `anonymous_token` is no longer anonymous; sign in",
             ));
         }
-        self.rename_user(scope, &user, &new.username).await?;
-        self.set_password(scope, &user.uid, password, None).await?;
-        let user = self.edit_profile(scope, &user.uid, &new.profile).await?;
-        self.begin_session(scope, &user, SignIn::by(LoginType::Username))
-            .await
+        Ok(user)
     }
 
     /// Signs in the WeChat user whom a provider token stands for; the first time makes the user.
@@ -269,16 +283,32 @@ impl Auth {
         scope: &Scope,
         provider_token: &str,
     ) -> AuthResult<Credentials> {
-        let grant = self.take_grant(scope, provider_token).await?;
-        self.sign_in_with_wechat(
+        let (grant, phone) = self.take_grant_with_phone(scope, provider_token).await?;
+        self.require_method(scope, LoginType::Wechat)?;
+        if let Some(phone) = &phone
+            && let Some(owner) = self
+                .user_by(scope, &Identity::Contact(phone.clone()))
+                .await?
+        {
+            // The owner of the number is this person. A WeChat user who already has an account keeps that one.
+            match self.bind_wechat(scope, &owner.uid, grant.clone()).await {
+                Err(error) if error.reason == Reason::AlreadyExists => {}
+                bound => bound?,
+            }
+        }
+        let signing_in = self.sign_in_with_wechat(
             scope,
             grant.appid,
             grant.openid,
             grant.unionid,
             grant.by_union,
             true,
-        )
-        .await
+        );
+        let credentials = signing_in.await?;
+        if let Some(phone) = phone {
+            self.adopt_phone(scope, &credentials.sub, phone).await?;
+        }
+        Ok(credentials)
     }
 
     /// Signs in a WeChat user.

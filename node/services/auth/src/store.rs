@@ -13,6 +13,7 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::system_store::{self, Index, Layout, or_empty, record};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
+use crate::codes::{CODES, COUNTS};
 use crate::error::{AuthError, AuthResult};
 use crate::records::{GRANTS, IDENTITIES, THROTTLE, USERS};
 
@@ -174,7 +175,8 @@ fn layout(collection: &str) -> Layout {
             ],
             SESSIONS => vec![by_user(), by_end()],
             IDENTITIES => vec![by_user()],
-            GRANTS => vec![by_end()],
+            GRANTS | COUNTS => vec![by_end()],
+            CODES => vec![by_end(), Index::of("contact_1", &["contact"])],
             THROTTLE => vec![Index::of("last_ms_1", &["last_ms"])],
             _ => Vec::new(),
         },

@@ -1,4 +1,4 @@
-//! Removes expired sessions, provider tokens and counters.
+//! Removes expired sessions, provider tokens, codes and counters.
 //!
 //! Expired records are rejected whether or not they have been removed, so a late sweep only costs disk space. Each
 //! environment is swept by the leader of its group.
@@ -13,6 +13,7 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::leadership::Lead;
 
 use crate::Auth;
+use crate::codes::{CODES, COUNTS};
 use crate::error::AuthResult;
 use crate::records::{GRANTS, THROTTLE};
 use crate::store::Scope;
@@ -56,10 +57,11 @@ impl Auth {
     /// Removes what has ended in one environment.
     pub(crate) async fn sweep(&self, scope: &Scope) -> AuthResult<()> {
         let ended = doc! { "expires_at_ms": { "$lte": scope.now_ms } };
-        self.store
-            .remove(scope, SESSIONS, ended.clone(), true)
-            .await?;
-        self.store.remove(scope, GRANTS, ended, true).await?;
+        for collection in [SESSIONS, GRANTS, CODES, COUNTS] {
+            self.store
+                .remove(scope, collection, ended.clone(), true)
+                .await?;
+        }
         let forgotten = scope.now_ms - self.limits.throttle_memory_ms;
         let old = doc! { "last_ms": { "$lt": forgotten } };
         self.store.remove(scope, THROTTLE, old, true).await?;

@@ -57,7 +57,7 @@ impl Counted {
 }
 
 /// One holder of IPv6 has a whole /64.
-fn network_of(address: IpAddr) -> String {
+pub(crate) fn network_of(address: IpAddr) -> String {
     match address.to_canonical() {
         IpAddr::V4(address) => address.to_string(),
         IpAddr::V6(address) => {

@@ -8,6 +8,7 @@ use bson::doc;
 use yunbase_base::call::LoginType;
 use yunbase_base::ids::document_id;
 
+use crate::contact::Contact;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
 use crate::records::{IDENTITIES, IdentityRecord, Profile, USERS, UserRecord};
@@ -30,6 +31,8 @@ pub(super) enum Identity {
     Unionid { appid: String, unionid: String },
     /// A WeChat user in one Mini Program who wants to stay anonymous.
     AnonymousOpenid { appid: String, openid: String },
+    /// A verified address.
+    Contact(Contact),
 }
 
 impl Identity {
@@ -38,8 +41,14 @@ impl Identity {
         Self::Device(hex::encode(keyed_hash(secret, "device", id)))
     }
 
-    fn id(&self) -> String {
+    /// What a user types to sign in: an address, or else a user name, which never looks like one.
+    pub(super) fn typed(text: &str) -> Self {
+        Contact::parse(text).map_or_else(|_| Self::Name(text.to_owned()), Self::Contact)
+    }
+
+    pub(super) fn id(&self) -> String {
         match self {
+            Self::Contact(contact) => contact.id(),
             Self::Name(name) => format!("name:{}", name.to_lowercase()),
             Self::Device(hash) => format!("device:{hash}"),
             Self::Custom(id) => format!("custom:{id}"),
@@ -56,6 +65,7 @@ impl Identity {
             Self::Openid { appid, openid } => (Some(appid.clone()), Some(openid.clone())),
             Self::Unionid { appid, unionid } => (Some(appid.clone()), Some(unionid.clone())),
             Self::Custom(id) => (Some("custom".to_owned()), Some(id.clone())),
+            Self::Contact(contact) => (None, Some(contact.to_string())),
             _ => (None, None),
         }
     }

@@ -70,7 +70,7 @@ impl Action<'_> {
             | "auth.linkOrUpdatePhoneNumber" => Err(AuthError::new(
                 Reason::ProviderNotEnabled,
                 format!(
-                    "{action} requires an SMS or e-mail sender, which this version does not support"
+                    "{action} of js-sdk 1 is not supported; use js-sdk 3 for codes by e-mail or SMS"
                 ),
             )),
             other => {
@@ -175,7 +175,7 @@ impl Action<'_> {
             }
             "EMAIL" | "PHONE" => Err(AuthError::new(
                 Reason::ProviderNotEnabled,
-                "sign-in by e-mail or phone requires a sender, which this version does not support",
+                "sign-in by e-mail or phone is not supported with js-sdk 1; use js-sdk 3",
             )),
             _ => Err(AuthError::argument(
                 "`loginType` must be USERNAME or WECHAT-OPEN",

@@ -4,21 +4,46 @@
 //! The appid secret is sent only to WeChat, and the returned `session_key` is discarded unread. Request URLs and
 //! response bodies are never logged, because both contain secrets.
 
+use std::sync::Weak;
 use std::time::Duration;
 
 use bson::doc;
 use bytes::Bytes;
-use serde::Deserialize;
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 use yunbase_net::outbound::{Outbound, OutboundError};
 
+use crate::contact::Contact;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
 use crate::records::{GRANTS, GrantRecord, WechatRecord};
 use crate::store::Scope;
 use crate::users::Identity;
 use crate::{Auth, random};
+
+/// Asks WeChat for the phone number that a user has chosen with a button.
+#[doc(hidden)]
+pub trait PhoneNumbers: Send + Sync {
+    /// The number of the button's `code`, with its calling code. WeChat must refuse a code that is not from `openid`.
+    fn phone_number<'a>(
+        &'a self,
+        scope: &'a Scope,
+        appid: &'a str,
+        openid: &'a str,
+        code: &'a str,
+    ) -> BoxFuture<'a, AuthResult<String>>;
+}
+
+/// A grant as it is stored.
+#[derive(Serialize, Deserialize)]
+struct StoredGrant {
+    #[serde(flatten)]
+    grant: GrantRecord,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    phone: Option<String>,
+}
 
 /// Asks WeChat.
 pub(super) struct WechatClient {
@@ -180,13 +205,19 @@ fn grant_id(token: &str) -> String {
 }
 
 impl Auth {
+    /// Sets what looks up phone numbers. It is weak, because it needs the Mini Programs of this crate.
+    #[doc(hidden)]
+    pub fn look_up_phones_with(&self, numbers: Weak<dyn PhoneNumbers>) {
+        self.phone_numbers.get_or_init(|| numbers);
+    }
+
     /// Asks WeChat whose `code` this is and answers a provider token for it, which signs in once. `development_id` names
     /// the user instead if the node has the development sign-in and the Mini Program is not configured.
     pub(super) async fn grant(
         &self,
         scope: &Scope,
         appid: &str,
-        code: &str,
+        (code, phone_code): (&str, Option<&str>),
         by_union: bool,
         development_id: Option<&str>,
     ) -> AuthResult<String> {
@@ -205,6 +236,19 @@ impl Auth {
                 "WeChat returned no unionid; bind the Mini Program to an Open Platform account, or sign in by openid",
             ));
         }
+        let phone = match (phone_code, self.phone_numbers.get().and_then(Weak::upgrade)) {
+            (None, _) => None,
+            (Some(code), Some(numbers)) => Some(
+                numbers
+                    .phone_number(scope, appid, &user.openid, code)
+                    .await?,
+            ),
+            (Some(_), None) => {
+                return Err(unavailable(
+                    "this node cannot look up phone numbers; try again",
+                ));
+            }
+        };
         let token = random::hex::<32>(&*self.random);
         let grant = GrantRecord {
             id: grant_id(&token),
@@ -214,7 +258,9 @@ impl Auth {
             by_union,
             expires_at_ms: scope.now_ms + self.limits.provider_token_ms,
         };
-        self.store.insert(scope, GRANTS, &grant).await?;
+        self.store
+            .insert(scope, GRANTS, &StoredGrant { grant, phone })
+            .await?;
         Ok(token)
     }
 
@@ -236,14 +282,22 @@ impl Auth {
 
     /// Takes what a provider token stands for; a second time there is nothing left.
     pub(super) async fn take_grant(&self, scope: &Scope, token: &str) -> AuthResult<GrantRecord> {
+        Ok(self.take_grant_with_phone(scope, token).await?.0)
+    }
+
+    pub(super) async fn take_grant_with_phone(
+        &self,
+        scope: &Scope,
+        token: &str,
+    ) -> AuthResult<(GrantRecord, Option<Contact>)> {
         let refused = || {
             AuthError::argument(
                 "the provider token is invalid, already used or expired; request a new one",
             )
         };
         let id = grant_id(token);
-        let grant: Option<GrantRecord> = self.store.get(scope, GRANTS, &id).await?;
-        let grant = grant.ok_or_else(refused)?;
+        let grant: Option<StoredGrant> = self.store.get(scope, GRANTS, &id).await?;
+        let StoredGrant { grant, phone } = grant.ok_or_else(refused)?;
         // Removing the token claims it: of two requests with the same token, only one continues.
         let removed = self
             .store
@@ -252,7 +306,7 @@ impl Auth {
         if removed == 0 || grant.expires_at_ms <= scope.now_ms {
             return Err(refused());
         }
-        Ok(grant)
+        Ok((grant, phone.as_deref().map(Contact::phone).transpose()?))
     }
 
     /// Links the WeChat identity of `grant` to a user. What `_openid` of the user's documents is stays as it was.

@@ -230,6 +230,8 @@ impl Reconciliation<'_> {
                 }
                 (Pass::RemovedIdentities, _) if has_owner && counterpart != Some(record) => None,
                 (Pass::Revoked(_), None) => None,
+                // A publishable key has no user.
+                (Pass::OrphanedSessions, _) if text(record, "uid").is_empty() => continue,
                 (Pass::OrphanedSessions, _)
                     if owner.is_none_or(|user| {
                         is_disabled(user) || version(user) > version(record)

@@ -66,6 +66,7 @@ pub(crate) fn id_of(call: &FunctionCall) -> String {
         Caller::System => "system".to_owned(),
         // Administrators have equal rights, and a retrying function has a new key.
         Caller::Administrator { .. } => "administrator".to_owned(),
+        Caller::User(user) if user.is_visitor() => user.openid.clone(),
         Caller::User(user) => format!("user:{}:{}", user.uid.len(), user.uid),
     };
     format!("{who}/{}/{}", call.function, call.request_id)

@@ -16,6 +16,10 @@ pub const SIGNATURE: &str = "sign";
 /// The parameter with the end of its life, in Unix seconds.
 pub const UNTIL: &str = "t";
 
+/// The parameter with the ticket of an upload, for clients that cannot send it before the file.
+#[doc(hidden)]
+pub const TICKET: &str = "ticket";
+
 /// What is escaped: all that has a meaning in some part of a URL, or none in any.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
@@ -23,9 +27,13 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'.')
     .remove(b'~')
     .remove(b'/');
-/// What ends the path of a URL, so that no client could escape it later; and the character of escapes.
-const ENDINGS: [char; 2] = ['?', '#'];
-const ENDINGS_ESCAPED: &AsciiSet = &percent_encoding::CONTROLS.add(b'?').add(b'#').add(b'%');
+/// What no client could escape later, because it ends the path of a URL or is taken for `/`; and the character of escapes.
+const ENDINGS: [char; 3] = ['?', '#', '\\'];
+const ENDINGS_ESCAPED: &AsciiSet = &percent_encoding::CONTROLS
+    .add(b'?')
+    .add(b'#')
+    .add(b'\\')
+    .add(b'%');
 
 /// The address of a file, escaped: to upload to, and to read from where everyone may.
 pub fn plain(origin: &str, env: &str, path: &FilePath) -> String {
@@ -88,7 +96,7 @@ mod tests {
 
     /// The path below the environment as a server gets it.
     fn arrived(address: &str) -> String {
-        let path = address.split(['?', '#']).next().unwrap();
+        let path = address.split(['?', '#']).next().unwrap().replace('\\', "/");
         path.strip_prefix("http://h/storage/demo/")
             .unwrap()
             .to_owned()

@@ -9,6 +9,7 @@
 //! | `form`, `part_head` | streaming parser for `POST` forms, with limits |
 //! | `arrival` | incoming bodies: how slow they may be, and why one was rejected |
 //! | `download` | `GET` and `HEAD` |
+//! | `thumbnails` | smaller copies of pictures, and their cache |
 //! | `known` | the same transfers for handlers that have already authenticated the caller |
 //! | `conditions`, `range` | conditional and range requests |
 //! | `answer` | XML errors with the four fields that clients read |
@@ -27,6 +28,7 @@ pub mod form;
 mod known;
 pub mod part_head;
 pub mod range;
+mod thumbnails;
 #[cfg(test)]
 mod transfer_test;
 mod upload;
@@ -66,6 +68,7 @@ pub struct TransferState {
     clock: Arc<dyn Clock>,
     uploads: Arc<Semaphore>,
     downloads: Arc<Semaphore>,
+    thumbnails: Arc<thumbnails::Thumbnails>,
 }
 
 impl TransferState {
@@ -75,6 +78,7 @@ impl TransferState {
         Self {
             uploads: Arc::new(Semaphore::new(limits.uploads_max)),
             downloads: Arc::new(Semaphore::new(limits.downloads_max)),
+            thumbnails: Arc::new(thumbnails::Thumbnails::new()),
             door,
             keys,
             clock,

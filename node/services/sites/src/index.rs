@@ -25,6 +25,9 @@ pub(crate) struct File {
     /// Set if a cache rule matched the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) cache_control: Option<String>,
+    /// Whether its name looks hashed, but its content has changed. `cache_control` is then not from a rule.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_edited: bool,
 }
 
 /// Numbers of files that differ between two versions.

@@ -10,6 +10,7 @@ use yunbase_files::{FilePath, StorageError, StorageResult};
 use yunbase_protocol::proto::{SiteCacheRule, SiteFile, SiteSettings};
 use yunbase_protocol::sites::{FILE_BYTES_MAX, FILES_MAX, SITE_BYTES_MAX, is_hidden};
 
+use crate::headers::{REVALIDATE, default_cache_control};
 use crate::index::{DIRECTORY_INDEX, File, Index};
 
 const DEFAULT_NOT_FOUND: &str = "404.html";
@@ -20,9 +21,11 @@ const CACHE_RULE_BYTES_MAX: usize = 256;
 /// Chunks of one version: twice what the largest site needs at 128 KiB each.
 const PIECES_MAX: usize = 72_000;
 /// Paths that the node serves itself on every host name. An entry that ends in `/` is a prefix.
-const RESERVED: [&str; 17] = [
+const RESERVED: [&str; 23] = [
     "auth/v1/",
     "auth/v2/",
+    "cgi-bin/stable_token",
+    "cgi-bin/token",
     "console",
     "console/",
     "healthz",
@@ -35,9 +38,13 @@ const RESERVED: [&str; 17] = [
     "sdk/wx-cloud.js",
     "sdk/wx-cloud.wxs",
     "storage/",
+    "tcb/",
+    "v1/ai/",
+    "v1/cloudrun/",
     "v1/database/",
     "v1/functions/",
     "v1/storages/",
+    "wechat/api/",
 ];
 
 /// A valid version that is not stored yet.
@@ -84,6 +91,46 @@ impl Plan {
         warnings.extend(RESERVED.iter().filter_map(|path| shadowed(&index, path)));
         Ok(Self { index, warnings })
     }
+
+    /// Stops treating a file as immutable if the kept version `other` shows that its name is no hash of its content.
+    pub(crate) fn revalidate_edited_files(&mut self, other: &Index) {
+        for file in self
+            .index
+            .files
+            .iter_mut()
+            .filter(|file| file.cache_control.is_none())
+        {
+            let is_edited = other
+                .get(&file.path)
+                .is_some_and(|old| old.is_edited || old.content != file.content);
+            if is_edited && default_cache_control(&file.path) != REVALIDATE {
+                (file.is_edited, file.cache_control) = (true, Some(REVALIDATE.to_owned()));
+            }
+        }
+    }
+
+    /// Options are not inherited, so this names each one that the live version has and the new one lacks.
+    pub(crate) fn note_dropped_settings(&mut self, live: &Index, settings: &SiteSettings) {
+        let own_page = live
+            .not_found
+            .as_ref()
+            .filter(|page| *page != DEFAULT_NOT_FOUND);
+        for (option, page, given) in [
+            ("--fallback", live.fallback.as_ref(), &settings.fallback),
+            ("--not-found", own_page, &settings.not_found),
+        ] {
+            if let (Some(page), "") = (page, given.as_str()) {
+                self.warnings.push(format!("the live version has `{option} {page}`, and this one does not; repeat the option to keep it"));
+            }
+        }
+        let ruled = live
+            .files
+            .iter()
+            .find(|file| file.cache_control.is_some() && !file.is_edited);
+        if let Some(File { path, .. }) = ruled.filter(|_| settings.cache_rules.is_empty()) {
+            self.warnings.push(format!("the live version has a `--cache-control` rule for `{path}`, and this one has none; repeat the option to keep it"));
+        }
+    }
 }
 
 fn checked(file: SiteFile, tickets: Option<&Tickets>) -> StorageResult<File> {
@@ -117,6 +164,7 @@ fn checked(file: SiteFile, tickets: Option<&Tickets>) -> StorageResult<File> {
         size: size as i64,
         content: Content::of(&pieces, false),
         cache_control: None,
+        is_edited: false,
     })
 }
 

@@ -38,6 +38,8 @@ pub(crate) fn resolve<'a>(index: &'a Index, url_path: &str, accepts_html: bool) 
         return Resolved::File(file);
     } else if index.get(&format!("{path}/{DIRECTORY_INDEX}")).is_some() {
         return Resolved::Redirect(format!("/{}/", utf8_percent_encode(&path, ENCODED)));
+    } else if let Some(file) = index.get(&format!("{path}.html")) {
+        return Resolved::File(file);
     }
     let has_extension = path
         .rsplit('/')
@@ -69,6 +71,7 @@ mod tests {
             "404.html",
             "\\host/index.html",
             "a+b c.txt",
+            "about.html",
             "index.html",
             "文档/index.html",
         ];
@@ -78,6 +81,7 @@ mod tests {
             size: 0,
             content: Content::default(),
             cache_control: None,
+            is_edited: false,
         };
         Index {
             files: paths.map(file).into(),
@@ -104,6 +108,7 @@ mod tests {
             ("/文档", "redirect /%E6%96%87%E6%A1%A3/"),
             ("/\\host", "redirect /%5Chost/"),
             ("/a+b%20c.txt", "a+b c.txt"),
+            ("/about", "about.html"),
             ("/100%25.txt", "100%.txt"),
             ("/100%2525.txt", "missing 404.html"),
             ("/.well-known/a.txt", ".well-known/a.txt"),
@@ -119,6 +124,7 @@ mod tests {
     fn the_fallback_answers_pages_but_not_assets_or_hidden_paths() {
         let index = index(Some("index.html"));
         for (path, accepts_html, expected) in [
+            ("/about", true, "about.html"),
             ("/orders/7", false, "fallback index.html"),
             ("/v1.2/orders/", false, "fallback index.html"),
             ("/users/ann.lee", true, "fallback index.html"),

@@ -21,7 +21,7 @@ use yunbase_files::{FileRecord, StorageError, StorageResult};
 use yunbase_net::head;
 
 use crate::Sites;
-use crate::headers::{REVALIDATE, default_cache_control, media_type};
+use crate::headers::{REVALIDATE, default_cache_control, encoding, media_type};
 use crate::index::File;
 use crate::resolve::{Resolved, resolve};
 
@@ -87,6 +87,7 @@ fn is_site_request(parts: &Parts) -> bool {
         Some(rest) => !rest.starts_with("v1/") && !rest.starts_with("v2/"),
         None => {
             matches!(path, "/" | "/admin" | "/web")
+                || path.starts_with("/tcb/")
                 || parts.extensions.get::<MatchedPath>().is_none()
         }
     }
@@ -169,6 +170,9 @@ impl Server {
         headers.remove(header::LAST_MODIFIED);
         // Stored files are sandboxed because end users upload them. A site is the developer's own code.
         headers.remove(header::CONTENT_SECURITY_POLICY);
+        if let Some((_, encoding)) = encoding(&file.path).filter(|_| !is_refused) {
+            headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(encoding));
+        }
         if !is_refused && let Ok(value) = HeaderValue::from_str(cache_control) {
             headers.insert(header::CACHE_CONTROL, value);
         }

@@ -387,3 +387,72 @@ async fn changes_need_a_developer_and_are_audited() {
     ];
     assert_eq!(entries, expected);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_that_was_edited_is_never_immutable_again() {
+    let fixture = Fixture::new().await;
+    let (edited, hashed) = ("data/list.3f2a1b9c.json", "main.3f2a1b9c.js");
+    let immutable = "public, max-age=31536000, immutable";
+    for (round, (text, expected)) in [("1", immutable), ("2", "no-cache"), ("2", "no-cache")]
+        .into_iter()
+        .enumerate()
+    {
+        let page = round.to_string();
+        let files = [("index.html", &*page), (edited, text), (hashed, "same")];
+        fixture.deploy(&files).await;
+        for (path, expected) in [(edited, expected), (hashed, immutable)] {
+            let (_, headers, _) = fixture.send(get(&format!("/{path}"))).await;
+            assert_eq!(headers["cache-control"], expected, "{path} in {round}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deploy_names_each_option_that_it_drops() {
+    let fixture = Fixture::new().await;
+    let files = [("index.html", "a"), ("200.html", "b"), ("gone.html", "c")];
+    let mut request = fixture.request(&files).await;
+    request.settings = Some(SiteSettings {
+        fallback: "200.html".to_owned(),
+        not_found: "gone.html".to_owned(),
+        cache_rules: vec![rule("200.html", "no-store")],
+    });
+    let deploy = async |request| {
+        let deployed = fixture.sites.deploy(&scope(), request, "test").await;
+        deployed.unwrap().warnings
+    };
+    assert_eq!(deploy(request).await, [""; 0]);
+    let warnings = deploy(fixture.request(&files).await).await;
+    let options = [
+        "--fallback 200.html",
+        "--not-found gone.html",
+        "--cache-control",
+    ];
+    assert_eq!(warnings.len(), options.len(), "{warnings:?}");
+    for (warning, option) in warnings.iter().zip(options) {
+        assert!(warning.contains(option), "{warning}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn compressed_assets_have_their_inner_type_and_archives_do_not() {
+    let fixture = Fixture::new().await;
+    let cases = [
+        (
+            "g.framework.js.gz",
+            "text/javascript; charset=utf-8",
+            Some("gzip"),
+        ),
+        ("g.wasm.br", "application/wasm", Some("br")),
+        ("a.tar.gz", "application/gzip", None),
+    ];
+    let mut files = cases.map(|(path, ..)| (path, "bytes")).to_vec();
+    files.push(("index.html", "home"));
+    fixture.deploy(&files).await;
+    for (path, media_type, encoding) in cases {
+        let (_, headers, _) = fixture.send(get(&format!("/{path}"))).await;
+        assert_eq!(headers["content-type"], media_type);
+        let sent = headers.get("content-encoding");
+        assert_eq!(sent.map(|value| value.to_str().unwrap()), encoding);
+    }
+}

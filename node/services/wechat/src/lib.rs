@@ -10,6 +10,7 @@
 //! | `openapi`, `open_data`, `wire` | server APIs, cloud IDs, the SDK's protobuf messages |
 //! | `pay`, `records`, `store` | orders, refunds, their lookups, and notices from their arrival to their delivery |
 //! | `push` | messages that WeChat pushes; they are delivered as notices |
+//! | `server_api` | tokens for back ends that call a node in place of WeChat; phone numbers for sign-in |
 //! | `service` | the gRPC services |
 
 #![forbid(unsafe_code)]
@@ -21,6 +22,7 @@ mod openapi;
 mod pay;
 mod push;
 mod records;
+mod server_api;
 mod service;
 mod store;
 mod tokens;
@@ -48,6 +50,7 @@ pub use self::pay::job::deliver_notices;
 pub use self::pay::notices::notice_routes;
 use self::pay::refusals::Unverified;
 use self::pay::verification::CONFIRMATIONS_MAX;
+pub use self::server_api::{TOKEN_LIFE_S, issuer_of};
 pub use self::service::grpc_routes;
 use self::tokens::Tokens;
 use self::transport::Transport;

@@ -59,7 +59,7 @@ const ENDPOINTS = {
   'POST /wxa/getwxacode': codeOfPath,
   'POST /cgi-bin/wxaapp/createwxaqrcode': codeOfPath,
   'POST /wxa/business/getuserphonenumber': ({ code }, { appid }) => (code
-    ? ok({ phone_info: { phoneNumber: '13800000000', watermark: { appid } } }) : error(40029, 'invalid code')),
+    ? ok({ phone_info: { phoneNumber: '13800000000', purePhoneNumber: '13800000000', countryCode: '86', watermark: { appid } } }) : error(40029, 'invalid code')),
   'POST /wxa/generatescheme': () => ok({ openlink: 'weixin://dl/business/?t=1' }),
   'POST /wxa/generate_urllink': () => ok({ url_link: 'https://link.test/1' }),
   'POST /wxa/genwxashortlink': ({ page_url }) => ok({ link: `#link/${page_url}` }),

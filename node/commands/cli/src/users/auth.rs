@@ -1,5 +1,6 @@
 //! `yunbase auth`: the sign-in settings for the users of an environment.
 
+mod sender;
 mod wechat;
 
 use bson::doc;
@@ -33,6 +34,9 @@ enum Verb {
     /// Manage Mini Programs: sign-in, server APIs and payments
     #[command(subcommand)]
     Wechat(wechat::Verb),
+    /// Manage the senders of verification codes, by e-mail and SMS
+    #[command(subcommand)]
+    Sender(sender::Verb),
     /// Rotate the access token signing key; clients then refresh their tokens
     RotateSigningKey,
 }
@@ -63,6 +67,7 @@ impl AuthCommand {
         match verb {
             Verb::TicketKey(verb) => ticket_key(&mut connection, &target, &shared, verb).await,
             Verb::Wechat(verb) => wechat::run(&mut connection, &target, &shared, verb).await,
+            Verb::Sender(verb) => sender::run(&mut connection, &target, &shared, verb).await,
             Verb::RotateSigningKey => {
                 if shared.only_say(&target, "rotate the signing key") {
                     return Ok(());

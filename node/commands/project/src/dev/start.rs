@@ -91,6 +91,7 @@ pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Resul
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
         () = following => {}
+        () = super::codes::follow(&layout, settings.nodes) => {}
     }
     eprintln!("stopping; data is kept in {}", layout.path().display());
     process::stop(&layout, 1..=settings.nodes);

@@ -1,7 +1,8 @@
 //! Checks of one environment: what its policy and its rules leave open.
 
 use bson::RawDocumentBuf;
-use yunbase_base::call::{Failure, is_system};
+use yunbase_auth::publishable::BROWSER_KEYS;
+use yunbase_base::call::{Failure, KeyDirectory, is_system};
 use yunbase_base::collections::FILES;
 use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy, Preset, UNLIMITED, names};
 use yunbase_base::system_store::{Scope, SystemStore, unexpected};
@@ -69,6 +70,27 @@ pub(super) fn of_policy(env: &str, policy: &Policy) -> Vec<Issue> {
         Issue::new("triggers_paused", "timers, triggers, payment notices and TTL expiry are paused", fix).about(names::TRIGGERS)
     });
     issues.chain(paused).collect()
+}
+
+/// Reports the secret keys that a web page has sent, until they are revoked.
+pub(super) async fn of_browser_keys(
+    store: &SystemStore,
+    keys: &dyn KeyDirectory,
+    env: &str,
+) -> Result<Vec<Issue>, Failure> {
+    let scope = Scope {
+        env: env.to_owned(),
+        request_id: "doctor".to_owned(),
+    };
+    let seen =
+        store.page::<bson::Document>(&scope, BROWSER_KEYS, bson::doc! {}, &[], Vec::new(), 1000);
+    let issues = seen.await?.records.into_iter().filter_map(|record| {
+        let (id, origin) = (keys.find(record.get_str("_id").ok()?)?.id, record.get_str("origin").ok()?);
+        let problem = format!("a page of {origin} has sent the secret key {id}, so its visitors may have administrator rights");
+        let fix = format!("run `yunbase key delete {id}`, and give the page the key from `yunbase key create --publishable --env {env}`");
+        Some(Issue::new("secret_key_in_browser", problem, fix).about(id))
+    });
+    Ok(issues.collect())
 }
 
 /// Reports the collections in which every user may change or delete the documents of others.

@@ -133,7 +133,7 @@ async fn caller(
         .strip_prefix("Bearer ")
         .unwrap_or(credentials)
         .trim();
-    let named = Named::stating(scope.env.clone());
+    let named = Named::stating(scope.env.clone(), parts);
     let caller = bearer::identify(state, token, named, state.clock.now_unix_ms())?.caller;
     (state.check_session(&caller, &scope.env, &scope.request_id, deadline)).await?;
     Ok(caller)

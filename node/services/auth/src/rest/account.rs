@@ -3,8 +3,11 @@
 use serde_json::{Map, Value, json};
 use yunbase_base::call::EndUser;
 
+use super::codes;
 use super::request::Request;
 use crate::access_token::ANONYMOUS;
+use crate::codes::contact_of;
+use crate::contact::{EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult};
 use crate::records::{IdentityRecord, Profile, SessionRecord, UserRecord};
 use crate::store::Scope;
@@ -40,6 +43,10 @@ fn user_object(user: &UserRecord, identities: &[IdentityRecord], caller: &EndUse
     put("sub", json!(user.uid));
     put("name", json!(shown_name(user)));
     put("username", json!(user.username));
+    let email = contact_of(identities, EMAIL_PREFIX);
+    put("email", json!(email));
+    put("email_verified", json!(email.map(|_| true)));
+    put("phone_number", json!(contact_of(identities, PHONE_PREFIX)));
     put("picture", json!(user.profile.picture));
     put("gender", json!(user.profile.gender));
     put("birthdate", json!(user.profile.birthdate));
@@ -100,15 +107,14 @@ pub(super) async fn edit(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let scope = &request.scope;
     let caller = request.caller(auth).await?;
     let user = owner(auth, scope, &caller).await?;
-    for member in ["email", "phone"] {
-        if request.text(member)?.is_some() {
-            return Err(AuthError::new(
-                Reason::ProviderNotEnabled,
-                format!(
-                    "`{member}` requires verification by SMS or e-mail, which this version does not support"
-                ),
-            ));
-        }
+    if let Some(contact) = codes::contact(request)? {
+        auth.change_contact(
+            scope,
+            &user.uid,
+            &contact,
+            request.text("verification_token")?,
+        )
+        .await?;
     }
     let profile = Profile {
         name: owned(request.text("nickname")?),
@@ -148,14 +154,13 @@ pub(super) async fn sudo(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let scope = &request.scope;
     let caller = request.caller(auth).await?;
     let user = owner(auth, scope, &caller).await?;
-    if request.text("verification_token")?.is_some() {
-        return Err(AuthError::new(
-            Reason::InvalidVerificationCode,
-            "verification codes require an SMS or e-mail sender, which this version does not support; send `password`",
-        ));
+    match request.text("verification_token")? {
+        Some(token) => auth.prove_own_contact(scope, &user.uid, token).await?,
+        None => {
+            auth.prove_password(scope, &user, request.text("password")?.unwrap_or_default())
+                .await?;
+        }
     }
-    let password = request.text("password")?.unwrap_or_default();
-    auth.prove_password(scope, &user, password).await?;
     let token = auth.open_sudo(scope, &caller).await?;
     Ok(json!({ "sudo_token": token }))
 }
@@ -193,6 +198,29 @@ pub(super) async fn set_password(auth: &Auth, request: &Request) -> AuthResult<V
     let new = request.required("new_password")?;
     prove_again(auth, scope, &user, &session, sudo, old).await?;
     auth.set_password(scope, &user.uid, new, Some(&caller.session))
+        .await?;
+    Ok(json!({}))
+}
+
+pub(super) async fn set_contact(auth: &Auth, request: &Request) -> AuthResult<Value> {
+    let scope = &request.scope;
+    let caller = request.caller(auth).await?;
+    let user = owner(auth, scope, &caller).await?;
+    let session = auth.session_of(scope, &caller).await?;
+    let (contact, token) = (
+        codes::required_contact(request)?,
+        request.required("verification_token")?,
+    );
+    prove_again(
+        auth,
+        scope,
+        &user,
+        &session,
+        request.text("sudo_token")?,
+        None,
+    )
+    .await?;
+    auth.change_contact(scope, &user.uid, &contact, Some(token))
         .await?;
     Ok(json!({}))
 }

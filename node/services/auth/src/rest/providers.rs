@@ -19,31 +19,39 @@ pub(super) async fn token(auth: &Auth, request: &Request) -> AuthResult<Value> {
     struct Params {
         provider_code_type: Option<String>,
         appid: Option<String>,
+        code: Option<String>,
     }
     let members: Members = request.members()?;
     let params = members.provider_params.unwrap_or_default();
-    let by_union = match params.provider_code_type.as_deref() {
-        None | Some("open_id") => false,
-        Some("union_id") => true,
-        Some("phone") => {
-            return Err(AuthError::new(
-                Reason::ProviderNotEnabled,
-                "sign-in with a WeChat phone number is not supported by this version; use `open_id` or `union_id`",
-            ));
-        }
-        Some(_) => {
-            return Err(AuthError::argument(
-                "`provider_code_type` must be `open_id` or `union_id`",
-            ));
-        }
-    };
+    let (by_union, phone_code) =
+        match (params.provider_code_type.as_deref(), params.code.as_deref()) {
+            (None | Some("open_id"), _) => (false, None),
+            (Some("union_id"), _) => (true, None),
+            (Some("phone"), None | Some("")) => {
+                return Err(AuthError::argument(
+                    "`provider_params.code` must be the code from the getPhoneNumber button",
+                ));
+            }
+            (Some("phone"), code) => (false, code),
+            (Some(_), _) => {
+                return Err(AuthError::argument(
+                    "`provider_code_type` must be `open_id`, `union_id` or `phone`",
+                ));
+            }
+        };
     let appid = match params.appid {
         Some(appid) if !appid.is_empty() => appid,
         _ => request.required("provider_id")?.to_owned(),
     };
     let code = request.required("provider_code")?;
     let development_id = request.device_id.as_deref().filter(|_| members.development);
-    let granted = auth.grant(&request.scope, &appid, code, by_union, development_id);
+    let granted = auth.grant(
+        &request.scope,
+        &appid,
+        (code, phone_code),
+        by_union,
+        development_id,
+    );
     let token = granted.await?;
     Ok(json!({
         "provider_token": token,
@@ -61,10 +69,13 @@ pub(super) async fn list(auth: &Auth, request: &Request) -> AuthResult<Value> {
 pub(super) async fn bind(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let scope = &request.scope;
     let caller = request.caller(auth).await?;
-    let grant = auth
-        .take_grant(scope, request.required("provider_token")?)
+    let (grant, phone) = auth
+        .take_grant_with_phone(scope, request.required("provider_token")?)
         .await?;
     auth.bind_wechat(scope, &caller.uid, grant).await?;
+    if let Some(phone) = phone {
+        auth.adopt_phone(scope, &caller.uid, phone).await?;
+    }
     Ok(json!({}))
 }
 
@@ -83,7 +94,9 @@ pub(super) async fn unbind(auth: &Auth, request: &Request, provider: &str) -> Au
         ));
     }
     let by_name = user.username.is_some() && user.password.is_some();
-    let remains = others.iter().any(|identity| identity.provider.is_some());
+    let remains = others
+        .iter()
+        .any(|identity| identity.provider_user_id.is_some());
     if !by_name && !remains {
         return Err(AuthError::new(
             Reason::FailedPrecondition,

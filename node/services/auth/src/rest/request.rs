@@ -16,7 +16,7 @@ use yunbase_net::client_address::ClientAddress;
 use crate::access_token::claimed_env;
 use crate::error::{AuthError, AuthResult};
 use crate::store::Scope;
-use crate::{Auth, Reason};
+use crate::{Auth, Reason, publishable};
 use yunbase_base::call::KeyDirectory;
 
 /// A request that has been read whole.
@@ -47,8 +47,17 @@ impl Request {
                 .into_owned()
                 .collect();
         let body = parse_body(&body)?;
-        let bearer = authorization(&parts.headers, "Bearer ").map(str::to_owned);
-        let env = env_of(&auth.map, &query, &body, &parts.headers, bearer.as_deref())?;
+        let bearer = authorization(&parts.headers, "Bearer ");
+        // js-sdk sends its publishable key until a user signs in. Signing in needs none.
+        let published = bearer.and_then(publishable::parse).map(|(_, env)| env);
+        let bearer = bearer.filter(|_| published.is_none()).map(str::to_owned);
+        let env = env_of(
+            &auth.map,
+            &query,
+            &body,
+            &parts.headers,
+            (bearer.as_deref(), published),
+        )?;
         Ok(Self {
             method: method_of(&parts.method, &parts.headers)?,
             path: parts.uri.path().to_owned(),
@@ -179,7 +188,7 @@ fn env_of(
     query: &[(String, String)],
     body: &Map<String, Value>,
     headers: &HeaderMap,
-    bearer: Option<&str>,
+    (bearer, published): (Option<&str>, Option<&str>),
 ) -> AuthResult<String> {
     let asked = |name: &str| {
         query
@@ -202,6 +211,7 @@ fn env_of(
         .or_else(basic);
     let resolved = |name: String, own| directory.resolve_alias(&name, own).unwrap_or(name);
     let Some(bearer) = bearer else {
+        let named = named.or(published.map(str::to_owned));
         let env = named.map(|name| resolved(name, None));
         return env.or_else(|| directory.only_env()).ok_or_else(|| {
             AuthError::argument("the request does not specify an environment; pass `client_id`")

@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
+use super::codes;
 use super::request::{Request, answer};
+use crate::contact::Contact;
 use crate::error::{AuthError, AuthResult};
 use crate::records::Profile;
 use crate::sign_in::NewUser;
@@ -22,8 +24,13 @@ pub(super) async fn anonymously(auth: &Auth, request: &Request) -> AuthResult<Va
 
 pub(super) async fn with_password(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let username = request.required("username")?;
-    if request.text("verification_token")?.is_some() {
-        return Err(no_codes());
+    if let Some(token) = request.text("verification_token")? {
+        let contact = Contact::parse(username)?;
+        return answer(
+            &auth
+                .sign_in_with_code(&request.scope, &contact, token)
+                .await?,
+        );
     }
     if request.text("password")?.is_none() && request.text("params")?.is_some() {
         return Err(AuthError::new(
@@ -41,20 +48,13 @@ pub(super) async fn with_password(auth: &Auth, request: &Request) -> AuthResult<
 }
 
 pub(super) async fn sign_up(auth: &Auth, request: &Request) -> AuthResult<Value> {
-    for member in ["verification_token", "verification_code"] {
-        if request.text(member)?.is_some() {
-            return Err(no_codes());
-        }
+    if let Some(contact) = codes::contact(request)? {
+        return codes::sign_up(auth, request, &contact).await;
     }
-    for member in ["phone_number", "email"] {
-        if request.text(member)?.is_some() {
-            return Err(AuthError::new(
-                Reason::ProviderNotEnabled,
-                format!(
-                    "`{member}` requires verification by SMS or e-mail, which this version does not support; sign up with `username` and `password`"
-                ),
-            ));
-        }
+    if request.text("verification_token")?.is_some() {
+        return Err(AuthError::argument(
+            "`verification_token` needs the `email` or `phone_number` that it proves",
+        ));
     }
     if let Some(token) = request.text("provider_token")? {
         return answer(&auth.sign_in_with_grant(&request.scope, token).await?);
@@ -70,13 +70,6 @@ pub(super) async fn sign_up(auth: &Auth, request: &Request) -> AuthResult<Value>
         None => auth.sign_up(&request.scope, new, true).await?,
     };
     answer(&credentials)
-}
-
-fn no_codes() -> AuthError {
-    AuthError::new(
-        Reason::InvalidVerificationCode,
-        "verification codes require an SMS or e-mail sender, which this version does not support",
-    )
 }
 
 pub(super) async fn with_ticket(auth: &Auth, request: &Request) -> AuthResult<Value> {

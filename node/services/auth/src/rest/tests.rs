@@ -527,7 +527,7 @@ async fn what_wechat_says_is_told_without_its_secrets() {
     let phone = client
         .post("/v1/provider/token", code("good", "phone"))
         .await;
-    refused(&phone, 400, "provider_not_enabled", 9);
+    refused(&phone, 400, "invalid_argument", 3);
     let gone = client
         .auth
         .set_wechat(&scope, "wx1", "app-secret", "http://127.0.0.1:1");

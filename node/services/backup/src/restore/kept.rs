@@ -1,9 +1,8 @@
 //! The system collections that an existing environment keeps in a restore.
 
 /// Its audit log, its credentials, its payments and its use of AI, which no restore can undo, and the addresses of its services.
-/// The runs of functions keep a timer that is just
-/// firing from firing twice.
-pub const KEPT: [&str; 14] = [
+/// The runs of functions keep a timer that is just firing from firing twice.
+pub const KEPT: [&str; 17] = [
     "_sys.audit",
     "_sys.keys",
     "_sys.sessions",
@@ -18,11 +17,15 @@ pub const KEPT: [&str; 14] = [
     "_sys.pay_refusals",
     "_sys.services",
     "_sys.ai_usage",
+    "_sys.codes",
+    "_sys.code_counts",
+    "_sys.browser_keys",
 ];
 
-/// Its credentials for WeChat, WeChat Pay and AI providers. They are kept only if the backup has the key that encrypts them.
-pub const KEPT_SECRETS: [&str; 4] = [
+/// Its credentials for WeChat, WeChat Pay, AI providers and senders of codes. They are kept only if the backup has the key that encrypts them.
+pub const KEPT_SECRETS: [&str; 5] = [
     "_sys.ai_providers",
+    "_sys.code_senders",
     "_sys.providers",
     "_sys.pay_merchants",
     "_sys.wechat_push",

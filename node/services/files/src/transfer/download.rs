@@ -18,7 +18,7 @@ use yunbase_rules::Action;
 
 use super::conditions::{Validators, Verdict};
 use super::range::{self, Wanted};
-use super::{Place, TransferState, answer, permit, text};
+use super::{Place, TransferState, answer, permit, text, thumbnails};
 use crate::address;
 use crate::error::{StorageError, StorageResult};
 use crate::files::FileBody;
@@ -105,18 +105,30 @@ async fn respond(
     permit: OwnedSemaphorePermit,
 ) -> StorageResult<Response<Body>> {
     let path = record.file_path()?;
-    let validators = Validators::of(record);
-    let mut response = match validators.judge(&parts.headers) {
-        Verdict::Go => content(state, request_id, parts, record, permit).await?,
-        Verdict::NotModified => status(StatusCode::NOT_MODIFIED),
-        Verdict::Failed => return Err(StorageError::ConditionFailed(path.to_string())),
+    let mut validators = Validators::of(record);
+    let recipe = thumbnails::recipe_of(parts.uri.query().unwrap_or_default())?;
+    let wanted = recipe
+        .as_ref()
+        .map(|recipe| (recipe, thumbnails::key_of(record, recipe)));
+    if let Some((_, key)) = wanted {
+        validators.etag = format!("\"{:.32}\"", key.to_hex().as_str());
+    }
+    let mut response = match (validators.judge(&parts.headers), wanted) {
+        (Verdict::Go, None) => content(state, request_id, parts, record, permit).await?,
+        (Verdict::Go, Some(wanted)) => thumbnail(state, record, wanted, permit).await?,
+        (Verdict::NotModified, _) => status(StatusCode::NOT_MODIFIED),
+        (Verdict::Failed, _) => return Err(StorageError::ConditionFailed(path.to_string())),
     };
     let status = response.status();
     let headers = response.headers_mut();
     // A file may be replaced at any time. With the etag it costs little to ask.
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     if !status.is_client_error() {
-        for (name, value) in record.stored_headers() {
+        // The others describe the original.
+        for (name, value) in record
+            .stored_headers()
+            .filter(|(name, _)| wanted.is_none() || name == header::CACHE_CONTROL)
+        {
             headers.insert(name, value);
         }
     }
@@ -127,7 +139,10 @@ async fn respond(
     };
     set(header::ETAG, &validators.etag);
     set(header::LAST_MODIFIED, &validators.last_modified());
-    set(header::ACCEPT_RANGES, "bytes");
+    set(
+        header::ACCEPT_RANGES,
+        if wanted.is_some() { "none" } else { "bytes" },
+    );
     set(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     // Browsers show no PDF within a sandbox, and let it do nothing without. Of a list of types they take the last.
     if record.content_type != "application/pdf" {
@@ -251,6 +266,37 @@ async fn authorized(
     }
     state.check_env(scope, true).await?;
     Ok(path)
+}
+
+async fn thumbnail(
+    state: &TransferState,
+    record: &FileRecord,
+    wanted: (&yunbase_images::Recipe, blake3::Hash),
+    permit: OwnedSemaphorePermit,
+) -> StorageResult<Response<Body>> {
+    /// A larger result is sent in pieces, so that a client that stops reading cannot keep it in memory.
+    const PIECE_BYTES: usize = 128 << 10;
+    let files = &state.door.files;
+    let (media_type, mut bytes) = Box::pin(state.thumbnails.get(files, record, wanted)).await?;
+    let length = bytes.len();
+    let mut response = Response::new(if length <= PIECE_BYTES {
+        bytes.into()
+    } else {
+        let mut next =
+            move || Bytes::copy_from_slice(&bytes.split_to(PIECE_BYTES.min(bytes.len())));
+        let first = next();
+        let rest = std::iter::repeat_with(next).take_while(|piece| !piece.is_empty());
+        send(
+            Box::pin(futures::stream::iter(rest.map(Ok))),
+            first,
+            files.limits().idle_timeout,
+            permit,
+        )
+    });
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
+    headers.insert(header::CONTENT_LENGTH, length.into());
+    Ok(response)
 }
 
 /// The file or the part of it that is asked for, or only its head.

@@ -5,6 +5,7 @@
 //! | newer clients and browsers | `PUT`, ticket in headers | 200 |
 //! | older clients, or `method: 'post'` | `POST`, ticket in fields before the file | `success_action_status`, or else 204 |
 //! | Mini Programs | `POST`, ticket in headers | 204 |
+//! | back ends on `/tcb` | `POST`, ticket in the URL | 204 |
 //!
 //! All of them treat a response without a body as success. The ticket specifies the path, the expiry, the uploader and
 //! the maximum size. The URL or the `key` field must name that path.
@@ -57,6 +58,7 @@ pub(super) async fn serve(
         state,
         place,
         headers: &parts.headers,
+        in_query: yunbase_net::head::query_value(parts.uri.query(), address::TICKET),
     };
     // Boxed, since the future of a put is large.
     let outcome = if parts.method == Method::PUT {
@@ -92,6 +94,8 @@ struct UploadRequest<'a> {
     state: &'a TransferState,
     place: &'a Place,
     headers: &'a HeaderMap,
+    /// The ticket in the URL.
+    in_query: Option<&'a str>,
 }
 
 impl UploadRequest<'_> {
@@ -144,7 +148,10 @@ impl UploadRequest<'_> {
         let among_headers = TICKET_NAMES
             .iter()
             .filter_map(|name| text(self.headers, name));
-        let mut offered = among_fields.chain(among_headers).peekable();
+        let mut offered = among_fields
+            .chain(among_headers)
+            .chain(self.in_query)
+            .peekable();
         if offered.peek().is_none() {
             return Err(StorageError::Denied(
                 "the upload has no `authorization`; call uploadFile to get one".to_owned(),

@@ -57,22 +57,36 @@ impl Sites {
             StorageError::Unavailable(message.to_owned())
         })?;
         let dry_run = request.dry_run;
+        let before = self.site(scope).await?.map(|kept| kept.record);
+        let live = before.as_ref().and_then(Site::live_version);
+        let mut kept = Vec::new();
+        for version in before.iter().flat_map(|site| &site.versions) {
+            // A deploy must be able to replace a version whose index is lost.
+            kept.push((
+                Some(version.number) == live.map(|live| live.number),
+                self.index(version).await.unwrap_or_default(),
+            ));
+        }
+        let previous = kept
+            .iter()
+            .find(|(is_live, _)| *is_live)
+            .map(|(_, index)| index.clone())
+            .unwrap_or_default();
         let (Plan { index, warnings }, encoded) = blocking(move || {
             let settings = request.settings.unwrap_or_default();
-            let plan = Plan::of(request.files, &settings, (!dry_run).then_some(&tickets))?;
+            let mut plan = Plan::of(request.files, &settings, (!dry_run).then_some(&tickets))?;
+            for (is_live, index) in &kept {
+                plan.revalidate_edited_files(index);
+                if *is_live {
+                    plan.note_dropped_settings(index, &settings);
+                }
+            }
             let encoded = plan.index.encode()?;
             Ok((plan, encoded))
         })
         .await?;
         let digest = blake3::hash(&encoded).to_hex().to_string();
 
-        let before = self.site(scope).await?.map(|kept| kept.record);
-        let live = before.as_ref().and_then(Site::live_version);
-        let previous = match live {
-            // A deploy must be able to replace a version whose index is lost.
-            Some(version) => self.index(version).await.unwrap_or_default(),
-            None => Default::default(),
-        };
         let mut deployed = Deployed {
             is_unchanged: live.is_some_and(|version| version.digest == digest),
             difference: index.difference_from(&previous),

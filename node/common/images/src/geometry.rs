@@ -1,0 +1,165 @@
+//! The size that a step gives a picture.
+
+/// A width and a height.
+pub(crate) type Size = (u32, u32);
+
+/// How a picture is scaled. A missing side does not constrain it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Scale {
+    /// The largest size within the sides.
+    Fit(Option<u32>, Option<u32>, Direction),
+    /// The smallest size that covers the sides.
+    Cover(u32, u32, Direction),
+    /// Like [`Self::Fit`] without enlarging, for the long and the short side.
+    FitEdges(Option<u32>, Option<u32>),
+    Stretch(u32, u32),
+    /// Of the width and of the height.
+    Percent(u32, u32),
+    /// The largest size with at most this many pixels.
+    Area(u32),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Direction {
+    Any,
+    Shrink,
+    Enlarge,
+}
+
+pub(crate) fn number(text: &str) -> Option<u32> {
+    text.parse()
+        .ok()
+        .filter(|number| *number > 0 && !text.starts_with('+'))
+}
+
+/// `WxH`, `Wx` or `xH`.
+pub(crate) fn sides(text: &str) -> Option<(Option<u32>, Option<u32>)> {
+    let side = |text: &str| {
+        if text.is_empty() {
+            Some(None)
+        } else {
+            number(text).map(Some)
+        }
+    };
+    let (width, height) = text.split_once('x').filter(|_| text != "x")?;
+    Some((side(width)?, side(height)?))
+}
+
+impl Scale {
+    /// Reads the argument of `thumbnail`.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let both = |text| sides(text).and_then(|(width, height)| width.zip(height));
+        if let Some(text) = text.strip_prefix('!') {
+            return Some(
+                match (
+                    text.strip_suffix('r'),
+                    text.strip_suffix('p'),
+                    text.strip_suffix("px"),
+                ) {
+                    (Some(text), ..) => both(text)
+                        .map(|(width, height)| Self::Cover(width, height, Direction::Any))?,
+                    (_, Some(text), _) => match text.strip_prefix('x') {
+                        Some(height) => Self::Percent(100, number(height)?),
+                        None => Self::Percent(number(text)?, number(text)?),
+                    },
+                    (.., width) => Self::Percent(number(width?)?, 100),
+                },
+            );
+        }
+        let fit = |text, direction| {
+            sides(text).map(|(width, height)| Self::Fit(width, height, direction))
+        };
+        match text.split_at_checked(text.len().checked_sub(1)?)? {
+            (text, "@") => number(text).map(Self::Area),
+            (text, "!") => both(text).map(|(width, height)| Self::Stretch(width, height)),
+            (text, ">") => fit(text, Direction::Shrink),
+            (text, "<") => fit(text, Direction::Enlarge),
+            _ => fit(text, Direction::Any),
+        }
+    }
+
+    pub(crate) fn apply(self, size: Size) -> Size {
+        let (width, height) = (f64::from(size.0), f64::from(size.1));
+        let ratio =
+            |side: Option<u32>, of: f64| side.map_or(f64::INFINITY, |side| f64::from(side) / of);
+        let (factor, direction) = match self {
+            Self::Fit(w, h, direction) => (ratio(w, width).min(ratio(h, height)), direction),
+            Self::Cover(w, h, direction) => {
+                ((f64::from(w) / width).max(f64::from(h) / height), direction)
+            }
+            Self::FitEdges(long, short) => (
+                ratio(long, width.max(height)).min(ratio(short, width.min(height))),
+                Direction::Shrink,
+            ),
+            Self::Stretch(w, h) => return (w, h),
+            Self::Percent(w, h) => {
+                return (
+                    side(width * f64::from(w) / 100.0),
+                    side(height * f64::from(h) / 100.0),
+                );
+            }
+            Self::Area(pixels) => {
+                let factor = (f64::from(pixels) / (width * height)).sqrt();
+                return (
+                    side((width * factor).floor()),
+                    side((height * factor).floor()),
+                );
+            }
+        };
+        let factor = match direction {
+            Direction::Any => factor,
+            Direction::Shrink => factor.min(1.0),
+            Direction::Enlarge => factor.max(1.0),
+        };
+        (side(width * factor), side(height * factor))
+    }
+}
+
+#[allow(clippy::cast_sign_loss, reason = "lengths are positive")]
+fn side(length: f64) -> u32 {
+    (length.round() as u32).max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_form_gives_its_size() {
+        for (text, size) in [
+            ("200x", (200, 150)),
+            ("x300", (400, 300)),
+            ("200x200", (200, 150)),
+            ("1600x1600", (1600, 1200)),
+            ("1600x1600>", (800, 600)),
+            ("200x200<", (800, 600)),
+            ("!200x200r", (267, 200)),
+            ("200x200!", (200, 200)),
+            ("!50p", (400, 300)),
+            ("!50px", (400, 600)),
+            ("!x50p", (800, 300)),
+            ("120000@", (400, 300)),
+            ("1x", (1, 1)),
+        ] {
+            assert_eq!(
+                Scale::parse(text).unwrap().apply((800, 600)),
+                size,
+                "{text}"
+            );
+        }
+        for text in [
+            "",
+            "x",
+            "200",
+            "0x",
+            "-1x",
+            "!200xr",
+            "200x!",
+            "!",
+            "9999999999x",
+            "图",
+        ] {
+            assert_eq!(Scale::parse(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,559 @@
+//! Imports from a stored file and exports to one. Each is a task on the node that took it, with its state in a document.
+//!
+//! A file is held in memory, so it is limited, and so are the jobs of a node. The command line has neither limit.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bson::{RawDocumentBuf, doc};
+use bytes::Bytes;
+use futures::TryStreamExt as _;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+use yunbase_auth::operators::gate::Gate;
+use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::system_store::{Index, Layout, Scope, SystemStore};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_files::{Condition, FileId, FilePath, FileRecord, FileService, NewFile};
+use yunbase_net::body::Members;
+use yunbase_script::Action;
+use yunbase_transfer::{read, write};
+
+use super::{Call, Refusal, wrong};
+use crate::actions::insert::with_id;
+use crate::actions::{CallContext, unexpected_reply, unreadable};
+use crate::params::Params;
+use crate::{GatewayState, operator, storage};
+
+const JOBS: &str = "_sys.transfer_jobs";
+const FILE_BYTES_MAX: usize = 64 << 20;
+const TIME_MAX: Duration = Duration::from_secs(1800);
+const KEPT_FOR: Duration = Duration::from_secs(7 * 86_400);
+const BATCH_DOCUMENTS: usize = 200;
+const BATCH_BYTES: usize = 1 << 20;
+static RUNNING: Semaphore = Semaphore::const_new(2);
+
+#[derive(Serialize, Deserialize)]
+struct Job {
+    #[serde(rename = "_id")]
+    id: i64,
+    at: bson::DateTime,
+    /// `loading`, `success` or `fail`.
+    status: String,
+    succeeded: i64,
+    failed: i64,
+    /// The first one.
+    error: String,
+    /// The path of an export.
+    output: Option<String>,
+}
+
+enum Work {
+    Import {
+        file: Box<FileRecord>,
+        is_csv: bool,
+        replaces: bool,
+        stops_on_error: bool,
+    },
+    Export {
+        find: FindOp,
+        path: FilePath,
+        is_csv: bool,
+    },
+}
+
+/// A running job.
+struct Task {
+    state: GatewayState,
+    files: Arc<FileService>,
+    gate: Gate,
+    caller: Caller,
+    scope: Scope,
+    /// Distinguishes the environment from a later one of its name.
+    created_at_ms: Option<i64>,
+    collection: String,
+    job: Job,
+}
+
+fn store(state: &GatewayState) -> SystemStore {
+    let layout = |_: &str| Layout {
+        indexes: vec![Index::expiry("at", KEPT_FOR)],
+        total: None,
+    };
+    SystemStore::new(
+        state.execute.clone(),
+        state.limits.request_deadline,
+        Arc::new(layout),
+    )
+}
+
+fn failed(why: impl std::fmt::Display) -> Failure {
+    Failure::new(ErrorCode::InvalidParam, why.to_string(), Retry::Never)
+}
+
+fn too_large(command: &str) -> Failure {
+    failed(format!(
+        "the file exceeds {} MiB; use `yunbase db {command}`",
+        FILE_BYTES_MAX >> 20
+    ))
+}
+
+impl Call<'_> {
+    fn scope(&self) -> Scope {
+        Scope {
+            env: self.context.env.clone(),
+            request_id: self.context.request_id.to_owned(),
+        }
+    }
+
+    /// Whether the member `name`, which must be 1 or 2, is 2.
+    fn is_second(&self, name: &str) -> Result<bool, Refusal> {
+        match self.number(name, 1)? {
+            choice @ (1 | 2) => Ok(choice == 2),
+            _ => Err(wrong(format!("`{name}` must be 1 or 2"))),
+        }
+    }
+
+    fn files(&self) -> Result<Arc<FileService>, Failure> {
+        self.state.files.clone().ok_or_else(storage::no_files)
+    }
+
+    pub(super) async fn start_import(&self) -> Result<Value, Refusal> {
+        let path = FilePath::parse(self.text("file_path")?).map_err(Failure::from)?;
+        let found = self
+            .files()?
+            .allowed(
+                &self.scope(),
+                &self.context.caller,
+                yunbase_rules::Action::Read,
+                &path,
+            )
+            .await;
+        let file = Box::new(found.map_err(Failure::from)?);
+        if file.bytes() > FILE_BYTES_MAX as u64 {
+            return Err(too_large("import").into());
+        }
+        let (is_csv, replaces) = (
+            self.is_second("file_type")?,
+            self.is_second("conflict_mode")?,
+        );
+        let stops_on_error = self.members["stop_on_error"] != false;
+        self.start(
+            self.text("collection_name")?.to_owned(),
+            Work::Import {
+                file,
+                is_csv,
+                replaces,
+                stops_on_error,
+            },
+        )
+        .await
+    }
+
+    pub(super) async fn start_export(&self) -> Result<Value, Refusal> {
+        let statement = self.statement()?;
+        let Action::Get {
+            field,
+            order,
+            skip,
+            limit,
+        } = statement.action
+        else {
+            return Err(wrong("the query of an export must end with get()"));
+        };
+        let text =
+            json!({ "query": statement.filter, "projection": field, "order": order }).to_string();
+        let members = Members::parse(text.as_bytes(), &self.state.limits)?;
+        let params = Params::new(&members, &self.state.limits, self.state.clock.now_unix_ms());
+        let find = FindOp {
+            filter: params.document("query")?.unwrap_or_default(),
+            projection: params.document("projection")?.unwrap_or_default(),
+            sort: params.order()?,
+            skip,
+            limit: limit.filter(|limit| *limit > 0),
+            after: Vec::new(),
+        };
+        let path = FilePath::parse(self.text("file_path")?.trim_start_matches('/'))
+            .map_err(Failure::from)?;
+        self.start(
+            statement.collection,
+            Work::Export {
+                find,
+                path,
+                is_csv: self.is_second("file_type")?,
+            },
+        )
+        .await
+    }
+
+    async fn start(&self, collection: String, work: Work) -> Result<Value, Refusal> {
+        // A wrong collection fails the request and not the job.
+        self.context
+            .run(Op::ListIndexes {
+                collection: collection.clone(),
+            })
+            .await?;
+        let permit = RUNNING.try_acquire().map_err(|_| {
+            let message = "this node already runs two imports or exports; retry when one has ended";
+            Failure::new(
+                ErrorCode::ExceedConcurrentRequestLimit,
+                message,
+                Retry::Safe,
+            )
+        })?;
+        let (state, scope) = (self.state.clone(), self.scope());
+        let mut job = Job {
+            id: 0,
+            at: bson::DateTime::from_millis(state.clock.now_unix_ms()),
+            status: "loading".to_owned(),
+            succeeded: 0,
+            failed: 0,
+            error: String::new(),
+            output: None,
+        };
+        // Clients keep the id in 32 bits.
+        while job.id == 0 || !store(&state).insert(&scope, JOBS, &job).await? {
+            job.id = (rand::random::<u32>() >> 1).into();
+        }
+        let (id, gate) = (
+            job.id,
+            operator::gate(&state, self.parts, self.access.clone()),
+        );
+        let (files, caller, created_at_ms) = (
+            self.files()?,
+            self.context.caller.clone(),
+            state.keys.env_created_at_ms(&scope.env),
+        );
+        let task = Task {
+            state,
+            files,
+            gate,
+            caller,
+            scope,
+            created_at_ms,
+            collection,
+            job,
+        };
+        tokio::spawn(async move {
+            Box::pin(task.run(work)).await;
+            drop(permit);
+        });
+        Ok(json!({ "job_id": id }))
+    }
+
+    pub(super) async fn job(&self) -> Result<Value, Refusal> {
+        let id = i64::try_from(self.number("job_id", 0)?).unwrap_or(0);
+        let (scope, store) = (self.scope(), store(self.state));
+        let found = store
+            .page::<Job>(&scope, JOBS, doc! { "_id": id }, &[], Vec::new(), 1)
+            .await?;
+        let mut job = found
+            .records
+            .into_iter()
+            .next()
+            .ok_or_else(|| wrong(format!("there is no job {id}; jobs are kept for a week")))?;
+        let age_ms = self.state.clock.now_unix_ms() - job.at.timestamp_millis();
+        if job.status == "loading" && age_ms > TIME_MAX.as_millis() as i64 + 60_000 {
+            (job.status, job.error) = (
+                "fail".to_owned(),
+                "the node of the job has stopped; start it again".to_owned(),
+            );
+        }
+        let url = match job.output.and_then(|path| FilePath::parse(&path).ok()) {
+            Some(path) => self
+                .links(&json!([FileId::new(&scope.env, path).to_string()]))
+                .await?["file_list"][0]["download_url"]
+                .take(),
+            None => json!(""),
+        };
+        Ok(json!({
+            "status": job.status, "record_success": job.succeeded, "record_fail": job.failed,
+            "err_msg": job.error, "error_msg": job.error, "file_url": url,
+        }))
+    }
+}
+
+impl Task {
+    async fn run(mut self, work: Work) {
+        let working = async {
+            match work {
+                Work::Import {
+                    file,
+                    is_csv,
+                    replaces,
+                    stops_on_error,
+                } => self.import(&file, is_csv, replaces, stops_on_error).await,
+                Work::Export { find, path, is_csv } => self.export(find, path, is_csv).await,
+            }
+        };
+        let outcome = tokio::time::timeout(TIME_MAX, working).await;
+        let outcome = outcome.unwrap_or_else(|_| {
+            Err(failed(
+                "the job took more than 30 minutes; use the command line",
+            ))
+        });
+        let error = outcome.err().map(|failure| failure.message);
+        let status = if error.is_some() { "fail" } else { "success" };
+        let Job {
+            id,
+            succeeded,
+            failed,
+            output,
+            error: first,
+            ..
+        } = &self.job;
+        let set = doc! { "status": status, "succeeded": succeeded, "failed": failed, "output": output, "error": error.as_ref().unwrap_or(first) };
+        let (filter, update) = (doc! { "_id": id }, doc! { "$set": set });
+        if let Err(failure) = store(&self.state)
+            .update::<Job>(&self.scope, JOBS, &filter, &update)
+            .await
+        {
+            tracing::warn!(env = self.scope.env, %failure, "failed to record the end of an import or export");
+        }
+    }
+
+    async fn execute(&self, op: Op) -> Result<OpReply, Failure> {
+        if self.state.keys.env_created_at_ms(&self.scope.env) != self.created_at_ms {
+            return Err(failed("the environment was deleted"));
+        }
+        let context = CallContext {
+            execute: &self.gate,
+            transactions: &self.gate,
+            caller: self.caller.clone(),
+            env: self.scope.env.clone(),
+            deadline: Instant::now() + self.state.limits.request_deadline,
+            request_id: &self.scope.request_id,
+        };
+        context.run(op).await
+    }
+
+    async fn import(
+        &mut self,
+        file: &FileRecord,
+        is_csv: bool,
+        replaces: bool,
+        stops_on_error: bool,
+    ) -> Result<(), Failure> {
+        let pieces: Vec<Bytes> = self
+            .files
+            .files
+            .open(file, 0..file.bytes())
+            .try_collect()
+            .await?;
+        let (sender, mut rows) = tokio::sync::mpsc::channel(BATCH_DOCUMENTS);
+        let reading = tokio::task::spawn_blocking(move || {
+            let format = Some(read::FileFormat::Csv).filter(|_| is_csv);
+            let options = read::Options {
+                format,
+                infer_types: is_csv,
+                ..read::Options::default()
+            };
+            let plan = read::inspect(
+                read::Input::stream(std::io::Cursor::new(pieces.concat())),
+                &options,
+            )?;
+            for row in plan.rows(read::Place::default())? {
+                if sender.blocking_send(row?).is_err() {
+                    break;
+                }
+            }
+            Ok::<(), read::Refusal>(())
+        });
+        let mut batch: Vec<read::Row> = Vec::new();
+        while rows.recv_many(&mut batch, BATCH_DOCUMENTS).await > 0 {
+            let now_ms = self.state.clock.now_unix_ms();
+            let document_of = |row: read::Row| {
+                let bytes = row.document.map_err(|why| failed(why.message));
+                let document = bytes
+                    .and_then(|bytes| RawDocumentBuf::from_bytes(bytes.to_vec()).map_err(failed));
+                (
+                    row.number,
+                    document.and_then(|document| with_id(&document, None, now_ms)),
+                )
+            };
+            let documents: Vec<_> = batch.drain(..).map(document_of).collect();
+            if !replaces && self.insert_all(&documents).await? {
+                continue;
+            }
+            for (number, document) in documents {
+                let outcome = async { self.write(document?, replaces).await }.await;
+                self.count(number, outcome, stops_on_error)?;
+            }
+        }
+        reading
+            .await
+            .map_err(failed)?
+            .map_err(|why| failed(why.message))
+    }
+
+    /// Tries a batch as one write. `false` means that it has stored nothing.
+    async fn insert_all(
+        &mut self,
+        rows: &[(u64, Result<RawDocumentBuf, Failure>)],
+    ) -> Result<bool, Failure> {
+        let documents: Option<Vec<_>> = rows
+            .iter()
+            .map(|(_, document)| document.clone().ok())
+            .collect();
+        let is_small = |all: &Vec<RawDocumentBuf>| {
+            all.iter().map(|one| one.as_bytes().len()).sum::<usize>() <= BATCH_BYTES
+        };
+        let Some(documents) = documents.filter(is_small) else {
+            return Ok(false);
+        };
+        match self
+            .execute(Op::Insert {
+                collection: self.collection.clone(),
+                documents,
+            })
+            .await
+        {
+            Ok(_) => self.job.succeeded += rows.len() as i64,
+            Err(failure) if failure.retry == Retry::Never => return Ok(false),
+            Err(failure) => return Err(failure),
+        }
+        Ok(true)
+    }
+
+    async fn write(&self, document: RawDocumentBuf, replaces: bool) -> Result<(), Failure> {
+        let collection = self.collection.clone();
+        if !replaces {
+            return self
+                .execute(Op::Insert {
+                    collection,
+                    documents: vec![document],
+                })
+                .await
+                .map(drop);
+        }
+        let (mut filter, mut update) = (RawDocumentBuf::new(), RawDocumentBuf::new());
+        for member in &document {
+            let (name, value) = member.map_err(|error| unreadable(&error))?;
+            if name.as_str() == "_id" {
+                &mut filter
+            } else {
+                &mut update
+            }
+            .append(name, value);
+        }
+        let update = UpdateOp {
+            filter,
+            update,
+            replace: true,
+            upsert: true,
+            ..UpdateOp::default()
+        };
+        self.execute(Op::Update { collection, update })
+            .await
+            .map(drop)
+    }
+
+    fn count(
+        &mut self,
+        row: u64,
+        outcome: Result<(), Failure>,
+        stops_on_error: bool,
+    ) -> Result<(), Failure> {
+        let Err(failure) = outcome else {
+            self.job.succeeded += 1;
+            return Ok(());
+        };
+        self.job.failed += 1;
+        let message = format!("row {row}: {}", failure.message);
+        if stops_on_error || failure.retry != Retry::Never {
+            return Err(failed(message));
+        }
+        if self.job.error.is_empty() {
+            self.job.error = message;
+        }
+        Ok(())
+    }
+
+    async fn export(
+        &mut self,
+        mut find: FindOp,
+        path: FilePath,
+        is_csv: bool,
+    ) -> Result<(), Failure> {
+        let (mut documents, mut bytes) = (Vec::new(), 0);
+        while find.limit != Some(0) {
+            let op = Op::Find {
+                collection: self.collection.clone(),
+                find: find.clone(),
+            };
+            let OpReply::Found {
+                documents: page,
+                next,
+            } = self.execute(op).await?
+            else {
+                return Err(unexpected_reply());
+            };
+            bytes += page.iter().map(|one| one.as_bytes().len()).sum::<usize>();
+            if bytes > FILE_BYTES_MAX {
+                return Err(too_large("export"));
+            }
+            let left = find
+                .limit
+                .map(|limit| limit.saturating_sub(page.len() as u64));
+            (find.limit, find.skip, find.after) =
+                (if next.is_empty() { Some(0) } else { left }, 0, next);
+            documents.extend(page);
+        }
+        let count = documents.len() as i64;
+        let writing = tokio::task::spawn_blocking(move || {
+            let format = if is_csv {
+                write::Format::Csv
+            } else {
+                write::Format::Jsonl
+            };
+            let (mut writer, mut out) = (
+                write::Writer::new(&write::Options {
+                    format,
+                    ..write::Options::default()
+                })?,
+                Bounded(Vec::new()),
+            );
+            documents
+                .into_iter()
+                .try_for_each(|document| writer.write(&mut out, document.as_bytes()))?;
+            writer.finish(&mut out).map(|_| out.0)
+        });
+        let content = writing.await.map_err(failed)?.map_err(failed)?;
+        let file = NewFile {
+            path: path.clone(),
+            content_type: None,
+            // By default every user may read files.
+            metadata: [(
+                yunbase_files::metadata::ACL.to_owned(),
+                "private".to_owned(),
+            )]
+            .into(),
+            owner: None,
+            condition: Condition::default(),
+            md5_etag: false,
+            md5: None,
+            bytes_max: u64::MAX,
+        };
+        Box::pin(self.files.files.put(&self.scope, file, &content[..])).await?;
+        (self.job.succeeded, self.job.output) = (count, Some(path.to_string()));
+        Ok(())
+    }
+}
+
+/// The content of an export. A table with many empty cells is far larger than its documents.
+struct Bounded(Vec<u8>);
+
+impl std::io::Write for Bounded {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        if self.0.len() + bytes.len() > FILE_BYTES_MAX {
+            return Err(std::io::Error::other(too_large("export").message));
+        }
+        self.0.write(bytes)
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}

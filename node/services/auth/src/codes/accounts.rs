@@ -1,0 +1,230 @@
+//! What a verified address does: it signs up, signs in, resets a password, and joins an account.
+//!
+//! A user has at most one e-mail address and one phone number. They are identities and nothing else, so each has one owner.
+
+use bson::doc;
+use yunbase_base::call::LoginType;
+use yunbase_base::policy::names;
+
+use crate::contact::{Contact, EMAIL_PREFIX, PHONE_PREFIX};
+use crate::error::{AuthError, AuthResult, Reason};
+use crate::records::{IDENTITIES, IdentityRecord, Profile, UserRecord};
+use crate::sessions::{Credentials, SignIn, blocked};
+use crate::store::{PAGE_MAX, Scope, Search};
+use crate::users::{Identity, check_username, no_user};
+use crate::{Auth, passwords};
+
+pub(super) fn taken() -> AuthError {
+    AuthError::new(
+        Reason::AlreadyExists,
+        "the address belongs to another user; sign in with it instead",
+    )
+}
+
+/// The address among `identities` whose id begins with `prefix`.
+pub(crate) fn contact_of<'a>(identities: &'a [IdentityRecord], prefix: &str) -> Option<&'a str> {
+    let identity = identities.iter().find(|one| one.id.starts_with(prefix))?;
+    identity.provider_user_id.as_deref()
+}
+
+fn method_of(contact: &Contact) -> LoginType {
+    match contact {
+        Contact::Email(_) => LoginType::Email,
+        Contact::Phone { .. } => LoginType::Phone,
+    }
+}
+
+impl Auth {
+    /// The owner of the address that `token` proves.
+    async fn proven_user(
+        &self,
+        scope: &Scope,
+        contact: &Contact,
+        token: &str,
+    ) -> AuthResult<UserRecord> {
+        self.require_enabled(scope, names::CODE)?;
+        self.spend_token(scope, token, &[contact.id()]).await?;
+        let user = self
+            .user_by(scope, &Identity::Contact(contact.clone()))
+            .await?;
+        match user.ok_or_else(no_user)? {
+            user if user.disabled => Err(blocked()),
+            user => Ok(user),
+        }
+    }
+
+    pub(crate) async fn sign_in_with_code(
+        &self,
+        scope: &Scope,
+        contact: &Contact,
+        token: &str,
+    ) -> AuthResult<Credentials> {
+        let user = self.proven_user(scope, contact, token).await?;
+        self.begin_session(scope, &user, SignIn::by(method_of(contact)))
+            .await
+    }
+
+    /// Creates the user of an address. With the access token of an anonymous user, that user gets the address instead.
+    pub(crate) async fn sign_up_with_code(
+        &self,
+        scope: &Scope,
+        (contact, token): (&Contact, &str),
+        (username, password, profile): (Option<&str>, Option<&str>, &Profile),
+        anonymous_token: Option<&str>,
+    ) -> AuthResult<Credentials> {
+        self.require_enabled(scope, names::CODE)?;
+        self.require_enabled(scope, names::CODE_SIGN_UP)?;
+        // A mistake in these must not cost the code.
+        password
+            .map(|password| passwords::check_new(password, &self.limits))
+            .transpose()?;
+        if let Some(name) = username {
+            check_username(name, &self.limits)?;
+            if self
+                .user_by(scope, &Identity::Name(name.to_owned()))
+                .await?
+                .is_some()
+            {
+                return Err(AuthError::new(
+                    Reason::AlreadyExists,
+                    "the user name is already taken; choose another",
+                ));
+            }
+        }
+        let anonymous = match anonymous_token {
+            Some(token) => Some(self.anonymous_user_of(scope, token).await?),
+            None => None,
+        };
+        self.spend_token(scope, token, &[contact.id()]).await?;
+        let user = match anonymous {
+            Some(user) => self
+                .attach(scope, &user.uid, contact)
+                .await
+                .map(|()| user)?,
+            None => {
+                let (user, identity) = (
+                    self.new_user(scope, method_of(contact)),
+                    Identity::Contact(contact.clone()),
+                );
+                self.add_user(scope, &user, &identity)
+                    .await?
+                    .ok_or_else(taken)?
+            }
+        };
+        if let Some(password) = password {
+            self.set_password(scope, &user.uid, password, None).await?;
+        }
+        if let Some(name) = username {
+            self.rename_user(scope, &user, name).await?;
+        }
+        let user = self.edit_profile(scope, &user.uid, profile).await?;
+        self.begin_session(scope, &user, SignIn::by(method_of(contact)))
+            .await
+    }
+
+    /// Sets the password of an address's owner, and ends all their sessions.
+    pub(crate) async fn reset_with_code(
+        &self,
+        scope: &Scope,
+        (contact, token): (&Contact, &str),
+        password: &str,
+    ) -> AuthResult<()> {
+        passwords::check_new(password, &self.limits)?;
+        let user = self.proven_user(scope, contact, token).await?;
+        self.set_password(scope, &user.uid, password, None).await
+    }
+
+    /// Checks that `token` proves an address of the user.
+    pub(crate) async fn prove_own_contact(
+        &self,
+        scope: &Scope,
+        uid: &str,
+        token: &str,
+    ) -> AuthResult<()> {
+        let identities = self.identities(scope, uid).await?;
+        let ids: Vec<String> = identities.into_iter().map(|identity| identity.id).collect();
+        self.spend_token(scope, token, &ids).await
+    }
+
+    /// Gives the user an address that `token` proves, or else that the user has just verified.
+    pub(crate) async fn change_contact(
+        &self,
+        scope: &Scope,
+        uid: &str,
+        contact: &Contact,
+        token: Option<&str>,
+    ) -> AuthResult<()> {
+        let owner = self
+            .user_by(scope, &Identity::Contact(contact.clone()))
+            .await?;
+        if owner.is_some_and(|owner| owner.uid == uid) {
+            return Ok(());
+        }
+        // Otherwise an anonymous user would get an account without signing up.
+        if self.require_user(scope, uid).await?.anonymous {
+            self.require_enabled(scope, names::CODE_SIGN_UP)?;
+        }
+        match token {
+            Some(token) => self.spend_token(scope, token, &[contact.id()]).await?,
+            None => self.spend_own_code(scope, uid, contact).await?,
+        }
+        self.attach(scope, uid, contact).await
+    }
+
+    /// Replaces the user's address of the same kind.
+    async fn attach(&self, scope: &Scope, uid: &str, contact: &Contact) -> AuthResult<()> {
+        if !self
+            .claim(scope, &Identity::Contact(contact.clone()), uid)
+            .await?
+        {
+            return Err(taken());
+        }
+        for old in self.identities(scope, uid).await? {
+            if old.id.starts_with(contact.prefix()) && old.id != contact.id() {
+                self.release(scope, &old.id, uid).await?;
+            }
+        }
+        self.change_user(scope, uid, doc! { "anonymous": false })
+            .await?;
+        self.forget_devices(scope, uid).await
+    }
+
+    /// Gives a WeChat user the number that WeChat has confirmed, unless the user has one, or the number has an owner.
+    pub(crate) async fn adopt_phone(
+        &self,
+        scope: &Scope,
+        uid: &str,
+        phone: Contact,
+    ) -> AuthResult<()> {
+        if contact_of(&self.identities(scope, uid).await?, PHONE_PREFIX).is_none() {
+            self.claim(scope, &Identity::Contact(phone), uid).await?;
+        }
+        Ok(())
+    }
+
+    /// Puts an address in the place of a missing user name, for lists.
+    pub(crate) async fn name_by_contact(
+        &self,
+        scope: &Scope,
+        users: &mut [UserRecord],
+    ) -> AuthResult<()> {
+        // One page must hold both addresses of every user.
+        for users in users.chunks_mut(PAGE_MAX as usize / 3) {
+            let uids: Vec<&str> = users.iter().map(|user| &*user.uid).collect();
+            let kinds = [EMAIL_PREFIX, PHONE_PREFIX]
+                .map(|prefix| doc! { "_id": { "$gte": prefix, "$lt": prefix.replace(':', ";") } });
+            let search = Search {
+                filter: doc! { "uid": { "$in": uids }, "$or": kinds.to_vec() },
+                limit: PAGE_MAX,
+                ..Default::default()
+            };
+            let identities: Vec<IdentityRecord> =
+                self.store.find(scope, IDENTITIES, search).await?;
+            for user in users.iter_mut().filter(|user| user.username.is_none()) {
+                let own = identities.iter().find(|identity| identity.uid == user.uid);
+                user.username = own.and_then(|identity| identity.provider_user_id.clone());
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,214 @@
+//! The life of a code and the limits on sending, with a clock that the test turns.
+
+use parking_lot::Mutex;
+use yunbase_base::testing::{ENV, Fixture};
+
+use super::*;
+use crate::records::Profile;
+use crate::testing::auth_node;
+
+const DAILY_LIMIT: u32 = 60;
+
+#[derive(Default)]
+struct Inbox(Mutex<Vec<String>>);
+
+impl CodeSender for Inbox {
+    fn daily_limit<'a>(
+        &'a self,
+        _: &'a Scope,
+        _: &'a Contact,
+    ) -> BoxFuture<'a, AuthResult<Option<u32>>> {
+        Box::pin(async { Ok(Some(DAILY_LIMIT)) })
+    }
+
+    fn send<'a>(
+        &'a self,
+        _: &'a Scope,
+        _: &'a Contact,
+        code: &'a str,
+    ) -> BoxFuture<'a, AuthResult<()>> {
+        self.0.lock().push(code.to_owned());
+        Box::pin(async { Ok(()) })
+    }
+}
+
+struct Bed {
+    auth: Auth,
+    inbox: Arc<Inbox>,
+    /// The beginning of a day.
+    start_ms: i64,
+}
+
+fn email(name: &str) -> Contact {
+    Contact::Email(format!("{name}@example.com"))
+}
+
+impl Bed {
+    fn new() -> Self {
+        let (auth, inbox) = (auth_node(&Fixture::new()), Arc::<Inbox>::default());
+        auth.send_codes_with(Arc::downgrade(&inbox) as Weak<dyn CodeSender>);
+        let start_ms = auth.at(ENV).now_ms / 86_400_000 * 86_400_000;
+        Self {
+            auth,
+            inbox,
+            start_ms,
+        }
+    }
+
+    fn at(&self, seconds: i64) -> Scope {
+        Scope {
+            now_ms: self.start_ms + seconds * 1000,
+            ..self.auth.at(ENV)
+        }
+    }
+
+    /// The id and the code.
+    async fn ask(
+        &self,
+        scope: &Scope,
+        name: &str,
+        by: Option<&str>,
+    ) -> AuthResult<(String, String)> {
+        let sent = self
+            .auth
+            .send_code(scope, &email(name), Target::Any, by)
+            .await?;
+        Ok((sent.id, self.inbox.0.lock().last().unwrap().clone()))
+    }
+
+    async fn token(&self, scope: &Scope, name: &str, by: Option<&str>) -> String {
+        let (id, code) = self.ask(scope, name, by).await.unwrap();
+        self.auth.verify_code(scope, &id, &code).await.unwrap()
+    }
+}
+
+#[tokio::test]
+async fn a_code_lasts_ten_minutes_and_five_guesses_and_is_used_once() {
+    let bed = Bed::new();
+    for (name, wrong_guesses, seconds, is_accepted) in [
+        ("a", 4, 599, true),
+        ("b", 5, 0, false),
+        ("c", 0, 600, false),
+    ] {
+        let (id, code) = bed.ask(&bed.at(0), name, None).await.unwrap();
+        for _ in 0..wrong_guesses {
+            assert!(bed.auth.verify_code(&bed.at(0), &id, "x").await.is_err());
+        }
+        assert_eq!(
+            bed.auth
+                .verify_code(&bed.at(seconds), &id, &code)
+                .await
+                .is_ok(),
+            is_accepted,
+            "{name}"
+        );
+        assert!(
+            bed.auth
+                .verify_code(&bed.at(seconds), &id, &code)
+                .await
+                .is_err(),
+            "{name}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_token_proves_only_its_address_and_only_once() {
+    let (bed, profile) = (Bed::new(), Profile::default());
+    let scope = bed.auth.at(ENV);
+    let token = bed.token(&scope, "ann", None).await;
+    let sign_up = async |name, token: &str| {
+        let signed_up = bed
+            .auth
+            .sign_up_with_code(&scope, (&email(name), token), (None, None, &profile), None)
+            .await;
+        signed_up.map(drop).map_err(|error| error.reason)
+    };
+    let (unverified, _) = bed.ask(&scope, "bob", None).await.unwrap();
+    for token in [&token, &unverified, &format!("{unverified}.")] {
+        assert_eq!(
+            sign_up("bob", token).await,
+            Err(Reason::InvalidVerificationCode)
+        );
+    }
+    assert_eq!(sign_up("ann", &token).await, Ok(()));
+    assert!(
+        bed.auth
+            .sign_in_with_code(&scope, &email("ann"), &token)
+            .await
+            .is_err()
+    );
+}
+
+#[tokio::test]
+async fn only_the_user_who_verified_an_address_can_claim_it() {
+    let bed = Bed::new();
+    let scope = bed.auth.at(ENV);
+    let (ann, eve) = (
+        bed.auth.newcomer(ENV, "ann_1").await.sub,
+        bed.auth.newcomer(ENV, "eve_1").await.sub,
+    );
+    let claim = async |uid, name| {
+        bed.auth
+            .change_contact(&scope, uid, &email(name), None)
+            .await
+            .is_ok()
+    };
+    bed.ask(&scope, "asked", Some(&eve)).await.unwrap();
+    bed.token(&scope, "ann", Some(&ann)).await;
+    assert_eq!(
+        [
+            claim(&eve, "asked").await,
+            claim(&eve, "ann").await,
+            claim(&ann, "ann").await
+        ],
+        [false, false, true]
+    );
+    bed.token(&scope, "new", Some(&ann)).await;
+    assert!(claim(&ann, "new").await);
+    assert_eq!(
+        bed.auth
+            .user_by(&scope, &Identity::Contact(email("ann")))
+            .await,
+        Ok(None)
+    );
+}
+
+#[tokio::test]
+async fn sending_is_limited_per_address_client_and_day() {
+    let bed = Bed::new();
+    let wait_s = async |scope: Scope, name: &str| {
+        bed.ask(&scope, name, None)
+            .await
+            .err()
+            .and_then(|error| error.retry_after_s)
+    };
+    assert_eq!(
+        [wait_s(bed.at(0), "a").await, wait_s(bed.at(59), "a").await],
+        [None, Some(1)]
+    );
+    for minute in 1..10 {
+        assert_eq!(wait_s(bed.at(60 * minute), "a").await, None);
+    }
+    assert_eq!(wait_s(bed.at(600), "a").await, Some(85_800));
+    for number in 12..50 {
+        assert_eq!(wait_s(bed.at(600), &format!("b{number}")).await, None);
+    }
+    assert_eq!(wait_s(bed.at(600), "c").await, Some(85_800));
+    let elsewhere = || Scope {
+        address: [192, 0, 2, 8].into(),
+        ..bed.at(600)
+    };
+    for number in 48..DAILY_LIMIT {
+        assert_eq!(wait_s(elsewhere(), &format!("d{number}")).await, None);
+    }
+    assert!(
+        bed.ask(&elsewhere(), "e", None)
+            .await
+            .unwrap_err()
+            .message
+            .contains("60 codes of today")
+    );
+    assert_eq!(bed.inbox.0.lock().len(), DAILY_LIMIT as usize);
+    assert_eq!(wait_s(bed.at(86_400), "a").await, None);
+}

@@ -1,0 +1,119 @@
+//! The gRPC service `PublishableKeys`.
+
+use std::sync::Arc;
+
+use tonic::{Request, Response, Status};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::roles::Action;
+use yunbase_proto as proto;
+use yunbase_proto::publishable_keys_server::{PublishableKeys, PublishableKeysServer};
+
+use crate::Auth;
+use crate::grpc::Authenticator;
+use crate::records::SessionRecord;
+use crate::service::status_of;
+use crate::store::Scope;
+
+const MESSAGE_BYTES_MAX: usize = 4096;
+
+struct Rpc {
+    auth: Arc<Auth>,
+    authenticator: Authenticator,
+}
+
+/// The routes of the gRPC service.
+pub fn grpc_routes(auth: Arc<Auth>, authenticator: Authenticator) -> axum::Router {
+    let server = PublishableKeysServer::new(Rpc {
+        auth,
+        authenticator,
+    });
+    let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
+    routes.into_axum_router().reset_fallback()
+}
+
+fn shown(scope: &Scope, session: &SessionRecord) -> proto::PublishableKey {
+    proto::PublishableKey {
+        key: format!("{}_{}", session.id, scope.env),
+        created_at_ms: session.created_at_ms,
+    }
+}
+
+impl Rpc {
+    async fn admit<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> Result<(Scope, Origin), Status> {
+        let method = format!("/yunbase.v1.PublishableKeys/{method}");
+        let authorized = (self.authenticator).authorize_in(
+            request,
+            &method,
+            action,
+            env,
+            yunbase_net::status::status_of,
+        );
+        let (_, origin) = authorized.await?;
+        let scope = (self.auth).scope(
+            env,
+            &origin.request_id,
+            self.auth.limits.request_deadline,
+            None,
+        );
+        Ok((scope.map_err(status_of)?, origin))
+    }
+}
+
+#[tonic::async_trait]
+impl PublishableKeys for Rpc {
+    async fn create_publishable_key(
+        &self,
+        request: Request<proto::CreatePublishableKeyRequest>,
+    ) -> Result<Response<proto::PublishableKey>, Status> {
+        let env = &request.get_ref().env;
+        let (scope, origin) = self
+            .admit(&request, "CreatePublishableKey", Action::LoginChange, env)
+            .await?;
+        let session = self.auth.create_publishable_key(&scope).await;
+        let key = shown(&scope, &session.map_err(status_of)?);
+        let act = Act::new("login.create_publishable_key", &key.key);
+        self.authenticator.audit(env, &origin, act, None).await;
+        Ok(Response::new(key))
+    }
+
+    async fn list_publishable_keys(
+        &self,
+        request: Request<proto::ListPublishableKeysRequest>,
+    ) -> Result<Response<proto::ListPublishableKeysResponse>, Status> {
+        let env = &request.get_ref().env;
+        let (scope, _) = self
+            .admit(&request, "ListPublishableKeys", Action::UserView, env)
+            .await?;
+        let sessions = self
+            .auth
+            .publishable_keys(&scope)
+            .await
+            .map_err(status_of)?;
+        let keys = sessions
+            .iter()
+            .map(|session| shown(&scope, session))
+            .collect();
+        Ok(Response::new(proto::ListPublishableKeysResponse { keys }))
+    }
+
+    async fn delete_publishable_key(
+        &self,
+        request: Request<proto::DeletePublishableKeyRequest>,
+    ) -> Result<Response<proto::DeletePublishableKeyResponse>, Status> {
+        let proto::DeletePublishableKeyRequest { env, key } = request.get_ref();
+        let (scope, origin) = self
+            .admit(&request, "DeletePublishableKey", Action::LoginChange, env)
+            .await?;
+        let deleted = self.auth.delete_publishable_key(&scope, key).await;
+        deleted.map_err(status_of)?;
+        let act = Act::new("login.delete_publishable_key", key);
+        self.authenticator.audit(env, &origin, act, None).await;
+        Ok(Response::new(proto::DeletePublishableKeyResponse {}))
+    }
+}

@@ -1,0 +1,75 @@
+//! Sends a code by SMTP, on a connection of its own.
+
+use lettre::message::Mailbox;
+use lettre::message::header::ContentType;
+use lettre::transport::smtp::AsyncSmtpTransportBuilder;
+use lettre::transport::smtp::authentication::Credentials;
+use lettre::{AsyncSmtpTransport, AsyncTransport as _, Tokio1Executor};
+
+use crate::Message;
+use crate::record::{CODE, Sender};
+
+type Transport = AsyncSmtpTransport<Tokio1Executor>;
+
+fn server(url: &str) -> Result<AsyncSmtpTransportBuilder, String> {
+    let wrong = || {
+        "the URL must be smtps://HOST, smtp://HOST or smtp+plain://HOST, with an optional port and nothing else".to_owned()
+    };
+    let uri: http::Uri = url.parse().map_err(|_| wrong())?;
+    let is_bare = !url.contains('@') && uri.path_and_query().is_none_or(|rest| rest == "/");
+    let host = uri.host().filter(|_| is_bare).ok_or_else(wrong)?;
+    let builder = match uri.scheme_str() {
+        Some("smtps") => Transport::relay(host),
+        Some("smtp") => Transport::starttls_relay(host),
+        Some("smtp+plain") => Ok(Transport::builder_dangerous(host)),
+        _ => return Err(wrong()),
+    };
+    let builder = builder.map_err(|error| format!("cannot set up TLS: {error}"))?;
+    Ok(match uri.port_u16() {
+        Some(port) => builder.port(port),
+        None => builder,
+    })
+}
+
+fn mailbox(text: &str) -> Result<Mailbox, String> {
+    (text.parse()).map_err(|_| {
+        "the address is not valid; use a form such as `Shop <noreply@example.com>`".to_owned()
+    })
+}
+
+pub(crate) fn check(sender: &Sender) -> Result<(), String> {
+    server(&sender.url).and(mailbox(&sender.from)).map(drop)
+}
+
+pub(crate) async fn send(
+    Message {
+        sender,
+        secret,
+        to,
+        code,
+    }: &Message<'_>,
+) -> Result<(), String> {
+    let from = mailbox(&sender.from)?;
+    // Some receivers refuse a message without an id.
+    let id = format!(
+        "<{}@{}>",
+        yunbase_base::identity::random_id(),
+        from.email.domain()
+    );
+    let mail = lettre::Message::builder()
+        .from(from)
+        .to(mailbox(&to.to_string())?)
+        .message_id(Some(id))
+        .subject(sender.subject.replace(CODE, code))
+        .header(ContentType::TEXT_PLAIN)
+        .body(sender.template.replace(CODE, code));
+    let mut server = server(&sender.url)?;
+    if !sender.user.is_empty() {
+        server = server.credentials(Credentials::new(sender.user.clone(), (*secret).to_owned()));
+    }
+    let transport: Transport = server.build();
+    let sent = transport
+        .send(mail.map_err(|error| error.to_string())?)
+        .await;
+    sent.map(drop).map_err(|error| error.to_string())
+}

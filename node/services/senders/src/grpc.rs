@@ -1,0 +1,230 @@
+//! The gRPC service `CodeSenders`. Every change and test is recorded in the audit log, without any secret.
+
+use std::sync::Arc;
+
+use bson::doc;
+use tonic::{Request, Response, Status};
+use yunbase_auth::Contact;
+use yunbase_auth::grpc::Authenticator;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::Failure;
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::{Scope, or_empty};
+use yunbase_net::status::status_of;
+use yunbase_proto as proto;
+use yunbase_proto::code_senders_server::{CodeSenders, CodeSendersServer};
+
+use crate::record::{SENDERS, Sender};
+use crate::{Senders, invalid, no_sender};
+
+const MESSAGE_BYTES_MAX: usize = 32 << 10;
+/// A node of release 0.2.0 would refuse the codes, and would replace the senders in a restore.
+const FEATURE_LEVEL: u32 = 2;
+const TEST_CODE: &str = "123456";
+
+type Reply<T> = Result<Response<T>, Status>;
+
+struct Rpc {
+    senders: Arc<Senders>,
+    authenticator: Authenticator,
+}
+
+/// The routes of the gRPC service.
+pub fn grpc_routes(senders: Arc<Senders>, authenticator: Authenticator) -> axum::Router {
+    let server = CodeSendersServer::new(Rpc {
+        senders,
+        authenticator,
+    });
+    let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
+    routes.into_axum_router().reset_fallback()
+}
+
+impl Rpc {
+    async fn admit<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> Result<(Scope, Origin), Status> {
+        let method = format!("/yunbase.v1.CodeSenders/{method}");
+        let (caller, origin) = (self.authenticator)
+            .authorize_in(request, &method, action, env, status_of)
+            .await?;
+        // Otherwise a function could have the node connect to what its sandbox may not.
+        if action == Action::ClusterChange && !caller.access.allows(action, Place::Cluster) {
+            return Err(Status::permission_denied(
+                "a key of one environment cannot set or test a sender; use `yunbase login` as an owner, or a key of the whole cluster",
+            ));
+        }
+        let scope = Scope {
+            env: env.to_owned(),
+            request_id: origin.request_id.clone(),
+        };
+        Ok((scope, origin))
+    }
+
+    async fn finish<T>(
+        &self,
+        (scope, origin): &(Scope, Origin),
+        act: Option<Act>,
+        outcome: Result<T, Failure>,
+    ) -> Reply<T> {
+        if let Some(act) = act {
+            let code = outcome.as_ref().err().map(|failure| &*failure.code);
+            self.authenticator
+                .audit(&scope.env, origin, act, code)
+                .await;
+        }
+        outcome
+            .map(Response::new)
+            .map_err(|failure| status_of(failure, &scope.request_id))
+    }
+}
+
+impl Senders {
+    async fn set(
+        &self,
+        scope: &Scope,
+        asked: proto::SetCodeSenderRequest,
+    ) -> Result<proto::CodeSender, Failure> {
+        if self.map.lifecycle().level() < FEATURE_LEVEL {
+            return Err(invalid(
+                "senders need feature level 2; finalize the upgrade first",
+            ));
+        }
+        let mut sender =
+            Sender::checked(asked.sender.unwrap_or_default(), self.clock.now_unix_ms())?;
+        let channel = sender.channel.clone();
+        sender.encrypted_secret = match (sender.needs_secret(), asked.secret.as_str()) {
+            (false, "") => None,
+            (false, _) => {
+                return Err(invalid(
+                    "a secret needs a `user`, and a function takes none",
+                ));
+            }
+            (true, "") => {
+                let is_same = |old: &Sender| {
+                    (old.provider, &old.url, &old.user)
+                        == (sender.provider, &sender.url, &sender.user)
+                };
+                let kept = self
+                    .sender(scope, &channel)
+                    .await?
+                    .filter(is_same)
+                    .and_then(|old| old.encrypted_secret);
+                Some(kept.ok_or_else(|| invalid("a new provider, URL or user needs its secret; give it with `--secret-file`"))?)
+            }
+            (true, secret) => Some(self.secrets.encrypt(
+                &scope.env,
+                &sender.secret_place(),
+                secret,
+            )?),
+        };
+        if !asked.dry_run {
+            self.store
+                .replace(
+                    scope,
+                    SENDERS,
+                    &channel,
+                    doc! { "_id": &channel },
+                    &sender,
+                    true,
+                )
+                .await?;
+        }
+        Ok(sender.into())
+    }
+}
+
+#[tonic::async_trait]
+impl CodeSenders for Rpc {
+    async fn set_code_sender(
+        &self,
+        request: Request<proto::SetCodeSenderRequest>,
+    ) -> Reply<proto::CodeSender> {
+        let call = self
+            .admit(
+                &request,
+                "SetCodeSender",
+                Action::ClusterChange,
+                &request.get_ref().env,
+            )
+            .await?;
+        let asked = request.into_inner();
+        let act = (asked.sender.as_ref().filter(|_| !asked.dry_run))
+            .map(|sender| Act::new("login.set_sender", &sender.channel).with(&*sender.provider));
+        let outcome = self.senders.set(&call.0, asked).await;
+        self.finish(&call, act, outcome).await
+    }
+
+    async fn list_code_senders(
+        &self,
+        request: Request<proto::ListCodeSendersRequest>,
+    ) -> Reply<proto::ListCodeSendersResponse> {
+        let call = self
+            .admit(
+                &request,
+                "ListCodeSenders",
+                Action::UserView,
+                &request.get_ref().env,
+            )
+            .await?;
+        let page = (self.senders.store)
+            .page::<Sender>(&call.0, SENDERS, doc! {}, &[], Vec::new(), 10)
+            .await;
+        let senders = page.map(|page| page.records.into_iter().map(Into::into).collect());
+        self.finish(
+            &call,
+            None,
+            senders.map(|senders| proto::ListCodeSendersResponse { senders }),
+        )
+        .await
+    }
+
+    async fn remove_code_sender(
+        &self,
+        request: Request<proto::RemoveCodeSenderRequest>,
+    ) -> Reply<proto::CodeSenderResponse> {
+        let proto::RemoveCodeSenderRequest { env, channel } = request.get_ref();
+        let call = self
+            .admit(&request, "RemoveCodeSender", Action::LoginChange, env)
+            .await?;
+        let removed = or_empty(
+            self.senders
+                .store
+                .remove(&call.0, SENDERS, &doc! { "_id": channel }, false)
+                .await,
+        );
+        let outcome = removed.and_then(|count| {
+            (count > 0)
+                .then_some(proto::CodeSenderResponse {})
+                .ok_or_else(|| no_sender(channel))
+        });
+        self.finish(
+            &call,
+            Some(Act::new("login.remove_sender", channel)),
+            outcome,
+        )
+        .await
+    }
+
+    async fn test_code_sender(
+        &self,
+        request: Request<proto::TestCodeSenderRequest>,
+    ) -> Reply<proto::CodeSenderResponse> {
+        let proto::TestCodeSenderRequest { env, to } = request.get_ref();
+        // It is outside the limits on sending, so a function must not reach it.
+        let call = self
+            .admit(&request, "TestCodeSender", Action::ClusterChange, env)
+            .await?;
+        let to = Contact::parse(to).map_err(|error| Status::invalid_argument(error.message))?;
+        let outcome = self.senders.deliver(&call.0, &to, TEST_CODE).await;
+        self.finish(
+            &call,
+            Some(Act::new("login.test_sender", to.channel())),
+            outcome.map(|()| proto::CodeSenderResponse {}),
+        )
+        .await
+    }
+}

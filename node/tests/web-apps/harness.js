@@ -1,0 +1,34 @@
+'use strict';
+// An environment of its own for each test file, the packages of this folder, and requests to its sign-in endpoints.
+
+const { execFile } = require('node:child_process');
+const { createRequire } = require('node:module');
+const path = require('node:path');
+const { promisify } = require('node:util');
+const web = require('../web/harness');
+
+const packages = createRequire(path.resolve(process.env.YUNBASE_WEB_APPS_DIR || __dirname, 'package.json'));
+const devFolder = path.dirname(path.resolve(process.env.YUNBASE_DEV_JSON ?? ''));
+
+/** @param {string} secret */
+const secretFile = (secret) => path.join(web.write({ secret }), 'secret');
+
+/**
+ * Returns the members of the response, and its status.
+ * @param {string} route Below `/auth/v1`.
+ * @param {object | undefined} body
+ * @param {string} [token]
+ * @returns {Promise<any>}
+ */
+async function auth(route, body, token) {
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  const options = { method: body ? 'POST' : 'GET', headers, body: JSON.stringify(body) };
+  const response = await web.request(`${web.urls[0]}/auth/v1/${route}?client_id=${web.env}`, options);
+  return { ...response.json, status: response.status };
+}
+
+/** What `doctor` prints, whatever its exit status. */
+const doctor = () => promisify(execFile)(process.env.YUNBASE_BIN || 'yunbase', ['doctor', '--target', devFolder, '-o', 'json'])
+  .catch((error) => error).then(({ stdout }) => String(stdout));
+
+module.exports = { ...web, auth, devFolder, doctor, packages, secretFile };
