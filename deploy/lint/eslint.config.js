@@ -11,5 +11,7 @@ module.exports = [
   load('@eslint/js').configs.recommended,
   { languageOptions: { sourceType: 'commonjs' } },
   { ignores: [MINI_PROGRAM], languageOptions: { globals: load('globals').node } },
+  // The editor of WeChat DevTools may run extensions on Node.js 12.
+  { files: ['client/editor/src/**'], languageOptions: { ecmaVersion: 2019 } },
   { files: [`${MINI_PROGRAM}/*.js`], languageOptions: { globals: Object.fromEntries(MINI_PROGRAM_GLOBALS.map((name) => [name, 'readonly'])) } },
 ];
