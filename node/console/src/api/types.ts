@@ -421,6 +421,76 @@ export interface ClusterEvent {
   env: string;
 }
 
+export interface CodeSender {
+  /** `email` or `sms`. */
+  channel: string;
+  /** `smtp` for e-mail; `tencent`, `aliyun` or `aliyun-verify` for SMS; `function` for either. */
+  provider: string;
+  /**
+   * For `smtp`: `smtps://HOST`, `smtp://HOST` (STARTTLS) or `smtp+plain://HOST`, each with an optional port. For SMS: an endpoint
+   * other than the provider's own.
+   */
+  url: string;
+  /** The address that e-mail comes from, or the signature of an SMS. */
+  from: string;
+  /** The user name for `smtp`, or the id of the provider's key. */
+  user: string;
+  /** The text of an e-mail with `{code}` in it, or the id of the SMS template. */
+  template: string;
+  /** The subject of an e-mail. */
+  subject: string;
+  /** The SmsSdkAppId for `tencent`. */
+  appId: string;
+  /** The variables of the SMS template, in order: `code`, and `min` for the minutes that it lasts. Empty = `code`. */
+  variables: string[];
+  /** The function that gets `{channel, to, code}`. */
+  function: string;
+  /** The calling codes that get SMS. Empty = 86. */
+  countries: string[];
+  /** Most codes per day. 0 = 1,000. */
+  dailyLimit: number;
+  /** Set by the cluster. */
+  hasSecret: boolean;
+  /** Set by the cluster. */
+  updatedAtMs: number;
+}
+
+export interface CodeSenderInput {
+  /** `email` or `sms`. */
+  channel?: string | undefined;
+  /** `smtp` for e-mail; `tencent`, `aliyun` or `aliyun-verify` for SMS; `function` for either. */
+  provider?: string | undefined;
+  /**
+   * For `smtp`: `smtps://HOST`, `smtp://HOST` (STARTTLS) or `smtp+plain://HOST`, each with an optional port. For SMS: an endpoint
+   * other than the provider's own.
+   */
+  url?: string | undefined;
+  /** The address that e-mail comes from, or the signature of an SMS. */
+  from?: string | undefined;
+  /** The user name for `smtp`, or the id of the provider's key. */
+  user?: string | undefined;
+  /** The text of an e-mail with `{code}` in it, or the id of the SMS template. */
+  template?: string | undefined;
+  /** The subject of an e-mail. */
+  subject?: string | undefined;
+  /** The SmsSdkAppId for `tencent`. */
+  appId?: string | undefined;
+  /** The variables of the SMS template, in order: `code`, and `min` for the minutes that it lasts. Empty = `code`. */
+  variables?: string[] | undefined;
+  /** The function that gets `{channel, to, code}`. */
+  function?: string | undefined;
+  /** The calling codes that get SMS. Empty = 86. */
+  countries?: string[] | undefined;
+  /** Most codes per day. 0 = 1,000. */
+  dailyLimit?: number | undefined;
+  /** Set by the cluster. */
+  hasSecret?: boolean | undefined;
+  /** Set by the cluster. */
+  updatedAtMs?: number | undefined;
+}
+
+export type CodeSenderResponse = Record<string, never>;
+
 export interface CollectionPlan {
   name: string;
   /** `create`, `replace` or `drop`. */
@@ -528,6 +598,10 @@ export interface CreateKeyResponse {
   expiresAtMs: number;
 }
 
+export interface CreatePublishableKeyRequest {
+  env?: string | undefined;
+}
+
 export interface CreateTicketKeyRequest {
   env?: string | undefined;
 }
@@ -598,6 +672,13 @@ export interface DeleteKeyRequest {
 export interface DeleteKeyResponse {
   deleted: boolean;
 }
+
+export interface DeletePublishableKeyRequest {
+  env?: string | undefined;
+  key?: string | undefined;
+}
+
+export type DeletePublishableKeyResponse = Record<string, never>;
 
 export interface DeleteSiteRequest {
   env?: string | undefined;
@@ -1447,6 +1528,14 @@ export interface ListBackupsResponse {
   backups: BackupInfo[];
 }
 
+export interface ListCodeSendersRequest {
+  env?: string | undefined;
+}
+
+export interface ListCodeSendersResponse {
+  senders: CodeSender[];
+}
+
 export type ListCollections = Record<string, never>;
 
 export type ListDeletedEnvironmentsRequest = Record<string, never>;
@@ -1620,6 +1709,14 @@ export interface ListPayOrdersResponse {
   orders: PayOrder[];
   /** Whether another page follows. */
   more: boolean;
+}
+
+export interface ListPublishableKeysRequest {
+  env?: string | undefined;
+}
+
+export interface ListPublishableKeysResponse {
+  keys: PublishableKey[];
 }
 
 export interface ListPushAppsRequest {
@@ -1976,6 +2073,12 @@ export interface ProtectionStatus {
   fix: string;
 }
 
+export interface PublishableKey {
+  /** The `accessKey` of js-sdk. It is not a secret. */
+  key: string;
+  createdAtMs: number;
+}
+
 export interface PurgeCollectionRequest {
   env?: string | undefined;
   id?: string | undefined;
@@ -2171,6 +2274,11 @@ export type RemoveBackupScheduleRequest = Record<string, never>;
 export interface RemoveBackupScheduleResponse {
   /** False if there was no schedule. */
   removed: boolean;
+}
+
+export interface RemoveCodeSenderRequest {
+  env?: string | undefined;
+  channel?: string | undefined;
 }
 
 export interface RemoveNodeRequest {
@@ -2657,6 +2765,15 @@ export interface SetBalancingRequest {
 
 export type SetBalancingResponse = Record<string, never>;
 
+export interface SetCodeSenderRequest {
+  env?: string | undefined;
+  sender?: CodeSenderInput | undefined;
+  /** The password or the provider's secret key. Empty keeps the stored one, which requires the stored provider, URL and user. */
+  secret?: string | undefined;
+  /** Only checks the settings. */
+  dryRun?: boolean | undefined;
+}
+
 export interface SetDrillIntervalRequest {
   /** At least 60, or 0 for no scheduled drills. */
   everyS?: number | undefined;
@@ -3022,6 +3139,12 @@ export interface TestAlertReceiverResponse {
   error: string;
 }
 
+export interface TestCodeSenderRequest {
+  env?: string | undefined;
+  /** An e-mail address or a phone number. */
+  to?: string | undefined;
+}
+
 export interface TicketKey {
   privateKeyId: string;
   createdAtMs: number;
@@ -3376,6 +3499,14 @@ export interface Methods {
   'Cluster/Digest': { request: DigestRequest; answer: DigestResponse };
   /** Lists recent end-user requests that access rules denied on the receiving node, newest first. */
   'Cluster/RecentDenials': { request: RecentDenialsRequest; answer: RecentDenialsResponse };
+  /** Sets the sender of a channel. It needs the owner role or a key of the whole cluster, because the nodes connect to its address. */
+  'CodeSenders/SetCodeSender': { request: SetCodeSenderRequest; answer: CodeSender };
+  /** Returns the senders, without their secrets. */
+  'CodeSenders/ListCodeSenders': { request: ListCodeSendersRequest; answer: ListCodeSendersResponse };
+  /** Removes the sender of a channel. */
+  'CodeSenders/RemoveCodeSender': { request: RemoveCodeSenderRequest; answer: CodeSenderResponse };
+  /** Sends a code that signs nobody in, and reports the provider's own error. */
+  'CodeSenders/TestCodeSender': { request: TestCodeSenderRequest; answer: CodeSenderResponse };
   /** Sends a single request. For callers that make few requests. */
   'Data/Execute': { request: Request; answer: Response };
   /** Lists the dropped collections of an environment, newest first. */
@@ -3509,6 +3640,12 @@ export interface Methods {
   'Policies/GetPolicy': { request: GetPolicyRequest; answer: Policy };
   /** Changes the policy atomically, and returns the result. An invalid setting changes nothing. */
   'Policies/UpdatePolicy': { request: UpdatePolicyRequest; answer: Policy };
+  /** Creates a key that gives only what the rules give a visitor who is not signed in. */
+  'PublishableKeys/CreatePublishableKey': { request: CreatePublishableKeyRequest; answer: PublishableKey };
+  /** Returns all publishable keys of an environment. */
+  'PublishableKeys/ListPublishableKeys': { request: ListPublishableKeysRequest; answer: ListPublishableKeysResponse };
+  /** Revokes a key on all nodes at once. */
+  'PublishableKeys/DeletePublishableKey': { request: DeletePublishableKeyRequest; answer: DeletePublishableKeyResponse };
   /** Returns hashes of changes, which show whether a backup is part of this cluster's history. */
   'RestoreData/DescribeHistory': { request: DescribeHistoryRequest; answer: DescribeHistoryResponse };
   /** Reports whether this cluster's own S3 port stores an object. */

@@ -63,6 +63,9 @@ test('a service is added and removed', async ({ page }) => {
   expect(await post(`/v1/cloudrun/${name}/pay`)).toContain('/base/pay');
 
   await row.getByRole('button', { name: 'Remove service' }).click();
-  await dialog.getByRole('button', { name: 'Remove' }).click();
+  const question = page.getByRole('alertdialog');
+  await question.getByRole('textbox').fill(name);
+  await question.getByRole('button', { name: 'Remove' }).click();
+  await expect(question).toHaveCount(0);
   await expect(row).toHaveCount(0);
 });

@@ -11,12 +11,14 @@ const provider = {
   hasKey: true,
   updatedAtMs: Date.now(),
 };
+const service = { name: 'orders', url: 'http://orders.internal:8080/api', timeoutS: 60, updatedAtMs: Date.now() };
 const used = (subject: string) => [
   { day: '2026-12-29', subject, requests: 412, promptTokens: 180_311, completionTokens: 96_040 },
 ];
 
 const answers: Answers = {
   'Upstreams/ListAiProviders': () => ({ providers: [provider] }),
+  'Upstreams/ListServices': () => ({ services: [service] }),
   'Upstreams/GetAiUsage': () => ({ models: used('cloudbase/deepseek-chat'), users: used('o6zAJs1xQ2') }),
 };
 
@@ -32,5 +34,6 @@ export const views: View[] = [
         .getByRole('button', { name: /Add|添加/ })
         .click(),
   },
+  { name: 'services-list', path: '{env}/services/services', answers },
   { name: 'services-usage', path: '{env}/services/usage', answers },
 ];

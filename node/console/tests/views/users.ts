@@ -1,4 +1,4 @@
-import type { AuditEntry, EndUser } from '../../src/api/types.ts';
+import type { AuditEntry, CodeSender, EndUser } from '../../src/api/types.ts';
 import type { Answers } from '../fake.ts';
 import type { View } from './index.ts';
 
@@ -60,6 +60,23 @@ const users = [
   ),
 ];
 
+const mailSender: CodeSender = {
+  channel: 'email',
+  provider: 'smtp',
+  url: 'smtps://smtp.example.com',
+  from: 'Shop <noreply@example.com>',
+  user: 'noreply@example.com',
+  template: 'Your code is {code}.',
+  subject: 'Verification code',
+  appId: '',
+  variables: [],
+  function: '',
+  countries: [],
+  dailyLimit: 1000,
+  hasSecret: true,
+  updatedAtMs: now - 5_000 * MINUTE,
+};
+
 /** What a cluster with these users answers. */
 export const answers: Answers = {
   'Auth/ListUsers': ({ username, after = '', limit = 100 }) => {
@@ -82,6 +99,10 @@ export const answers: Answers = {
   'Auth/ListWechat': () => ({
     apps: [{ appid: 'wx8f3a1c05d2e97b64', baseUrl: 'https://api.weixin.qq.com', updatedAtMs: now - 9_000 * MINUTE }],
   }),
+  'PublishableKeys/ListPublishableKeys': () => ({
+    keys: [{ key: 'pk_3b7e51c09a2d4f68b1e0c7d94a5f2e86_demo', createdAtMs: now - 3_000 * MINUTE }],
+  }),
+  'CodeSenders/ListCodeSenders': () => ({ senders: [mailSender] }),
   'Audit/ReadAudit': () => ({
     entries: [entry(40, 'user.reset_password', lin.uid), entry(12, 'user.disable', lin.uid)],
   }),
@@ -91,6 +112,34 @@ export const views: View[] = [
   { name: 'users', path: '{env}/users', answers },
   { name: 'users-panel', path: `{env}/users/${lin.uid}`, answers },
   { name: 'users-sign-in', path: '{env}/users/sign-in', answers },
+  {
+    name: 'users-sign-in-keys',
+    path: '{env}/users/sign-in',
+    answers,
+    prepare: (page) => page.getByRole('button', { name: /Create publishable key|创建可公开密钥/ }).scrollIntoViewIfNeeded(),
+  },
+  {
+    name: 'users-sender-email',
+    path: '{env}/users/sign-in',
+    answers,
+    prepare: (page) =>
+      page
+        .getByRole('row', { name: /E-mail|邮件/ })
+        .getByRole('button', { name: /Change|Set up|配置$/ })
+        .first()
+        .click(),
+  },
+  {
+    name: 'users-sender-sms',
+    path: '{env}/users/sign-in',
+    answers,
+    prepare: (page) =>
+      page
+        .getByRole('row', { name: /SMS|短信/ })
+        .getByRole('button', { name: /Change|Set up|配置$/ })
+        .first()
+        .click(),
+  },
   {
     name: 'users-create',
     path: '{env}/users',

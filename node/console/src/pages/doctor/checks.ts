@@ -22,6 +22,7 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'writable_collection':
       return subject === FILE_RULES ? ['files'] : ['data', subject, 'rules'];
     case 'weak_key':
+    case 'secret_key_in_browser':
       return ['access', 'keys'];
     case 'cluster_degraded':
     case 'functions_unavailable':
@@ -47,6 +48,7 @@ const DETAILED = [
   'functions_unavailable',
   'config_mistake',
   'data_dir_open',
+  'secret_key_in_browser',
   'certificate_renewal_failing',
   'backup_repository',
   'backup_failing',

@@ -4,12 +4,13 @@ import type { Policy, PolicySetting } from '@/api/types';
 export const INVOKE_PREFIX = 'invoke.';
 export const UNLIMITED = 'unlimited';
 
-export const GROUPS = ['signIn', 'files', 'triggers', 'invoke', 'user', 'env', 'other'] as const;
+export const GROUPS = ['signIn', 'servers', 'files', 'triggers', 'invoke', 'user', 'env', 'other'] as const;
 export type Group = (typeof GROUPS)[number];
 
 /** The section of the page. Settings that only a newer node knows may be in `other`. */
 export function groupOf(name: string): Group {
   if (name.startsWith('sign_')) return 'signIn';
+  if (name === 'appsecret_access') return 'servers';
   if (name === 'unsigned_file_urls') return 'files';
   if (name === 'triggers') return 'triggers';
   if (name.startsWith('invoke')) return 'invoke';

@@ -27,6 +27,7 @@ export function Usage({ env }: { env: string }) {
     id,
     title: t(`usage.${id}`),
     isNumber: true,
+    isExtra: id === 'requests',
     render: (row: AiUsage) => format.number(row[id]),
   }));
   return (

@@ -31,7 +31,7 @@ export function ResetPassword({ user, onClose }: { user: EndUser; onClose: () =>
     >
       <p>
         <strong>
-          <Text>{user.username}</Text>
+          <Text>{user.username || user.name || user.uid}</Text>
         </strong>{' '}
         {t('resetText')}
       </p>

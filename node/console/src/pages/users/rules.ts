@@ -17,3 +17,7 @@ function isWithin(text: string, { min, max }: typeof USERNAME_CHARS): boolean {
   const { length } = [...text];
   return length >= min && length <= max;
 }
+
+/** Whether the user was created with a verified e-mail address or phone number. */
+export const signedUpByCode = ({ createdFrom }: { createdFrom: string }): boolean =>
+  createdFrom === 'EMAIL' || createdFrom === 'PHONE';

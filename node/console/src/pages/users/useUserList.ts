@@ -12,7 +12,7 @@ const HOUR_MS = 3600 * 1000;
 const AGES_MS = { all: 0, hour: HOUR_MS, day: 24 * HOUR_MS, week: 7 * 24 * HOUR_MS, month: 30 * 24 * HOUR_MS };
 
 /** The ways in which a user comes to be. */
-export const ORIGINS = ['ANONYMOUS', 'USERNAME', 'CUSTOM', 'WECHAT'] as const;
+export const ORIGINS = ['ANONYMOUS', 'USERNAME', 'EMAIL', 'PHONE', 'CUSTOM', 'WECHAT'] as const;
 
 const VIEW = {
   q: text(),

@@ -26,8 +26,19 @@ export const CLUSTER_ACTS = {
 
 /** Acts in the log of an environment. */
 export const ENVIRONMENT_ACTS = {
-  user: ['create', 'disable', 'enable', 'reset_password', 'revoke_sessions', 'delete'],
-  login: ['set_wechat', 'remove_wechat', 'create_ticket_key', 'delete_ticket_key', 'rotate_signing_key'],
+  user: ['create', 'disable', 'enable', 'reset_password', 'revoke_sessions', 'impersonate', 'delete'],
+  login: [
+    'set_wechat',
+    'remove_wechat',
+    'create_ticket_key',
+    'delete_ticket_key',
+    'rotate_signing_key',
+    'create_publishable_key',
+    'delete_publishable_key',
+    'set_sender',
+    'remove_sender',
+    'test_sender',
+  ],
   collection: ['create', 'rename', 'validator', 'drop', 'restore', 'purge'],
   index: ['create', 'drop'],
   rules: ['set'],

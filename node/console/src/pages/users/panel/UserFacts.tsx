@@ -5,6 +5,7 @@ import { Facts } from '@/ui/Facts';
 import { DateTime } from '@/ui/figures';
 import { Text } from '@/ui/Text';
 import { OriginName } from '../columns';
+import { signedUpByCode } from '../rules';
 
 const code = (text: string) => text && <Text code>{text}</Text>;
 
@@ -32,7 +33,7 @@ export function UserFacts({ user }: { user: EndUser }) {
 export function Identities({ user }: { user: EndUser }) {
   const { t } = useTranslation('users');
   const { username, customId, openid, unionid, hasPassword } = user;
-  if (!username && !customId && !openid && !unionid) return <p>{t('onlyDevice')}</p>;
+  if (!username && !customId && !openid && !unionid) return <p>{t(signedUpByCode(user) ? 'onlyContact' : 'onlyDevice')}</p>;
   return (
     <Facts
       facts={[

@@ -15,6 +15,7 @@ import { SidePanel } from '@/ui/SidePanel';
 import { Text } from '@/ui/Text';
 import { requestOf } from '../find/search';
 import { ResetPassword } from '../ResetPassword';
+import { signedUpByCode } from '../rules';
 import { DeleteUser } from './DeleteUser';
 import { History } from './History';
 import { Sessions } from './Sessions';
@@ -77,12 +78,13 @@ function Actions({ user, onClose, onChanged }: { user: EndUser; onClose: () => v
     },
   );
   const refusal = whyNot('user.change');
+  const canUsePassword = user.username !== '' || user.hasPassword || signedUpByCode(user);
   return (
     <>
       <Button whyNot={refusal} isPending={setDisabled.isPending} onPress={() => setDisabled.mutate(!user.disabled)}>
         {t(user.disabled ? 'enable' : 'disable')}
       </Button>
-      <Button whyNot={refusal ?? (user.username ? undefined : t('noUsername'))} onPress={() => setAsks('password')}>
+      <Button whyNot={refusal ?? (canUsePassword ? undefined : t('noUsername'))} onPress={() => setAsks('password')}>
         {t('resetPassword')}
       </Button>
       <Button kind="danger" whyNot={refusal} onPress={() => setAsks('delete')}>

@@ -1,6 +1,8 @@
 import { useTranslation } from 'react-i18next';
 import { usePlace } from '@/app/place';
+import { CodeSenders } from './CodeSenders';
 import { Method } from './Method';
+import { PublishableKeys } from './PublishableKeys';
 import { SigningKey } from './SigningKey';
 import styles from './signIn.module.css';
 import { anonymousCode, passwordCode } from './snippets';
@@ -15,6 +17,7 @@ export function SignInMethods() {
   return (
     <div className={styles.methods}>
       <Wechat />
+      <CodeSenders />
       <Method
         title={t('signIn.password.title')}
         setting="sign_in.password"
@@ -27,6 +30,7 @@ export function SignInMethods() {
         text={t('signIn.anonymous.text')}
         code={[{ title: t('signIn.inApp'), text: anonymousCode(env, url) }]}
       />
+      <PublishableKeys />
       <TicketKeys />
       <SigningKey />
     </div>

@@ -1,10 +1,11 @@
 // What an app developer writes for each way to sign in, with the names of this cluster in it.
 
 /** An app of `@cloudbase/js-sdk`, for browsers. */
-function app(env: string, { host, protocol }: URL): string {
+function app(env: string, { host, protocol }: URL, accessKey?: string): string {
+  const options = accessKey ? `{\n  env: '${env}',\n  accessKey: '${accessKey}',\n}` : `{ env: '${env}' }`;
   return `import cloudbase from '@cloudbase/js-sdk';
 
-const app = cloudbase.init({ env: '${env}' });
+const app = cloudbase.init(${options});
 app.registerHost('${host}', '${protocol.slice(0, -1)}');`;
 }
 
@@ -14,6 +15,14 @@ await app.auth().signInAnonymously();`;
 export const passwordCode = (env: string, url: URL) => `${app(env, url)}
 const auth = app.auth();
 const { error } = await auth.signInWithPassword({ username, password });`;
+
+export const verificationCode = (env: string, url: URL) => `${app(env, url)}
+// Pass { email } for a code by e-mail.
+const { data } = await app.auth().signInWithOtp({ phone });
+const { error } = await data.verifyOtp({ token: code });`;
+
+export const publishableKeyCode = (env: string, url: URL, key: string) => `${app(env, url, key)}
+const { data } = await app.database().collection('articles').get();`;
 
 /** On the developer's own server, beside the key file. */
 export const ticketCode = (env: string) => `const tcb = require('@cloudbase/node-sdk');
