@@ -69,6 +69,17 @@ test('AU03 AU13 AU14: one user has an address and a phone, changes the address, 
   assert.equal(former.error, 'invalid_username_or_password');
 });
 
+test('an anonymous user who verifies an address is no longer anonymous', async () => {
+  const { access_token, refresh_token, sub } = await post('signin/anonymously', {});
+  const email = 'cy@example.com';
+  const { verification_id } = await post('verification', { email }, access_token);
+  const { verification_token } = await post('verification/verify', { verification_id, verification_code: logged(email) });
+  assert.equal((await post('user/basic/edit', { email, verification_token }, access_token)).status, 200);
+  const renewed = await post('token', { grant_type: 'refresh_token', refresh_token });
+  const claims = JSON.parse(Buffer.from(renewed.access_token.split('.')[1], 'base64url'));
+  assert.deepEqual([claims.sub, claims.login_type], [sub, 'EMAIL']);
+});
+
 test('AU14: nobody claims an address that they have not verified', async () => {
   const verified = async (email, token) => {
     const { verification_id } = await post('verification', { email }, token);

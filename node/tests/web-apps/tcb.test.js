@@ -9,7 +9,7 @@ const { promisify } = require('node:util');
 const { startStandIn } = require('../wechat/stand-in');
 const { cleanups, cli, createEnv, deploy, env, newName, request, secretFile, until, urls, write } = require('./harness');
 
-const cwd = write({ '价目 表.csv': '_id,price\nc,3\nd,4.5\n' });
+const cwd = write({ '价目 表.csv': '_id,price\n01,3\n2,4.5\n' });
 let token;
 let turn = 0;
 
@@ -71,7 +71,7 @@ test('files, imports and exports', async () => {
   assert.equal(await cloud('upload_file', '价目 表.csv'), 204);
   const fileid = (await post(`/tcb/uploadfile?access_token=${token}`, { env, path: '价目 表.csv' })).file_id;
   const [link] = await cloud('download_files', [{ fileid, max_age: 60 }]);
-  assert.deepEqual([link.status, (await request(link.download_url)).text], [0, '_id,price\nc,3\nd,4.5\n']);
+  assert.deepEqual([link.status, (await request(link.download_url)).text], [0, '_id,price\n01,3\n2,4.5\n']);
   const finished = async (job) => {
     let state;
     await until(async () => assert.notEqual((state = await cloud('db_query_migrate_info', job)).status, 'loading'));
@@ -83,8 +83,8 @@ test('files, imports and exports', async () => {
     outcomes.push([status, record_success]);
   }
   assert.deepEqual(outcomes, [['success', 2], ['fail', 0], ['success', 2]]);
-  const { file_url } = await finished(await cloud('db_export', 'out.json', 1, 'db.collection("goods").where({_id: _.in(["c", "d"])}).get()'));
-  assert.deepEqual((await (await fetch(file_url)).text()).trim().split('\n').map((line) => JSON.parse(line)), [{ _id: 'c', price: 3 }, { _id: 'd', price: 4.5 }]);
+  const { file_url } = await finished(await cloud('db_export', 'out.json', 1, 'db.collection("goods").where({_id: _.in(["01", "2"])}).get()'));
+  assert.deepEqual((await (await fetch(file_url)).text()).trim().split('\n').map((line) => JSON.parse(line)), [{ _id: '01', price: 3 }, { _id: '2', price: 4.5 }]);
   assert.equal((await request(file_url.split('?')[0])).status, 403);
   assert.deepEqual(await cloud('delete_files', [fileid]), [{ fileid, status: 0, errmsg: 'ok' }]);
   assert.equal((await cloud('download_files', [{ fileid, max_age: 60 }]))[0].status, -503003);
@@ -117,7 +117,16 @@ test('only a secret key of the environment, or its AppSecret, gives access', asy
   await until(async () => assert.equal((await issue('wrong')).errcode, 40125));
   const { access_token } = await issue('secret');
   assert.equal(await count(access_token), 0);
-  assert.notEqual(await count(access_token, other), 0);
+  await cli('auth', 'wechat', 'set', 'wx1', '--secret-file', secretFile('secret'), '--base-url', wechat.url, '--env', other);
+  await cli('policy', 'set', 'appsecret_access=true', '--env', other);
+  assert.equal(await count(access_token, other), 40014);
+  const [repo, copy] = [['--repo', write({}), '--password-file', secretFile('a long backup password')], newName()];
+  await cli('backup', 'create', ...repo, '--env', env);
+  await cli('backup', 'restore', ...repo, '--env', env, '--as', copy, '--yes');
+  await until(async () => {
+    const { json } = await request(`${urls[0]}/wechat/api/${copy}/cgi-bin/token?grant_type=client_credential&appid=wx1&secret=secret`);
+    assert.equal(json.errcode, 48001);
+  });
   assert.equal((await post(`${base}/wxa/business/getuserphonenumber?access_token=${access_token}`, { code: 'c' })).phone_info.phoneNumber, '13800000000');
   await setSecret('changed');
   await until(async () => assert.equal(await count(access_token), 40014));

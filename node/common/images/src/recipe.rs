@@ -119,7 +119,7 @@ impl Recipe {
                         .ok()
                         .filter(|degrees| degrees % 90 == 0);
                     self.steps.push(Step::Rotate(
-                        degrees.ok_or_else(|| refused("a multiple of 90"))? / 90 % 4,
+                        degrees.ok_or_else(|| refused("0, 90, 180 or 270"))? / 90 % 4,
                     ));
                 }
                 _ => self.set_output(name, value)?,

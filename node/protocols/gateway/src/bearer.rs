@@ -107,7 +107,9 @@ pub(super) fn identify(
         let proven = authenticate_api_key(token, &*state.keys, now_unix_ms)?;
         return Identity::administrator(state, proven, named);
     }
-    let env = named.settle(state, audience(token))?;
+    // After a copy has taken over the name, the token is refused as invalid, which makes its client renew it.
+    let own = audience(token).map(|own| state.keys.resolve_alias(&own, None).unwrap_or(own));
+    let env = named.settle(state, own)?;
     environment::check(state, &env, None)?;
     let user = state.tokens.verify(&env, token, now_unix_ms)?;
     Ok(Identity {

@@ -12,7 +12,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::aliases::{ALIASES, AliasRecord};
 use yunbase_base::cluster::records::{KEYS, KeyRecord};
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::names::TRIGGERS;
+use yunbase_base::policy::names::{APPSECRET, TRIGGERS};
 use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Changes, raw};
@@ -135,6 +135,10 @@ impl LocalCluster {
         match is_in_place && present.is_none_or(|kept| Policy::from(kept.record).allows(TRIGGERS)) {
             true => policy.unset(TRIGGERS).map_err(invalid)?,
             false => policy.set(TRIGGERS, "false").map_err(invalid)?,
+        }
+        // The AppSecret in the backup may have been revoked since, and a copy starts without administrator credentials.
+        if source != env {
+            policy.unset(APPSECRET).map_err(invalid)?;
         }
         changes.put(POLICIES, env, &policy.record(env))?;
         // The aliases and keys that it lacks were removed on purpose.

@@ -108,6 +108,10 @@ impl Wechat {
             return Err(invalid());
         };
         let until_s = until_s.parse().map_err(|_| invalid())?;
+        // A copy of an environment has the same AppSecret.
+        if issuer != context.env {
+            return Err(invalid());
+        }
         let app = self.admitted_app(context, appid).await?;
         if !bool::from(
             self.token_of(issuer, &app, until_s)?

@@ -100,6 +100,13 @@ fn too_large(command: &str) -> Failure {
     ))
 }
 
+fn has_id_column(csv: &[u8]) -> bool {
+    let header = csv.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let header = String::from_utf8_lossy(header);
+    let mut names = header.split([',', ';', '\t']);
+    names.any(|name| name.trim_matches(['\u{feff}', '"', '\r', ' ']) == "_id")
+}
+
 impl Call<'_> {
     fn scope(&self) -> Scope {
         Scope {
@@ -345,15 +352,19 @@ impl Task {
         let (sender, mut rows) = tokio::sync::mpsc::channel(BATCH_DOCUMENTS);
         let reading = tokio::task::spawn_blocking(move || {
             let format = Some(read::FileFormat::Csv).filter(|_| is_csv);
+            let content = pieces.concat();
+            // Ids are texts, even if they consist of digits.
+            let id_type = "_id:string"
+                .parse()
+                .ok()
+                .filter(|_| is_csv && has_id_column(&content));
             let options = read::Options {
                 format,
+                types: id_type.into_iter().collect(),
                 infer_types: is_csv,
                 ..read::Options::default()
             };
-            let plan = read::inspect(
-                read::Input::stream(std::io::Cursor::new(pieces.concat())),
-                &options,
-            )?;
+            let plan = read::inspect(read::Input::stream(std::io::Cursor::new(content)), &options)?;
             for row in plan.rows(read::Place::default())? {
                 if sender.blocking_send(row?).is_err() {
                     break;

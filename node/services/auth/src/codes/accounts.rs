@@ -4,6 +4,7 @@
 
 use bson::doc;
 use yunbase_base::call::LoginType;
+use yunbase_base::collections::SESSIONS;
 use yunbase_base::policy::names;
 
 use crate::contact::{Contact, EMAIL_PREFIX, PHONE_PREFIX};
@@ -186,6 +187,16 @@ impl Auth {
         }
         self.change_user(scope, uid, doc! { "anonymous": false })
             .await?;
+        // The next access token of an anonymous session names the new method.
+        for session in self.sessions(scope, uid).await? {
+            if session.login_type == LoginType::Anonymous.as_str() {
+                let set = doc! { "$set": { "login_type": method_of(contact).as_str() } };
+                let filter = doc! { "_id": session.id };
+                self.store
+                    .update::<bson::Document>(scope, SESSIONS, filter, set)
+                    .await?;
+            }
+        }
         self.forget_devices(scope, uid).await
     }
 
