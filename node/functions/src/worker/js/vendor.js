@@ -26,8 +26,8 @@ const isGateway = (host, allowedHosts = []) =>
  */
 function guard(isRerouted) {
   const { setHeader } = http.OutgoingMessage.prototype;
-  /** @type {typeof setHeader} */
-  http.ClientRequest.prototype.setHeader = /** @this {any} */ function setGuardedHeader(name, value) {
+  /** @type {(this: http.ClientRequest, ...args: Parameters<typeof setHeader>) => any} */
+  http.ClientRequest.prototype.setHeader = function setGuardedHeader(name, value) {
     if (String(name).toLowerCase() === 'authorization' && HOSTS.test(this.host) && OWN_KEY.test(String(value)) && !isRerouted(this.host)) {
       const message = `the request to ${this.host} was not sent, because it is signed with the function's yunbase key; give the SDK a key of the vendor`;
       throw Object.assign(new Error(message), { code: 'EACCES' });
