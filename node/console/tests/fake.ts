@@ -80,6 +80,8 @@ const defaults: Answers = {
   'Cluster/ListEnvironments': () => ({ environments: ['demo', 'prod', 'staging'].map((name, at) => ({ name, group: at + 1 })) }),
   'Cluster/Status': () => ({ clusterId: 'c1', healthy: true, sentence: 'All is well.', nodes: [1, 2, 3].map(node), groups: [] }),
   // What the first page asks for, in an environment where nothing has happened yet.
+  'Auth/ListWechat': () => ({ apps: [] }),
+  'Auth/ListUsers': () => ({ users: [], more: false }),
   'Audit/ReadAudit': () => ({ entries: [] }),
   'Data/Execute': ({ find }) => ({
     id: 0,

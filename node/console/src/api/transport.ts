@@ -49,6 +49,7 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Storage/Parameters',
   'Storage/Stat',
   'Storage/Usage',
+  'Traces/GetTrace',
   'Upgrades/GetUpgradeStatus',
   'Upstreams/GetAiUsage',
   'Wechat/VerifyAppSecret',

@@ -303,6 +303,25 @@ export interface BeginScanResponse {
   untilMs: number;
 }
 
+export interface CallAsUserRequest {
+  env?: string | undefined;
+  function?: string | undefined;
+  /** JSON; empty = `{}`. */
+  event?: string | undefined;
+  /** The id, openid, user name or address of the end user. The call is audited. */
+  user?: string | undefined;
+}
+
+export interface CallAsUserResponse {
+  /** Opens the trace. */
+  requestId: string;
+  /** Empty if the call succeeded. */
+  code: string;
+  message: string;
+  /** JSON. */
+  result: string;
+}
+
 export interface CancelRestoreRequest {
   /** The environment that the restore creates or replaces. */
   env?: string | undefined;
@@ -1391,6 +1410,11 @@ export interface GetPolicyRequest {
   env?: string | undefined;
 }
 
+export interface GetTraceRequest {
+  env?: string | undefined;
+  requestId?: string | undefined;
+}
+
 export type GetUpgradeStatusRequest = Record<string, never>;
 
 export interface GroupLoad {
@@ -1582,6 +1606,19 @@ export type ListEnvironmentsRequest = Record<string, never>;
 
 export interface ListEnvironmentsResponse {
   environments: Environment[];
+}
+
+export interface ListFailedRequestsRequest {
+  env?: string | undefined;
+  /** 0 = 50; at most 500. */
+  limit?: number | undefined;
+}
+
+export interface ListFailedRequestsResponse {
+  /** A caller who may read all environments also gets the requests that failed before their environment was known. */
+  spans: Span[];
+  /** Nodes that did not respond. Their spans are missing. */
+  silentNodes: number[];
 }
 
 export interface ListFilesRequest {
@@ -2660,6 +2697,36 @@ export interface RunRestoreResponse {
   notes: RestoreNote[];
 }
 
+export interface RunScriptRequest {
+  env?: string | undefined;
+  script?: string | undefined;
+  /** The id, openid, user name or address of the end user to run as; empty for an administrator. Running as a user is audited. */
+  user?: string | undefined;
+  /** Runs a query, but only counts the documents that a change would touch. */
+  dryRun?: boolean | undefined;
+}
+
+export interface RunScriptResponse {
+  /** Opens the trace, if the statement failed. */
+  requestId: string;
+  /** Empty if the statement succeeded. */
+  code: string;
+  message: string;
+  /** `get`, `count`, `aggregate`, `add`, `update`, `set` or `remove`. Empty if the script cannot be parsed. */
+  action: string;
+  collection: string;
+  /** Whether the action changes documents. */
+  isChange: boolean;
+  /** The result of `get` or `aggregate`, each in Extended JSON. Without `limit`, `get` returns at most 100. */
+  documents: string[];
+  /** The documents that match. For a dry run of a change, the most that it would touch; the rules may allow a user fewer. */
+  matched: number;
+  /** The documents that were added, changed or removed. */
+  changed: number;
+  /** The ids of new documents, each in Extended JSON. */
+  ids: string[];
+}
+
 export interface Series {
   /**
    * Rates, per second: `requests` from apps and `errors` among them, document `reads` and `writes`, `function_calls`,
@@ -3012,6 +3079,46 @@ export interface SourceFileInput {
   text?: string | undefined;
 }
 
+/** One request, or one call of a function. */
+export interface Span {
+  /** The id that the client received. */
+  requestId: string;
+  /** Only for a call of a function: the request id of its entry in the function log. */
+  callId: string;
+  /** The `call_id` of the function call that made this request, if any. */
+  parentId: string;
+  node: number;
+  startedAtMs: number;
+  tookUs: number;
+  /** `function` for a call of a function; otherwise a name such as `database.getDocument` or `wx.openApi`. */
+  action: string;
+  /** The function, collection, file path or WeChat method, if the request names one. */
+  target: string;
+  /** `user`, `visitor`, `key`, `operator`, `function` or `system`. Empty if the request failed before its caller was known. */
+  callerKind: string;
+  /** The user's id, the key's id or the operator's name. */
+  caller: string;
+  /** Only for a user. */
+  openid: string;
+  /** Only for a user, as in `auth.loginType`. */
+  loginType: string;
+  /** Only for a call of a function: `call`, `http`, `timer`, `change` or `invoke`. */
+  source: string;
+  /** Empty if the request succeeded. */
+  code: string;
+  message: string;
+  /** The first 4 KiB of a function's event and result, if the environment keeps them. */
+  event: string;
+  result: string;
+  /** If access rules refused the request: the current rules of the collection, as JSON. Only `GetTrace` returns it. */
+  rules: string;
+  /**
+   * If a fix is known: `create_collection`, `change_rules`, `change_file_rules`, `change_invoke_rule`, `add_index`,
+   * `deploy_function`, `name_environment` or `raise_quota`.
+   */
+  fix: string;
+}
+
 export interface StartRestoreRequest {
   /** The environment in the repository. */
   env: string;
@@ -3178,6 +3285,19 @@ export interface TimerTriggerInput {
   message?: string | undefined;
   /** The next scheduled times, in milliseconds since 1970; set only in responses. */
   nextMs?: number[] | undefined;
+}
+
+export interface Trace {
+  /** In the order in which they began; at most 500. Empty if the nodes no longer have them. */
+  spans: Span[];
+  /** The output of the function calls. It outlives the spans. */
+  calls: FunctionLogEntry[];
+  /** The number of spans that were left out. Failed spans and function calls are left out last. */
+  omitted: number;
+  /** Whether the environment keeps events and results. */
+  keepsPayloads: boolean;
+  /** Nodes that did not respond. Their spans are missing. */
+  silentNodes: number[];
 }
 
 export interface TransferLeaderRequest {
@@ -3707,6 +3827,14 @@ export interface Methods {
   'Storage/Usage': { request: FileUsageRequest; answer: FileUsageResponse };
   /** Returns where a file's content is stored and how much of it is shared. */
   'Storage/Describe': { request: DescribeFileRequest; answer: DescribeFileResponse };
+  /** Returns the request with an id, the function call that made it, and everything that its functions called. */
+  'Traces/GetTrace': { request: GetTraceRequest; answer: Trace };
+  /** Returns the latest failed requests and function calls, newest first. */
+  'Traces/ListFailedRequests': { request: ListFailedRequestsRequest; answer: ListFailedRequestsResponse };
+  /** Runs one statement such as `db.collection("orders").where({paid: false}).get()`. The text is parsed and never executed. */
+  'Trials/RunScript': { request: RunScriptRequest; answer: RunScriptResponse };
+  /** Calls a function as the user's own app would, subject to the invoke rule. */
+  'Trials/CallAsUser': { request: CallAsUserRequest; answer: CallAsUserResponse };
   /** Returns the feature level of the cluster, what each node supports, and whether each can be stopped. */
   'Upgrades/GetUpgradeStatus': { request: GetUpgradeStatusRequest; answer: UpgradeStatus };
   /** Raises the feature level to the highest that all nodes support. No node can return to an earlier release afterwards. */

@@ -22,20 +22,22 @@ export interface ValueTreeProps {
   depth?: number;
   /** What stands behind a value when a pointer is on its line: buttons to edit or copy it. */
   actions?: (steps: Steps, value: Value) => ReactNode;
+  /** What stands in front of a scalar, such as a thumbnail. */
+  prefix?: ((value: Value) => ReactNode) | undefined;
   /** Takes the place of a value while it is edited. */
   editor?: (steps: Steps, value: Value) => ReactNode;
 }
 
 /** A value with all that it holds, with the types. */
-export function ValueTree({ value, depth = 1, actions, editor }: ValueTreeProps) {
+export function ValueTree({ value, depth = 1, ...shared }: ValueTreeProps) {
   return (
     <ul className={styles.tree}>
-      <Parts value={value} steps={[]} depth={depth} actions={actions} editor={editor} />
+      <Parts value={value} steps={[]} depth={depth} {...shared} />
     </ul>
   );
 }
 
-type Shared = Pick<ValueTreeProps, 'actions' | 'editor'>;
+type Shared = Pick<ValueTreeProps, 'actions' | 'editor' | 'prefix'>;
 
 function Parts({ value, steps, depth, ...shared }: { value: Value; steps: Steps; depth: number } & Shared) {
   const { t } = useTranslation('ui');
@@ -66,6 +68,7 @@ function Branch({
   depth,
   actions,
   editor,
+  prefix,
 }: { name: string | number; value: Value; steps: Steps; depth: number } & Shared) {
   const [isOpen, setOpen] = useState(depth > 0);
   const isLeaf = 'text' in value;
@@ -96,12 +99,13 @@ function Branch({
             )}
           </button>
         )}
+        {isLeaf && !edited && prefix?.(value)}
         {edited ?? (isLeaf && <ValueText value={value} isWhole />)}
         {actions && !edited && <span className={styles.actions}>{actions(steps, value)}</span>}
       </div>
       {!isLeaf && isOpen && (
         <ul className={styles.inner}>
-          <Parts value={value} steps={steps} depth={depth} actions={actions} editor={editor} />
+          <Parts value={value} steps={steps} depth={depth} actions={actions} editor={editor} prefix={prefix} />
         </ul>
       )}
     </li>

@@ -40,6 +40,22 @@ test('an empty environment says how to begin', async ({ page }) => {
   await expect(page.getByText('It reads the sample data.')).toBeVisible();
 });
 
+test('the steps before going live follow what has been done, and can be hidden', async ({ page }) => {
+  const call = await apiOf();
+  const env = await newEnvironment(call);
+  await signIn(page);
+  await page.goto(`${env}/home`);
+  const step = page.getByRole('listitem').filter({ hasText: 'Apply the production preset' });
+  await expect(step.getByRole('img', { name: 'To do' })).toBeVisible();
+  await page.getByRole('link', { name: 'Save the AppSecret' }).click();
+  await expect(page.getByRole('tab', { name: 'Mini Program' })).toHaveAttribute('aria-selected', 'true');
+  await call('Policies/UpdatePolicy', { env, preset: 'production' });
+  await page.goto(`${env}/home`);
+  await expect(step.getByRole('img', { name: 'Done' })).toBeVisible();
+  await page.getByRole('button', { name: 'Hide', exact: true }).click();
+  await expect(step).toHaveCount(0);
+});
+
 test('a slow query leads to the index that it needs', async ({ page }) => {
   const call = await apiOf();
   const env = await newEnvironment(call);

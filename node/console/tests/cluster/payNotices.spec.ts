@@ -45,7 +45,7 @@ wx.cloud.callFunction({ name: 'order', data: { order: ${order} } }).then(({ resu
   for (const outTradeNo of ['order-1', 'order-2']) expect(await wechat.pay.send(pay(outTradeNo))).toBeLessThan(300);
 
   await signIn(page);
-  await page.goto(`${env}/wechat`);
+  await page.goto(`${env}/wechat/pay`);
   await page.getByRole('tab', { name: 'Undelivered notices' }).click();
   const first = page.getByRole('row', { name: 'order-1' });
   await expect(first).toContainText('¥12.05');

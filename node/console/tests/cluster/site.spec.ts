@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import type { Page } from '@playwright/test';
 import { addOperator, apiOf } from '../api.ts';
 import { runCommands } from '../cli.ts';
@@ -15,6 +16,26 @@ async function deploy(page: Page, texts: string[]): Promise<void> {
 
 test.beforeEach(async () => {
   await (await apiOf())('Sites/Delete', { env });
+});
+
+test('a folder is uploaded without its hidden files', async ({ page, context }) => {
+  const large = randomBytes(700_000).toString('hex');
+  const files = { 'index.html': '<p>uploaded</p>', 'assets/large.txt': large, 'empty.txt': '', '.env': 'SECRET=1' };
+  const folder = test.info().outputPath('dist');
+  await runCommands(folder, files, 'true');
+  await signIn(page);
+  await page.goto(`${env}/site`);
+  await page.locator('input[type=file]').setInputFiles(folder);
+  const dialog = page.getByRole('dialog');
+  await expect(dialog).toContainText(/has 3 files .* Left out: 1 hidden file\./);
+  await dialog.getByLabel('Fallback page').fill('index.html');
+  await dialog.getByRole('button', { name: 'Publish' }).click();
+  await expect(page.getByText(/^Version \d+ is live/)).toBeVisible();
+
+  const site = await context.newPage();
+  await site.goto(new URL('orders/7', (await (await apiOf())('Sites/Describe', { env })).site?.url).href);
+  await expect(site.getByText('uploaded')).toBeVisible();
+  expect((await site.evaluate(async () => (await fetch('/assets/large.txt')).text())) === large).toBe(true);
 });
 
 test('a site is deployed, opened, rolled back and deleted', async ({ page, context }) => {

@@ -59,7 +59,7 @@ test('the keys of a merchant are saved and never shown again', async ({ page, al
   allowed.push(/400/);
   const { credentials } = wechat.pay;
   await signIn(page);
-  await page.goto(`${env}/wechat`);
+  await page.goto(`${env}/wechat/pay`);
   await expect(page.getByRole('definition')).toContainText(`/wechat/pay/${env}`);
   await page.getByRole('button', { name: 'Add merchant' }).click();
   const form = page.getByRole('dialog');
@@ -126,7 +126,7 @@ test('云调用接口可以添加、移除和恢复', async ({ page }) => {
 
 test('a viewer is told why the page is closed', async ({ page }) => {
   await signIn(page, await addOperator(await apiOf(), 'viewer'));
-  await page.goto(`${env}/wechat`);
+  await page.goto(`${env}/wechat/pay`);
   await expect(page.getByText('Required role: owner or developer.')).toBeVisible();
 });
 

@@ -90,7 +90,7 @@ test('rules are reviewed before they are in force', async ({ page }) => {
 test('a refusal is taken into the playground', async ({ page }) => {
   await open(page, 'rules');
   await page.getByRole('row', { name: /ann/ }).getByRole('button', { name: 'Replay' }).click();
-  await expect(page).toHaveURL(/action=delete&as=ann/);
+  await expect(page).toHaveURL(/action=delete&login=USERNAME&as=ann/);
   await expect(page.getByText('Denied', { exact: true })).toBeVisible();
   await expect(page.getByText('nothing exists at this path')).toBeVisible();
 });

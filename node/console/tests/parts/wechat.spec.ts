@@ -22,7 +22,7 @@ test('notices come in pages that fit on a phone, and a refund is named by its ow
 test('a cluster without a public URL says that it cannot take orders', async ({ page }) => {
   await fake(page, { 'Wechat/ListPayMerchants': () => ({ merchants: [], notifyUrl: '' }) });
   await asOperator(page);
-  await page.goto('demo/wechat');
+  await page.goto('demo/wechat/pay');
   await expect(page.getByRole('note')).toContainText('Set public_url');
 });
 

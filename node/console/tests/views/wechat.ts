@@ -77,10 +77,10 @@ export const answers: Answers = {
 };
 
 export const views: View[] = [
-  { name: 'wechat-pay', path: '{env}/wechat', answers },
+  { name: 'wechat-pay', path: '{env}/wechat/pay', answers },
   {
     name: 'wechat-merchant',
-    path: '{env}/wechat',
+    path: '{env}/wechat/pay',
     answers,
     prepare: (page) => page.getByRole('button', { name: /Add merchant|添加商户号/ }).click(),
   },

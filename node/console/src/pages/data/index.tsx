@@ -5,14 +5,28 @@
 // | `collections` | the list, the frame around a collection, create, rename, drop, restore |
 // | `documents` | the grid, filters, editing, import and export |
 // | `indexes`, `aggregation`, `rules`, `watch` | the other tabs |
+// | `script` | the script box |
 // | `explain` | how a query is carried out |
+import { lazy, Suspense } from 'react';
 import { usePlace } from '@/app/place';
+import { Skeleton } from '@/ui/Progress';
 import { CollectionList } from './collections/CollectionList';
 import { CollectionPage } from './collections/CollectionPage';
+import { SCRIPT } from './script/place';
+
+const ScriptPage = lazy(() => import('./script'));
 
 export default function DataPage() {
   const {
+    env,
     rest: [name],
   } = usePlace();
+  if (name === SCRIPT) {
+    return (
+      <Suspense fallback={<Skeleton lines={6} />}>
+        <ScriptPage key={env} env={env} />
+      </Suspense>
+    );
+  }
   return name === undefined ? <CollectionList /> : <CollectionPage name={name} />;
 }

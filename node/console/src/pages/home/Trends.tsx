@@ -37,8 +37,12 @@ export function Trends({ range }: { range: Range }) {
   );
   return (
     <div className={styles.cards}>
-      <Trend range={range} name={t('requests')} value={show(newest(valuesOf(data, 'requests')), format.rate)}>
-        <span>{requests ? t('inAll', { shown: format.short(requests) }) : t('noRequests')}</span>
+      <Trend range={range} name={t('requests')} value={show(data && requests, format.short)}>
+        <span>
+          {requests
+            ? t('perMinute', { shown: format.short(Math.round(60 * (newest(valuesOf(data, 'requests')) ?? 0))) })
+            : t('noRequests')}
+        </span>
         {line('requests', t('requests'))}
       </Trend>
       <Trend range={range} name={t('latency')} value={show(newest(p50), format.duration)}>
@@ -49,7 +53,7 @@ export function Trends({ range }: { range: Range }) {
         <span>{t('failed', { count: errors, shown: format.short(errors) })}</span>
         {line('errors', t('errors'), errors ? 'danger' : 'accent')}
       </Trend>
-      <Trend range={range} name={t('calls')} value={show(newest(valuesOf(data, 'function_calls')), format.rate)}>
+      <Trend range={range} name={t('calls')} value={show(data && totalOf(data, 'function_calls'), format.short)}>
         <span>{t('failed', { count: failed, shown: format.short(failed) })}</span>
         {line('function_calls', t('calls'))}
       </Trend>

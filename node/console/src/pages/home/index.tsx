@@ -1,4 +1,5 @@
 // The first page: whether all is well, and if it is not, where to look.
+import { lazy, Suspense } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
 import { RANGES, type Range } from '@/api/series';
@@ -13,7 +14,7 @@ import { CopyAs } from '@/ui/Copy';
 import { ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { FailingFunctions } from './FailingFunctions';
-import { FirstSteps } from './FirstSteps';
+import { GoLiveSlot } from './GoLiveSlot';
 import { HealthBanner } from './HealthBanner';
 import styles from './home.module.css';
 import { RecentActs } from './RecentActs';
@@ -21,6 +22,8 @@ import { RecentEvents } from './RecentEvents';
 import { SlowQueries } from './SlowQueries';
 import { Stored } from './Stored';
 import { Trends } from './Trends';
+
+const FirstSteps = lazy(() => import('./FirstSteps').then((module) => ({ default: module.FirstSteps })));
 
 const VIEW = { range: oneOf('hour', 'day', 'week') };
 const WORDS = { hour: 'common:lastHour', day: 'common:lastDay', week: 'common:lastWeek' } as const;
@@ -40,7 +43,8 @@ export default function HomePage() {
   return (
     <Page title={t('title')} actions={<CopyAs of={{ method: 'Cluster/Status', request: {} }} />}>
       <HealthBanner />
-      {isNew && <FirstSteps collections={collections ?? []} />}
+      <Suspense>{isNew && <FirstSteps collections={collections ?? []} />}</Suspense>
+      <GoLiveSlot key={env} env={env} />
       <Section
         title={t('traffic')}
         actions={

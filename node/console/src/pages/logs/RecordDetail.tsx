@@ -12,6 +12,7 @@ import { Lines } from '../functions/logs/Lines';
 import { lineOf } from './exportRecords';
 import styles from './RecordDetail.module.css';
 import type { LogRecord } from './records';
+import { TraceLink } from './traces/parts';
 
 /** Everything that was written down, and where it leads to. */
 export function RecordDetail({ record, leadsToRequest }: { record: LogRecord; leadsToRequest: boolean }) {
@@ -25,6 +26,7 @@ export function RecordDetail({ record, leadsToRequest }: { record: LogRecord; le
             {t('wholeRequest')}
           </Link>
         )}
+        {requestId && (record.source === 'function' || record.source === 'denial') && <TraceLink requestId={requestId} />}
         <Subject record={record} />
         <span className={styles.copy}>
           <CopyButton text={lineOf(record)} label={t('copyRecord')} />

@@ -1,9 +1,9 @@
-import { ScrollText } from 'lucide-react';
+import { CircleAlert, ScrollText } from 'lucide-react';
 import { useMemo, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { RANGES } from '@/api/series';
 import { Page } from '@/app/Page';
-import { usePlace } from '@/app/place';
+import { go, usePlace } from '@/app/place';
 import { useUrlState } from '@/app/urlState';
 import { StatusDot } from '@/ui/Badge';
 import { Button } from '@/ui/Button';
@@ -23,14 +23,23 @@ import styles from './logs.module.css';
 import { RecordRow } from './RecordRow';
 import type { LogRecord } from './records';
 import { TimeBrush } from './TimeBrush';
+import { FailedRequests } from './traces/FailedRequests';
+import { RequestBox } from './traces/parts';
+import { TracePage } from './traces/TracePage';
 import { useRecords } from './useRecords';
 import { isFiltered, NO_FILTER, searchOf, sinceOf, VIEW, type View } from './view';
 
 /** How often the histogram moves on. */
 const CLOCK_MS = 5_000;
 
+/** `/logs` searches all logs, `/logs/failed` lists failed requests, and `/logs/trace/<request id>` shows one request. */
 export default function LogsPage() {
-  const { env } = usePlace();
+  const {
+    env,
+    rest: [part, requestId],
+  } = usePlace();
+  if (part === 'trace' && requestId) return <TracePage env={env} requestId={requestId} />;
+  if (part) return <FailedRequests env={env} />;
   // What was held of one environment is not for another.
   return <Explorer key={env} env={env} />;
 }
@@ -43,7 +52,7 @@ interface Held {
 }
 
 function Explorer({ env }: { env: string }) {
-  const { t } = useTranslation('logs');
+  const { t } = useTranslation(['logs', 'traces']);
   const format = useFormat();
   const [view, setView] = useUrlState(VIEW);
   const [askedMs, setAskedMs] = useState(Date.now);
@@ -87,7 +96,21 @@ function Explorer({ env }: { env: string }) {
   const request = { env, sinceMs, ...search };
 
   return (
-    <Page fills title={t('title')} actions={<CopyAs of={{ method: 'Functions/Logs', request }} />}>
+    <Page
+      fills
+      title={t('title')}
+      actions={
+        <>
+          <div className={styles.onlyWide}>
+            <RequestBox />
+          </div>
+          <Button shrinks icon={CircleAlert} onPress={() => go(['logs', 'failed'])}>
+            {t('traces:failed')}
+          </Button>
+          <CopyAs of={{ method: 'Functions/Logs', request }} />
+        </>
+      }
+    >
       <Controls
         view={view}
         onChange={change}

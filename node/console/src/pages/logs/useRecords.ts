@@ -65,15 +65,20 @@ export function useRecords({ env, sinceMs, follows, search }: Asked): Records {
       const known = OPERATIONS.find((one) => one === operation);
       return t(`refusals.${known ?? 'other'}`, { operation, collection });
     };
-    const audited: AuditEntry[] = [...(acts.data?.entries ?? []), ...(clusterActs.data?.entries ?? [])];
+    // The cluster's own log and its events also concern other environments.
+    const ofCluster = (clusterActs.data?.entries ?? []).filter(
+      ({ action, target }) => !action.startsWith('env.') || target === env,
+    );
+    const happened = (events.data?.events ?? []).filter((entry) => !entry.env || entry.env === env);
+    const audited: AuditEntry[] = [...(acts.data?.entries ?? []), ...ofCluster];
     const refused = (denials.data ?? []).flatMap((told) => told.denials);
     const all = [
       ...audited.map((entry) => ofAct(entry, [actText(entry), entry.target].filter(Boolean).join(': '))),
       ...refused.map((entry) => ofDenial(entry, refusal(entry))),
-      ...(events.data?.events ?? []).map((entry) => ofEvent(entry, eventText(entry))),
+      ...happened.map((entry) => ofEvent(entry, eventText(entry))),
     ];
     return all.filter(({ atMs }) => atMs >= sinceMs);
-  }, [acts.data, clusterActs.data, denials.data, events.data, sinceMs, actText, eventText, t]);
+  }, [acts.data, clusterActs.data, denials.data, events.data, env, sinceMs, actText, eventText, t]);
   const records = useMemo(() => together([...calls.calls.map(ofCall), ...others]), [calls.calls, others]);
 
   // Entries come from the newest back, so the oldest one of a full answer says how far it goes.

@@ -18,8 +18,9 @@ import { Skeleton } from '@/ui/Progress';
 import { Text } from '@/ui/Text';
 import { SiteVersions } from './SiteVersions';
 import styles from './site.module.css';
+import { UploadSite } from './UploadSite';
 
-/** Sites are deployed from the command line, so the page looks for new versions. */
+/** Sites are also deployed from the command line, so the page looks for new versions. */
 const REFRESH_MS = 10_000;
 
 /** The static site of an environment: its address, its versions and how to deploy one. */
@@ -41,6 +42,9 @@ export default function SitePage() {
             <Button small shrinks icon={Trash2} whyNot={refusal} onPress={() => setDeleting(true)}>
               {t('delete')}
             </Button>
+          )}
+          {data && (
+            <UploadSite key={env} env={env} live={site?.versions.find(({ number }) => number === site.live)} refusal={refusal} />
           )}
         </>
       }

@@ -2,6 +2,7 @@ import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
 import { Page } from '@/app/Page';
 import { go, usePlace } from '@/app/place';
+import { Wechat } from '@/pages/users/signIn/Wechat';
 import { CopyAs } from '@/ui/Copy';
 import { ErrorNote } from '@/ui/notes';
 import { Tabs } from '@/ui/Tabs';
@@ -17,6 +18,7 @@ import { RefusedNotices } from './RefusedNotices';
 import styles from './wechat.module.css';
 
 const TABS = {
+  app: { Content: Wechat, method: 'Auth/ListWechat' },
   pay: { Content: Merchants, method: 'Wechat/ListPayMerchants' },
   notices: { Content: PayNotices, method: 'Wechat/ListPayNotices' },
   refused: { Content: RefusedNotices, method: 'Payments/ListRefusedPayNotices' },
@@ -27,11 +29,11 @@ const TABS = {
 } as const;
 const TAB_IDS = Object.keys(TABS) as (keyof typeof TABS)[];
 
-/** The services of WeChat that functions use: `cloud.cloudPay`, `cloud.openapi` and message push. */
+/** The Mini Program's AppID and AppSecret, and the services of WeChat that functions use: `cloud.cloudPay`, `cloud.openapi` and message push. */
 export default function WechatPage() {
   const { t } = useTranslation('wechat');
   const { env, rest } = usePlace();
-  const tab = TAB_IDS.find((id) => id === rest[0]) ?? 'pay';
+  const tab = TAB_IDS.find((id) => id === rest[0]) ?? 'app';
   const { Content, method } = TABS[tab];
   const { data: status, error, refetch } = useCall('Payments/GetPayStatus', { env }, { everyMs: REFRESH_MS });
   const counts: Record<string, number | undefined> = { notices: status?.undeliveredNotices, refused: status?.refusedNotices };

@@ -21,6 +21,8 @@ export interface CodeEditorProps {
   complete?: CompletionSource;
   /** Parses the text; the `JsonError` that it throws is marked. */
   parse?: (text: string) => unknown;
+  /** A line, from 1, that is highlighted and scrolled to when the editor opens. */
+  markedLine?: number;
   /** Height in lines; without it the editor fills its place. */
   lines?: number;
 }

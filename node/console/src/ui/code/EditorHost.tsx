@@ -1,13 +1,21 @@
 // The part of `CodeEditor` that is loaded when one is needed.
 import { type Diagnostic, linter, lintGutter } from '@codemirror/lint';
-import { EditorState } from '@codemirror/state';
-import { EditorView } from '@codemirror/view';
+import { EditorState, StateField } from '@codemirror/state';
+import { Decoration, type DecorationSet, EditorView } from '@codemirror/view';
 import { useEffect, useEffectEvent, useRef } from 'react';
 import { useTranslation } from 'react-i18next';
 import { JsonError } from '@/values/json';
 import type { CodeEditorProps } from './CodeEditor';
 import styles from './CodeEditor.module.css';
 import { setup } from './setup';
+
+/** Highlights the line that begins at `from`, until the text changes. */
+const mark = (from: number) =>
+  StateField.define<DecorationSet>({
+    create: () => Decoration.set(Decoration.line({ class: 'cm-markedLine' }).range(from)),
+    update: (marked, { docChanged }) => (docChanged ? Decoration.none : marked),
+    provide: (field) => EditorView.decorations.from(field),
+  });
 
 export default function EditorHost({
   value,
@@ -19,6 +27,7 @@ export default function EditorHost({
   onRun,
   complete,
   parse,
+  markedLine = 0,
 }: CodeEditorProps) {
   const { t, i18n } = useTranslation('ui');
   const host = useRef<HTMLDivElement>(null);
@@ -45,11 +54,16 @@ export default function EditorHost({
   // biome-ignore lint/correctness/useExhaustiveDependencies: the editor's own words change with the language.
   useEffect(() => {
     if (!host.current) return;
+    const { doc } = EditorState.create({ doc: start() });
+    const marked = markedLine > 0 && markedLine <= doc.lines ? doc.line(markedLine).from : undefined;
     const editor = new EditorView({
       parent: host.current,
+      ...(marked === undefined ? {} : { scrollTo: EditorView.scrollIntoView(marked, { y: 'center' }) }),
       state: EditorState.create({
-        doc: start(),
+        doc,
+        selection: { anchor: marked ?? 0 },
         extensions: [
+          marked === undefined ? [] : mark(marked),
           setup({ language, label, isReadOnly, onSave: () => saved(), ...(canRun ? { onRun: () => ran() } : {}), complete }),
           checksValues ? [linter(({ state }) => check(state.doc.toString()), { delay: 200 }), lintGutter()] : [],
           EditorView.updateListener.of((update) => {
@@ -60,7 +74,7 @@ export default function EditorHost({
     });
     view.current = editor;
     return () => editor.destroy();
-  }, [language, label, isReadOnly, canRun, complete, checksValues, i18n.language]);
+  }, [language, label, isReadOnly, canRun, complete, checksValues, markedLine, i18n.language]);
 
   useEffect(() => {
     const editor = view.current;

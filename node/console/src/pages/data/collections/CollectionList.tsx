@@ -1,4 +1,4 @@
-import { Database, Ellipsis, Plus } from 'lucide-react';
+import { Database, Ellipsis, Plus, SquareTerminal } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useAccess } from '@/app/access';
@@ -18,6 +18,7 @@ import { EmptyState, ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { Table, type TableColumn } from '@/ui/Table';
 import { Text } from '@/ui/Text';
+import { SCRIPT } from '../script/place';
 import { useCollectionActions } from './actions';
 import { type Collection, type CollectionOrder, listed } from './collection';
 import styles from './collections.module.css';
@@ -32,7 +33,7 @@ const ROWS_STEP = 200;
 
 /** All collections of the environment with what they hold. */
 export function CollectionList() {
-  const { t } = useTranslation(['data', 'common', 'ui']);
+  const { t } = useTranslation(['data', 'common', 'ui', 'script']);
   const { env } = usePlace();
   const { whyNot } = useAccess();
   const format = useFormat();
@@ -95,6 +96,9 @@ export function CollectionList() {
       actions={
         <>
           <CopyAs of={{ method: 'Data/Execute', request: { env, listCollections: {} } }} />
+          <Button small shrinks icon={SquareTerminal} whyNot={whyNot('data.read')} onPress={() => go(['data', SCRIPT])}>
+            {t('script:title')}
+          </Button>
           {button}
         </>
       }

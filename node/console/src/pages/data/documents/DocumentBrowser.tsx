@@ -27,6 +27,7 @@ import { findOf, nextSort, type Query, writeSort } from './query';
 import { TaskBar } from './TaskBar';
 import { onTaskEnd } from './tasks';
 import { ExportDialog } from './transfer/ExportDialog';
+import { UpdateDialog } from './transfer/UpdateDialog';
 import { useColumns } from './useColumns';
 import { useDocuments } from './useDocuments';
 import { useFields } from './useFields';
@@ -39,7 +40,7 @@ const ExplainPanel = lazy(() => import('../explain').then((module) => ({ default
 const EXPLAINED_LIMIT = 100;
 
 /** What is open beside the grid or above it. */
-type Open = { is: 'new'; text: string } | { is: 'import'; file?: File | undefined } | { is: 'export' | 'explain' };
+type Open = { is: 'new'; text: string } | { is: 'import'; file?: File | undefined } | { is: 'export' | 'explain' | 'update' };
 
 export interface DocumentBrowserProps {
   query: Query;
@@ -191,6 +192,15 @@ export function DocumentBrowser({ query, names, onChange }: DocumentBrowserProps
           count={count}
           averageBytes={averageBytes}
           columns={layout.visible.flatMap(({ id }) => fields?.find(({ path }) => path === id) ?? [])}
+          onClose={close}
+        />
+      )}
+      {open?.is === 'update' && (
+        <UpdateDialog
+          chosen={{ env, find, selection }}
+          count={selectedCount(selection, count)}
+          isExact={documents.isCounted || !selection.all}
+          onStart={() => onSelect(NOTHING)}
           onClose={close}
         />
       )}

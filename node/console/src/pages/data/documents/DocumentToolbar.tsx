@@ -1,4 +1,4 @@
-import { ArrowDown, ArrowUp, Download, Gauge, Plus, RotateCw, Trash2, Upload, X } from 'lucide-react';
+import { ArrowDown, ArrowUp, Download, Gauge, Pencil, Plus, RotateCw, Trash2, Upload, X } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import type { OperationInput } from '@/api/database';
 import { useAccess } from '@/app/access';
@@ -26,7 +26,7 @@ export interface DocumentToolbarProps {
   selection: Selection;
   onSelect: (selection: Selection) => void;
   onClearSort: () => void;
-  onOpen: (what: 'new' | 'import' | 'export' | 'explain') => void;
+  onOpen: (what: 'new' | 'import' | 'export' | 'explain' | 'update') => void;
   onRemove: () => void;
 }
 
@@ -63,6 +63,9 @@ export function DocumentToolbar({
         </strong>
         <IconButton small icon={X} label={t('chooseNone')} onPress={() => onSelect(NOTHING)} />
         <Space>
+          <Button small icon={Pencil} whyNot={reason ?? noWhole} onPress={() => onOpen('update')}>
+            {t('update.open')}
+          </Button>
           {exportButton}
           <Button small kind="danger" icon={Trash2} whyNot={reason ?? noWhole} onPress={onRemove}>
             {t('common:delete')}

@@ -8,6 +8,7 @@ import type { Scalar, Value, ValueType } from '@/values/value';
 import { changePlace } from './change';
 import styles from './documents.module.css';
 import { canBeNamed, type Field, fitsCell, typeToWrite, valueAt } from './fields';
+import { FileOfValue } from './files/Thumbnail';
 import { idOf, writeId } from './id';
 import type { SortKey } from './query';
 import { ScalarField } from './ScalarField';
@@ -104,6 +105,7 @@ export function useColumns({ collection, fields, sort, onSort, save }: ColumnsOp
 function Cell({ value, usual }: { value: Value | undefined; usual: ValueType }) {
   return (
     <>
+      <FileOfValue value={value} isInGrid />
       <ValueText value={value} />
       {value && value.type !== usual && value.type !== 'null' && (
         <span className={styles.odd}>

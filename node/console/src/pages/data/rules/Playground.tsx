@@ -22,13 +22,13 @@ import type { Access } from './access';
 import { Denials } from './Denials';
 import { DocumentField } from './DocumentField';
 import styles from './rules.module.css';
-import { ACTIONS, type Action, asNew, LOGINS, needsAfter, needsBefore, type Trial, trialOf } from './trial';
+import { ACTIONS, type Action, asNew, LOGINS, needsAfter, needsBefore, type Trial, trialOf, usualLogin } from './trial';
 import { findUser, useUser } from './users';
 import { Verdict } from './Verdict';
 
 /** Users that are offered; any other one can be typed. */
 const USERS_MAX = 200;
-const VIEW = { as: text(), login: oneOf(...LOGINS), action: oneOf(...ACTIONS) };
+const VIEW = { as: text(), login: oneOf('', ...LOGINS), action: oneOf(...ACTIONS) };
 
 export interface PlaygroundProps {
   collection: string;
@@ -43,7 +43,7 @@ export function Playground({ collection, access, documents }: PlaygroundProps) {
   const { t } = useTranslation('dataTools');
   const { env } = usePlace();
   const { whyNot } = useAccess();
-  const [{ as, login, action }, setView] = useUrlState(VIEW);
+  const [{ as, login: chosenLogin, action }, setView] = useUrlState(VIEW);
   const [typed, setTyped] = useState<{ before?: string; after?: string }>({});
   const [replayed, setReplayed] = useState<Denial>();
   const top = useRef<HTMLDivElement>(null);
@@ -51,6 +51,7 @@ export function Playground({ collection, access, documents }: PlaygroundProps) {
   const users = useCall('Auth/ListUsers', isClosed ? undefined : { env, limit: USERS_MAX }).data?.users ?? [];
   const typedUser = useUser(env, as, isClosed);
   const user = users.find(({ uid }) => uid === as) ?? typedUser;
+  const login = chosenLogin || usualLogin(user ? [user] : users);
   const trying = useChange((asked: TryRulesRequest) => call('Rules/Try', asked, { repeatable: true }), { quiet: true });
 
   const first = documents[0];
@@ -69,7 +70,7 @@ export function Playground({ collection, access, documents }: PlaygroundProps) {
   const replay = async (denial: Denial, asked: Action) => {
     // Whoever is gone since then is tried by the id alone.
     const known = await findUser(env, denial.uid).catch(() => undefined);
-    const from = LOGINS.find((one) => one === known?.createdFrom) ?? 'USERNAME';
+    const from = LOGINS.find((one) => one === known?.createdFrom) ?? usualLogin(users);
     setView({ action: asked, login: from, as: denial.uid });
     setReplayed(denial);
     const again = trialFor({ action: asked, login: from, uid: denial.uid, openid: known?.openid ?? '' });

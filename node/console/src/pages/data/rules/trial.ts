@@ -1,5 +1,5 @@
 // A request that nobody has made, to see what rules say of it.
-import type { TryRulesRequest } from '@/api/types';
+import type { EndUser, TryRulesRequest } from '@/api/types';
 import { JsonError } from '@/values/json';
 import { fromText } from '@/values/parse';
 import { toText } from '@/values/text';
@@ -12,6 +12,12 @@ export type Action = (typeof ACTIONS)[number];
 /** How somebody has signed in; `NOBODY` has not. */
 export const LOGINS = ['USERNAME', 'WECHAT', 'ANONYMOUS', 'EMAIL', 'PHONE', 'CUSTOM', 'NOBODY'] as const;
 export type Login = (typeof LOGINS)[number];
+
+/** The way in which most of these users have signed up; WeChat if there are none. */
+export function usualLogin(users: readonly Pick<EndUser, 'createdFrom'>[]): Login {
+  const count = (login: Login) => users.filter(({ createdFrom }) => createdFrom === login).length;
+  return LOGINS.reduce<Login>((usual, login) => (count(login) > count(usual) ? login : usual), 'WECHAT');
+}
 
 export interface Trial {
   action: Action;

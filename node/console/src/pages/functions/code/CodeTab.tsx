@@ -91,6 +91,7 @@ export function CodeTab({ env, info }: { env: string; info: FunctionInfo }) {
               // Another file has another history to undo; a save does not end it.
               key={`${code.earlier ?? 0} ${open.path}`}
               file={open}
+              markedLine={code.line}
               isReadOnly={refusal !== undefined}
               onChange={(content) => edit((before) => write(before, open.path, content))}
               onSave={save}

@@ -8,13 +8,15 @@ import { languageOf } from './paths';
 
 export interface FileViewProps {
   file: SourceFile;
+  /** 0 = none. */
+  markedLine: number;
   isReadOnly: boolean;
   onChange: (text: string) => void;
   onSave: () => void;
 }
 
 /** The editor with one file. */
-export function FileView({ file, isReadOnly, onChange, onSave }: FileViewProps) {
+export function FileView({ file, markedLine, isReadOnly, onChange, onSave }: FileViewProps) {
   const { t } = useTranslation('functions');
   return (
     <section className={styles.file} aria-label={file.path}>
@@ -29,6 +31,7 @@ export function FileView({ file, isReadOnly, onChange, onSave }: FileViewProps) 
           label={file.path}
           language={languageOf(file.path)}
           value={file.text}
+          markedLine={markedLine}
           isReadOnly={isReadOnly}
           onChange={onChange}
           onSave={onSave}

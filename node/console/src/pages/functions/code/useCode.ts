@@ -4,11 +4,12 @@ import { useAccess } from '@/app/access';
 import { notify } from '@/app/notify';
 import { integer, text, useUrlState } from '@/app/urlState';
 import { useSource } from '../deploy';
+import { fileOf } from '../logs/stack';
 import type { Difference } from './compare';
 import { changesOf, type Draft, draftOf, filesOf, isUnchanged } from './draft';
 import { keepDraft, useDraft } from './drafts';
 
-const VIEW = { file: text(), version: integer() };
+const VIEW = { file: text(), version: integer(), line: integer() };
 
 export interface Code {
   source: ReturnType<typeof useSource>;
@@ -18,6 +19,8 @@ export interface Code {
   changes: readonly Difference[];
   /** The file that is open. */
   open: SourceFile | undefined;
+  /** The line of that file to which a stack has led; 0 = none. */
+  line: number;
   show: (file: string) => void;
   /** The earlier version that is shown; undefined = the live one. */
   earlier: number | undefined;
@@ -41,15 +44,17 @@ export function useCode(env: string, info: FunctionInfo): Code {
   const draft = own ?? (source.data && draftOf(source.data.number, source.data.files));
   const files = draft ? filesOf(draft) : [];
   const refusal = earlier ? t('code.earlier') : whyNot('function.change');
+  const named = fileOf(files, view.file);
   return {
     source,
     draft,
     files,
     changes: draft && !isUnchanged(draft) ? changesOf(draft) : [],
-    open: files.find(({ path }) => path === view.file) ?? firstFile(files, live?.config?.handler ?? ''),
-    show: (file) => setView({ file }),
+    open: named ?? firstFile(files, live?.config?.handler ?? ''),
+    line: named ? view.line : 0,
+    show: (file) => setView({ file, line: 0 }),
     earlier,
-    showLive: () => setView({ version: 0 }),
+    showLive: () => setView({ version: 0, line: 0 }),
     refusal,
     edit: (change) => {
       if (draft && !refusal) keepDraft(env, name, change(draft));

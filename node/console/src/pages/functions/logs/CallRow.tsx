@@ -1,6 +1,7 @@
 import { ChevronRight } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import type { FunctionLogEntry } from '@/api/types';
+import { TraceLink } from '@/pages/logs/traces/parts';
 import { Badge, StatusDot } from '@/ui/Badge';
 import { Button } from '@/ui/Button';
 import { CopyButton } from '@/ui/Copy';
@@ -56,6 +57,7 @@ export function CallRow({ entry, isOpen, onTurn, onRequest }: CallRowProps) {
               </Button>
               <CopyButton text={entry.requestId} label={t('logs.copyRequest')} />
             </span>
+            <TraceLink requestId={entry.requestId} />
           </div>
           {failed && (
             <p className={styles.error}>

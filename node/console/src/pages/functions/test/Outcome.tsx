@@ -1,5 +1,6 @@
 import { useTranslation } from 'react-i18next';
 import { Link } from '@/app/Link';
+import { TraceLink } from '@/pages/logs/traces/parts';
 import { Badge } from '@/ui/Badge';
 import { CodeEditor } from '@/ui/code/CodeEditor';
 import { ErrorNote } from '@/ui/notes';
@@ -11,7 +12,7 @@ import type { Run } from './run';
 import styles from './TestTab.module.css';
 
 /** What a call has returned and printed, or why it has failed. */
-export function Outcome({ name, run: { result, entry, error } }: { name: string; run: Run }) {
+export function Outcome({ name, run: { result, entry, error, requestId } }: { name: string; run: Run }) {
   const { t } = useTranslation('functions');
   return (
     <>
@@ -25,6 +26,7 @@ export function Outcome({ name, run: { result, entry, error } }: { name: string;
             {t('test.inLog')}
           </Link>
         )}
+        {requestId && <TraceLink requestId={requestId} />}
       </div>
       {error ? (
         <ErrorNote error={error} />

@@ -6,12 +6,14 @@ import type { FunctionInfo, FunctionVersion } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { Space, Toolbar } from '@/app/Page';
 import { useShortcut } from '@/app/shortcuts';
+import { UserPicker } from '@/pages/users/UserPicker';
 import { Button, IconButton } from '@/ui/Button';
 import { CopyAs } from '@/ui/Copy';
 import { JsonEditor } from '@/ui/code/CodeEditor';
 import { Select } from '@/ui/fields';
 import { EmptyState, ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
+import { stringifyJson } from '@/values/json';
 import { EventMenu } from './EventMenu';
 import { readEvent } from './event';
 import { KeepEvent } from './KeepEvent';
@@ -41,7 +43,7 @@ export interface TestTabProps {
 
 /** Calls the function with an event and shows what comes of it. */
 export function TestTab({ env, info, versions }: TestTabProps) {
-  const { t } = useTranslation(['functions', 'common']);
+  const { t } = useTranslation(['functions', 'common', 'script']);
   const { whyNot } = useAccess();
   const { name, version: live } = info;
   const place = { env, name, config: live?.config };
@@ -50,6 +52,7 @@ export function TestTab({ env, info, versions }: TestTabProps) {
     () => written.get(key) ?? eventText(presetEvent(firstPreset(place.config), { ...place, nowMs: Date.now() })),
   );
   const [version, setVersion] = useState('0');
+  const [typedUser, setUser] = useState('');
   const [isKeeping, setKeeping] = useState(false);
   const own = useOwnEvents(env, name);
   const write = (next: string) => {
@@ -57,14 +60,16 @@ export function TestTab({ env, info, versions }: TestTabProps) {
     setText(next);
   };
 
-  const number = Number(version);
+  const user = typedUser.trim();
+  // An app always calls the live version.
+  const number = user ? 0 : Number(version);
   const config = versions.find((one) => one.number === number)?.config ?? live?.config;
   const parsed = read(text);
   const calling = useChange(run, { quiet: true });
   const refusal = whyNot('data.write') ?? (parsed ? undefined : t('test.noJson'));
   const start = () => {
     if (!refusal && !calling.isPending) {
-      calling.mutate({ env, name, number, event: parsed?.event, timeoutS: config?.timeoutS ?? 0 });
+      calling.mutate({ env, name, number, event: parsed?.event, user, timeoutS: config?.timeoutS ?? 0 });
     }
   };
   useShortcut('Mod+Enter', t('test.run'), start);
@@ -88,7 +93,8 @@ export function TestTab({ env, info, versions }: TestTabProps) {
               small
               hideLabel
               label={t('test.version')}
-              value={version}
+              value={String(number)}
+              isDisabled={user !== ''}
               onChange={setVersion}
               options={[
                 { id: '0', label: t('test.live') },
@@ -98,10 +104,17 @@ export function TestTab({ env, info, versions }: TestTabProps) {
           )}
           <Space>
             <CopyAs
-              of={{
-                method: 'Functions/Invoke',
-                request: { env, name, ...(number ? { number } : {}), event: parsed?.event ?? {} },
-              }}
+              of={
+                user
+                  ? {
+                      method: 'Trials/CallAsUser',
+                      request: { env, function: name, event: stringifyJson(parsed?.event ?? {}), user },
+                    }
+                  : {
+                      method: 'Functions/Invoke',
+                      request: { env, name, ...(number ? { number } : {}), event: parsed?.event ?? {} },
+                    }
+              }
             />
             <Button small kind="primary" icon={Play} isPending={calling.isPending} whyNot={refusal} onPress={start}>
               {t('test.run')}
@@ -109,7 +122,8 @@ export function TestTab({ env, info, versions }: TestTabProps) {
           </Space>
         </Toolbar>
         <JsonEditor label={t('test.event')} value={text} onChange={write} parse={readEvent} onRun={start} />
-        <p className={styles.hint}>{t('test.identity')}</p>
+        <UserPicker env={env} value={typedUser} onChange={setUser} />
+        <p className={styles.hint}>{t(user ? 'script:callIdentity' : 'test.identity')}</p>
       </section>
       <section className={styles.half} aria-label={t('test.outcome')} aria-busy={calling.isPending}>
         {calling.isPending ? (

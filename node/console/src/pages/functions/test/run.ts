@@ -2,6 +2,8 @@ import { call } from '@/api/call';
 import { ApiError } from '@/api/error';
 import { stream } from '@/api/stream';
 import type { FunctionLogEntry } from '@/api/types';
+import { failureOf } from '@/pages/logs/traces/parts';
+import { parseJson, stringifyJson } from '@/values/json';
 
 /** What came of a call. */
 export interface Run {
@@ -9,6 +11,8 @@ export interface Run {
   /** What the function printed, and what it took; absent when the log does not have it. */
   entry: FunctionLogEntry | undefined;
   error: ApiError | undefined;
+  /** Opens the trace; empty if the call has none. */
+  requestId: string;
 }
 
 export interface RunRequest {
@@ -17,6 +21,8 @@ export interface RunRequest {
   /** 0 = the live version. */
   number: number;
   event: unknown;
+  /** The end user who calls the live version; empty = none. */
+  user: string;
   /** The time that the function has. */
   timeoutS: number;
 }
@@ -30,16 +36,30 @@ const LOOK_MS = 300;
 const FUNCTION_FAILED = 'aborted';
 
 /** Calls a function. Its own failures are an outcome, too, with what it printed before. */
-export async function run({ env, name, number, event, timeoutS }: RunRequest): Promise<Run> {
+export async function run({ env, name, number, event, user, timeoutS }: RunRequest): Promise<Run> {
   const timeoutMs = timeoutS * 1000 + SPARE_MS;
+  if (user) return runAs(env, name, { event: stringifyJson(event), user }, timeoutMs);
   try {
     const { result, entry } = await call('Functions/Invoke', { env, name, number, event }, { timeoutMs });
-    return { result, entry, error: undefined };
+    return { result, entry, error: undefined, requestId: entry?.requestId ?? '' };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     const entry = error.code === FUNCTION_FAILED ? await entryOf(env, name, error.requestId) : undefined;
-    return { result: undefined, entry, error };
+    return { result: undefined, entry, error, requestId: error.requestId };
   }
+}
+
+async function runAs(env: string, name: string, request: { event: string; user: string }, timeoutMs: number): Promise<Run> {
+  const response = await call('Trials/CallAsUser', { env, function: name, ...request }, { timeoutMs });
+  const { requestId, code, result } = response;
+  // The outcome is useful without its output.
+  const trace = await call('Traces/GetTrace', { env, requestId }).catch(() => undefined);
+  return {
+    result: result ? parseJson(result) : null,
+    entry: trace?.calls.find((entry) => entry.function === name),
+    error: code ? failureOf(response, requestId) : undefined,
+    requestId: trace?.spans.length === 0 ? '' : requestId,
+  };
 }
 
 /** What the log has of a call that ended just now. */

@@ -81,6 +81,7 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
             <Preview
               previewed={previewed}
               types={(source.options.types as readonly string[] | undefined) ?? []}
+              onInfer={() => setOptions({ ...source.options, infer_types: true })}
               onTypes={(types) => setOptions({ ...source.options, types })}
             />
           ) : (

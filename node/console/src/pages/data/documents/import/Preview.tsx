@@ -1,10 +1,12 @@
 import { useTranslation } from 'react-i18next';
+import { Button } from '@/ui/Button';
 import { Select } from '@/ui/fields';
 import { useFormat } from '@/ui/format';
 import { ErrorNote, Note } from '@/ui/notes';
 import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import { ValueTree } from '@/ui/ValueTree';
+import { at } from '@/values/value';
 import styles from '../documents.module.css';
 import { problemText } from '../transfer/problem';
 import { reasonText } from './reasons';
@@ -15,6 +17,9 @@ import type { Previewed } from './usePreview';
 const SHOWN = 3;
 const TYPES = ['string', 'int', 'double', 'bool', 'date', 'objectid', 'json'];
 
+/** A quantity, as opposed to a code with a leading zero or a phone number. */
+const NUMBER = /^-?(0|[1-9]\d{0,9})(\.\d+)?$/;
+
 interface TypesProps {
   /** Entries such as `born:date`. */
   types: readonly string[];
@@ -22,13 +27,14 @@ interface TypesProps {
 }
 
 /** What was detected in a file, and its first documents as they would be stored. */
-export function Preview({ previewed, ...typing }: { previewed: Previewed } & TypesProps) {
+export function Preview({ previewed, onInfer, ...typing }: { previewed: Previewed; onInfer: () => void } & TypesProps) {
   const { t } = useTranslation('data');
   const format = useFormat();
   const { of, findings, rows, error } = previewed;
   const wrong = rows.filter(({ document }) => !document);
   // By their numbers, as the problems are.
   const documents = rows.flatMap(({ number, document }) => (document ? [[String(number), document] as const] : []));
+  const numeric = numericTextColumns(previewed, typing.types);
   const facts = [
     findings?.format.toUpperCase(),
     format.bytes(of.file.size),
@@ -59,6 +65,18 @@ export function Preview({ previewed, ...typing }: { previewed: Previewed } & Typ
           </span>
         </Note>
       )}
+      {numeric.length > 0 && (
+        <Note
+          tone="warn"
+          actions={
+            <Button small onPress={onInfer}>
+              {t('import.asNumbers')}
+            </Button>
+          }
+        >
+          <Text>{t('import.numericText', { columns: format.list(numeric) })}</Text>
+        </Note>
+      )}
       {findings?.columns[0] && <ColumnTypes columns={findings.columns} {...typing} />}
       {documents[0] && (
         <div className={styles.preview}>
@@ -67,6 +85,18 @@ export function Preview({ previewed, ...typing }: { previewed: Previewed } & Typ
       )}
     </div>
   );
+}
+
+/** The columns that would be stored as strings by default, although all their previewed cells are numbers. */
+function numericTextColumns({ of, findings, rows }: Previewed, types: readonly string[]): string[] {
+  if (of.options.infer_types || findings?.format !== 'csv') return [];
+  const isNumeric = (name: string) => {
+    const cells = rows.flatMap(({ document }) => at(document, name) ?? []);
+    return cells.length > 0 && cells.every((cell) => cell.type === 'string' && NUMBER.test(cell.text));
+  };
+  return findings.columns
+    .map(({ name }) => name)
+    .filter((name) => name !== '_id' && !types.includes(`${name}:string`) && isNumeric(name));
 }
 
 function ColumnTypes({ columns, types, onTypes }: Pick<Findings, 'columns'> & TypesProps) {

@@ -1,4 +1,4 @@
-import { ListFilter, Pencil, Trash2 } from 'lucide-react';
+import { FolderOpen, ListFilter, Pencil, Trash2 } from 'lucide-react';
 import { type FormEvent, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useAccess } from '@/app/access';
@@ -10,6 +10,8 @@ import type { Scalar, ScalarType, Value } from '@/values/value';
 import { changePlace } from '../change';
 import styles from '../documents.module.css';
 import { canBeNamed } from '../fields';
+import { FilePicker } from '../files/FilePicker';
+import { FileOfValue } from '../files/Thumbnail';
 import type { Edit } from '../useSave';
 
 /** Types that a value can be written as in one field. */
@@ -43,6 +45,7 @@ export function DocumentTree({ document, save, onFilter }: DocumentTreeProps) {
     <ValueTree
       value={document}
       depth={3}
+      prefix={(value) => <FileOfValue value={value} />}
       actions={(steps, value) => {
         const name = steps.join('.');
         return (
@@ -103,6 +106,7 @@ function PlaceForm({ name, value, onSave, onCancel }: PlaceFormProps) {
   const [type, setType] = useState<WrittenType>(value.type);
   const [text, setText] = useState(value.text);
   const [isPending, setPending] = useState(false);
+  const [isPicking, setPicking] = useState(false);
   const next = type === 'null' ? { type, text: 'null' } : parseScalar(type, text);
   const submit = async (event: FormEvent) => {
     event.preventDefault();
@@ -142,6 +146,16 @@ function PlaceForm({ name, value, onSave, onCancel }: PlaceFormProps) {
             {...(type === 'string' && (text.length > LINE_CHARS_MAX || text.includes('\n')) ? { rows: 4 } : {})}
           />
         )
+      )}
+      {type === 'string' && <IconButton small icon={FolderOpen} label={t('file.choose')} onPress={() => setPicking(true)} />}
+      {isPicking && (
+        <FilePicker
+          onClose={() => setPicking(false)}
+          onPick={(id) => {
+            setText(id);
+            setPicking(false);
+          }}
+        />
       )}
       <Button small type="submit" kind="primary" isPending={isPending} whyNot={next ? undefined : t('filter.notOfType')}>
         {t('common:save')}

@@ -1,1 +1,0 @@
-import{t as e}from"./lock-D3bAO0ZW.js";import{t}from"./useTranslation-D-fb0xOA.js";import{t as n}from"./notes-DqdYVSx1.js";import{a as r}from"./i18nInstance-BhdPGm4h.js";var i=r();function a({reason:r}){let{t:a}=t(`shell`);return i.jsx(n,{icon:e,title:a(`closed`),children:r})}export{a as t};

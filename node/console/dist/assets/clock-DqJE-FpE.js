@@ -1,1 +1,0 @@
-import{c as e,o as t}from"./i18nInstance-BhdPGm4h.js";var n=e(t(),1);function r(e){let t=n.useCallback(t=>{let n=()=>{document.hidden||t()},r=setInterval(n,e);return document.addEventListener(`visibilitychange`,n),()=>{clearInterval(r),document.removeEventListener(`visibilitychange`,n)}},[e]);return n.useSyncExternalStore(t,()=>Math.floor(Date.now()/e)*e)}export{r as t};

@@ -1,1 +1,0 @@
-import{c as e,o as t}from"./i18nInstance-BhdPGm4h.js";import{f as n}from"./Text-BxcB2qry.js";var r=e(t(),1);function i(){let[e,t]=r.useState();return r.useEffect(()=>{n(`Operators/FirstRun`,{}).then(({waiting:e})=>t(e),()=>void 0)},[]),e}export{i as t};

@@ -1,1 +1,0 @@
-import{c as e,o as t}from"./i18nInstance-BhdPGm4h.js";var n=e(t(),1);function r(e,t=300){let[r,i]=n.useState(e);return n.useEffect(()=>{let n=setTimeout(()=>i(e),t);return()=>clearTimeout(n)},[e,t]),r}export{r as t};

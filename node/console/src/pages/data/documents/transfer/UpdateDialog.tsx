@@ -1,0 +1,63 @@
+import { useState } from 'react';
+import { useTranslation } from 'react-i18next';
+import type { BsonDocument } from '@/api/types';
+import { JsonEditor } from '@/ui/code/CodeEditor';
+import { FormDialog } from '@/ui/FormDialog';
+import { Note } from '@/ui/notes';
+import { JsonError } from '@/values/json';
+import { fromText } from '@/values/parse';
+import { encodeDocument } from '@/values/value';
+import { startTask } from '../tasks';
+import { updateDocuments } from './updateDocuments';
+import type { Chosen } from './walk';
+
+export interface UpdateDialogProps {
+  chosen: Chosen;
+  count: number;
+  /** Whether `count` is more than a lower bound. */
+  isExact: boolean;
+  onStart: () => void;
+  onClose: () => void;
+}
+
+/** Plain fields are set; update operators are sent as they are. Undefined for any other text, and for a mix of both. */
+function updateOf(text: string): BsonDocument | undefined {
+  try {
+    const value = fromText(text);
+    if (value.type !== 'object' || !value.fields.length) return undefined;
+    const operators = value.fields.filter(([name]) => name.startsWith('$')).length;
+    if (!operators) return { $set: encodeDocument(value) };
+    return operators === value.fields.length ? encodeDocument(value) : undefined;
+  } catch (error) {
+    if (error instanceof JsonError) return undefined;
+    throw error;
+  }
+}
+
+/** Asks for one change and applies it to all chosen documents. */
+export function UpdateDialog({ chosen, count, isExact, onStart, onClose }: UpdateDialogProps) {
+  const { t } = useTranslation('data');
+  const [text, setText] = useState('{\n  \n}');
+  const update = updateOf(text);
+  const start = async () => {
+    if (!update) return;
+    onStart();
+    void startTask({ env: chosen.env, collection: chosen.find.collection ?? '', label: t('update.label') }, async (control) => ({
+      text: t('update.done', { count: await updateDocuments(chosen, update, count, control) }),
+    }));
+  };
+  return (
+    <FormDialog
+      width="medium"
+      title={t(isExact ? 'update.title' : 'update.titleAtLeast', { count })}
+      action={t('update.action')}
+      whyNot={update ? undefined : t('update.fieldsFirst')}
+      onSubmit={start}
+      onClose={onClose}
+    >
+      <p>{t('update.text')}</p>
+      <JsonEditor label={t('update.fields')} lines={8} value={text} onChange={setText} />
+      <Note tone="warn">{t('update.warning')}</Note>
+    </FormDialog>
+  );
+}
