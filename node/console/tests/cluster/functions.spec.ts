@@ -81,7 +81,7 @@ test('each template runs as it is created, with the event that the test tab offe
     await form.getByRole('radio', { name: new RegExp(`^${template}`) }).check();
     await form.getByRole('button', { name: 'Create' }).click();
     await page.getByRole('tab', { name: 'Test' }).click();
-    await page.getByRole('button', { name: 'Run' }).click();
+    await page.getByRole('button', { name: 'Run', exact: true }).click();
     const outcome = page.getByRole('region', { name: 'Test result' });
     await expect(outcome.getByText('Succeeded')).toBeVisible();
     await expect(outcome.getByRole('textbox', { name: 'Result' })).toContainText(result);
@@ -201,7 +201,7 @@ test('a function is called with events, and its log is followed', async ({ page,
   const outcome = page.getByRole('region', { name: 'Test result' });
   await page.getByRole('button', { name: 'Events', exact: true }).click();
   await page.getByRole('menuitem', { name: 'Timer' }).click();
-  await page.getByRole('button', { name: 'Run' }).click();
+  await page.getByRole('button', { name: 'Run', exact: true }).click();
   await expect(outcome.getByText('Succeeded')).toBeVisible();
   await expect(outcome.getByRole('textbox', { name: 'Result' })).toContainText('"Type": "Timer"');
   await expect(outcome).toContainText('got {"Type":"Timer"');
