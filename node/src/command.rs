@@ -33,6 +33,8 @@ fn command() -> Command {
         .subcommand(alert::AlertCommand::augment_args(Command::new("alert").about("Send alerts to a webhook, and list those that are firing")))
         .subcommand(db::DbCommand::augment_args(Command::new("db").about("Manage documents, collections and indexes; import and export data")))
         .subcommand(functions::FunctionCommand::augment_args(Command::new("fn").about("Manage cloud functions: calls, logs, versions, settings")))
+        .subcommand(yunbase_cli::trace::TraceCommand::augment_args(Command::new("trace").about("Show why a request failed, or list the failed requests")))
+        .subcommand(yunbase_mcp::McpCommand::augment_args(Command::new("mcp").about("Serve an environment and the manual to a coding agent")))
         .subcommand(deploy::DeployCommand::augment_args(Command::new("deploy").about("Deploy the functions, collections, indexes and rules of a project")))
         .subcommand(storage::StorageCommand::augment_args(Command::new("storage").about("Manage the files of an environment")))
         .subcommand(site::SiteCommand::augment_args(Command::new("site").about("Publish the static site of an environment")))
@@ -102,6 +104,7 @@ pub fn run() -> Exit {
     }
     match matches.subcommand() {
         Some(("migrate", matches)) => yunbase_migrate::run_command(matches),
+        Some(("mcp", matches)) => yunbase_mcp::run_command(matches),
         Some((name, matches)) => {
             yunbase_project::run(name, matches).unwrap_or_else(|| dispatch::run(name, matches))
         }

@@ -1,5 +1,5 @@
 // Calls the functions of `../shop` as signed-in users of a Mini Program do, and sends the peer the same requests.
-// Without --uri, there is no peer.
+// Without --uri, there is no peer. With `--peer untraced`, the peer is the same cluster with traces turned off.
 'use strict';
 
 const { execFileSync } = require('node:child_process');
@@ -38,7 +38,7 @@ async function signIn(yunbase, n) {
 }
 
 async function main() {
-  const options = parseOptions(['dev', 'file', 'yunbase', 'mongorestore', 'uri', 'peer-port', 'peer-pids']);
+  const options = parseOptions(['dev', 'file', 'yunbase', 'mongorestore', 'uri', 'peer', 'peer-port', 'peer-pids']);
   const yunbase = new Yunbase(options.dev);
   /** @type {User[]} */
   const users = [];
@@ -69,6 +69,15 @@ async function main() {
     const sides = Object.entries(servers).map(([side, server]) => [side, [{ protocol, ...server }, next]]);
     // Workers that are still starting must not slow the other side.
     const settle = () => awaitIdle(Object.values(servers).flatMap(({ pids }) => pids));
+    if (options.peer === 'untraced') {
+      /** @type {import('./compare').Side} */
+      const side = [{ protocol, ...nodes }, next];
+      await compare({ yunbase: side, peer: side }, { workload, clients: 32 }, options, (measured) => {
+        cli('policy', 'set', `traces=${measured === 'yunbase'}`);
+        return settle();
+      });
+      continue;
+    }
     await compare(Object.fromEntries(sides), { workload, clients: 32 }, options, settle);
     await compare(Object.fromEntries(sides), { workload, clients: 1 }, { ...options, 'warmup-seconds': 0 }, settle);
     for (const [side, { pids }] of Object.entries(servers)) console.log(JSON.stringify({ name: `${side}_mib`, workload, value: memoryMib(pids) }));

@@ -17,13 +17,13 @@ function parseOptions(names) {
  * @param {Record<string, Side>} sides
  * @param {{clients: number} & Record<string, string | number>} labels Printed with each run.
  * @param {Record<string, string | number>} options
- * @param {() => Promise<void>} [settle] Called before each measurement.
+ * @param {(side: string) => Promise<void>} [settle] Called before each measurement.
  */
 async function compare(sides, labels, options, settle) {
   for (const side of Object.values(sides)) await load(...side, labels.clients, Number(options['warmup-seconds']));
   for (let round = 0; round < Number(options.rounds); round++) {
     for (const [name, side] of Object.entries(sides)) {
-      await settle?.();
+      await settle?.(name);
       console.log(JSON.stringify({ name, ...labels, ...await load(...side, labels.clients, Number(options.seconds)) }));
     }
   }

@@ -39,6 +39,7 @@ const EXAMPLES: &[&str] = &[
     r#"db explain orders '{"owner":"ann"}'"#,
     r#"db index create orders '{"owner":1,"at":-1}' --wait"#,
     "db index create members email --unique",
+    r#"db run 'db.collection("todos").where({done:false}).get()' --as ann"#,
     "db collection list --all",
     "db import members members.xlsx --dry-run",
     "db import orders orders.csv --infer-types --types paid_at:date --timezone Asia/Shanghai",
@@ -71,6 +72,9 @@ const EXAMPLES: &[&str] = &[
     "storage ls :photos/",
     "storage url :photos/tea.jpg --life 1h",
     "user list",
+    "mcp --target https://api.example.com --env prod",
+    "trace",
+    "trace 4ac090c2f02346cf3d67c209",
 ];
 
 /// Adds the examples to `program` and to all its subcommands.

@@ -18,6 +18,7 @@ use yunbase_api::insight::service::InsightService;
 use yunbase_api::routes::GrpcServices;
 use yunbase_api::rules::RulesService;
 use yunbase_api::storage::StorageService;
+use yunbase_api::traces::TraceService;
 use yunbase_api::transfers::Transfers;
 use yunbase_auth::audit::service::AuditService;
 use yunbase_auth::grpc::Authenticator;
@@ -140,7 +141,21 @@ fn routes(
     let backends = backends(node, services);
     let upstreams =
         yunbase_upstreams::grpc_routes(backends.upstreams.clone(), authenticator.clone());
-    let app_routes = app_routes(node, services, files.clone())?.layer(axum::Extension(backends));
+    let (app_routes, state) = app_routes(node, services, files.clone())?;
+    let app_routes = app_routes.layer(axum::Extension(backends));
+    let trials = gateway::trial_routes(state, services.auth.clone(), authenticator.clone());
+    let traces = TraceService {
+        recorder: node.router.recorder().clone(),
+        others: InsightPeers::new(
+            node.identity.node_id,
+            node.map.clone(),
+            node.endpoints.clone(),
+        ),
+        map: node.map.clone(),
+        functions: services.functions.service(authenticator.clone()),
+        documents: services.documents.clone(),
+        authenticator: authenticator.clone(),
+    };
     let wechat = wechat::mount(node, services, authenticator.clone(), app_routes);
     let inside = gateway::with_named_errors(wechat.routes.clone());
     services.inside.open(with_public_url(node, inside));
@@ -178,6 +193,8 @@ fn routes(
                 .merge(upstreams)
                 .merge(senders)
                 .merge(publishable)
+                .merge(trials)
+                .merge(traces.into_routes())
                 .merge(policies.reset_fallback()),
         )?
         .merge(transfers.into_routes())
@@ -317,7 +334,7 @@ fn app_routes(
     node: &Replication,
     services: &Services,
     files: Arc<FileService>,
-) -> anyhow::Result<axum::Router> {
+) -> anyhow::Result<(axum::Router, gateway::GatewayState)> {
     let config = &node.config;
     let clock = Arc::new(SystemClock);
     let enforced = Enforced::new(services.enforcer.clone(), node.fail_fast());
@@ -344,9 +361,10 @@ fn app_routes(
             ..Default::default()
         },
     };
-    Ok(gateway::router(state)
-        .merge(transfer::router(transfers))
-        .merge(rest::router(services.auth.clone())))
+    let sign_in =
+        gateway::with_traced_sign_ins(rest::router(services.auth.clone()), state.recorder.clone());
+    let routes = gateway::router(state.clone()).merge(transfer::router(transfers));
+    Ok((routes.merge(sign_in), state))
 }
 
 fn node_health(node: &Replication, services: &Services) -> NodeHealth {

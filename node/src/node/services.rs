@@ -108,6 +108,7 @@ impl Services {
             )?
             .with_development_sign_in(config.development_sign_in),
         );
+        (node.router.recorder().traces).configure(map.clone(), config.development_sign_in);
         let inside = Inside::with_public_url(&config.http_advertise, config.public_url.clone());
         let functions = functions(node, &files, &auth, &inside)?;
         if let Some(python) = &config.functions_python {

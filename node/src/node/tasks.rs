@@ -61,7 +61,11 @@ pub(super) fn serve_peers(
         ChunkService::new(files.blobs().clone(), files.collector().clone()),
         services.functions.peer_service(),
         PeerInsight(node.router.recorder().clone()),
-        yunbase_alerts::peer_routes(services.alerts.clone()),
+        yunbase_insight::traces::serve_peers(
+            yunbase_alerts::peer_routes(services.alerts.clone()),
+            node.router.recorder().clone(),
+            node.map.clone(),
+        ),
     );
     let (jobs, raft) = (&node.jobs, node.host.runtime());
     jobs.adopt_critical("peer-port", raft.spawn(lanes.accept));

@@ -98,6 +98,8 @@ test('--upload is checked before the deploy, and runs miniprogram-ci after it wi
     'upload', '--use-project-config=true', '--appid=wx0123', '--project-type=miniProgram', `--project-path=${folder}`,
     `--private-key-path=${folder}/a key`, '--upload-version=1.2.0', `--upload-description=${description}`, 'env=',
   ]);
+  assert.equal((await yunbase.run('deploy', folder, '--preview', '--upload-key', path.join(folder, 'a key'))).status, 0);
+  assert.match(fs.readFileSync(path.join(folder, 'arguments'), 'utf8'), /^preview\n.*\n--qrcode-format=terminal\n[^]*--upload-version=0\.0\.0\n/);
   write({ fail: '' }, folder);
   const failed = await upload('a key');
   assert.equal(failed.status, 1);

@@ -108,6 +108,16 @@ test('only --env on the command line reaches the app', () => {
   assert.ok(setup().includes(`install({ url: '${url}', env: 'prod' })`));
 });
 
+test('--deploy-on-upload adds the deploy to the command that DevTools runs, once', () => {
+  const project = folder({ ...PROJECT, 'project.config.json': '{"miniprogramRoot": "miniprogram/", "scripts": {"beforeUpload": "npm run build"}}' });
+  const words = ['migrate', project, '--url', 'https://a.example.com', '--deploy-on-upload'];
+  assert.match(run(words).stderr, /requires --env/);
+  yunbase(...words, '--env', 'prod');
+  const { scripts } = JSON.parse(contents(project)['project.config.json']);
+  assert.equal(scripts.beforeUpload, 'npm run build && yunbase deploy --target https://a.example.com --env prod');
+  assert.deepEqual(json(...words, '--env', 'prod').changes, []);
+});
+
 test('bad arguments are refused before anything is written', () => {
   const project = folder(PROJECT);
   for (const [words, status, message] of [

@@ -14,6 +14,7 @@ use yunbase_client::proto::wechat_client::WechatClient;
 use yunbase_proto::code_senders_client::CodeSendersClient;
 use yunbase_proto::message_push_client::MessagePushClient;
 use yunbase_proto::payments_client::PaymentsClient;
+use yunbase_proto::traces_client::TracesClient;
 use yunbase_proto::upstreams_client::UpstreamsClient;
 
 use crate::connect;
@@ -201,6 +202,11 @@ calls! {
     list_code_senders("ListCodeSenders"): ListCodeSendersRequest => ListCodeSendersResponse;
     remove_code_sender("RemoveCodeSender"): RemoveCodeSenderRequest => CodeSenderResponse;
     test_code_sender("TestCodeSender"): TestCodeSenderRequest => CodeSenderResponse;
+}
+
+calls! {
+    Connection, pub(crate), CliError, "Traces", TracesClient, yunbase_proto;
+    list_failed_requests("ListFailedRequests"): ListFailedRequestsRequest => ListFailedRequestsResponse;
 }
 
 calls! {

@@ -23,6 +23,7 @@ use crate::failure::{CliError, conclude};
 use crate::import::ImportArgs;
 use crate::operators::note;
 use crate::output::{OutputArgs, would};
+use crate::trials::RunArgs;
 use collections::CollectionVerb;
 use indexes::IndexVerb;
 
@@ -66,6 +67,8 @@ enum Verb {
     Count(FilterArgs),
     /// Run an aggregation pipeline and print the results
     Aggregate(AggregateArgs),
+    /// Run a statement in the language of the SDKs, optionally as an end user
+    Run(RunArgs),
     /// Show the execution plan of a query
     Explain(FindArgs),
     /// Manage the indexes of a collection
@@ -207,6 +210,14 @@ impl DbCommand {
             Verb::Explain(args) => {
                 let plan = session.query(&args)?.explain().await?;
                 session.shared.output.value(&ejson::to_json(plan))
+            }
+            Verb::Run(args) => {
+                args.run(
+                    &session.target,
+                    session.shared.output,
+                    session.shared.dry_run,
+                )
+                .await
             }
             Verb::Index(verb) => session.index(verb).await,
             Verb::Collection(verb) => session.collections(verb).await,

@@ -40,6 +40,8 @@ pub mod rules;
 pub mod status;
 pub mod storage;
 pub mod target;
+pub mod trace;
+pub mod trials;
 pub mod upstreams;
 pub mod users;
 

@@ -134,6 +134,14 @@ pub fn print_warning(text: impl Display) {
     eprintln!("{} {text}", style("warning:").for_stderr().yellow().bold());
 }
 
+/// A user's text for a terminal: its later lines are indented, and it has no control characters.
+pub fn plain(text: &str) -> String {
+    let is_control = |c: char| c.is_control() && c != '\n' && c != '\t';
+    text.trim_end()
+        .replace(is_control, "\u{fffd}")
+        .replace('\n', "\n        ")
+}
+
 /// Prints a note on standard error.
 pub fn print_note(text: impl Display) {
     eprintln!("{} {text}", style("note:").for_stderr().cyan());

@@ -30,6 +30,7 @@ const VIEW_MODULE_TEXT: &str = include_str!("../../../../client/js/dist/wx-cloud
 pub(crate) struct Options {
     pub(crate) urls: Vec<ServerUrl>,
     pub(crate) env: Option<String>,
+    pub(crate) deploy_on_upload: bool,
 }
 
 impl Options {
@@ -85,6 +86,7 @@ pub(crate) fn stage(
     findings: &mut Vec<Finding>,
 ) -> Result<Installed, CliError> {
     let mut options = Options {
+        deploy_on_upload: false,
         urls: options.urls.clone(),
         env: options.env.clone(),
     };

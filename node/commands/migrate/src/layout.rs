@@ -10,7 +10,7 @@ use yunbase_cli::failure::CliError;
 
 use crate::tree::{Tree, child, file_name, is_within, parent, resolve};
 
-const PROJECT_CONFIG: &str = "project.config.json";
+pub(crate) const PROJECT_CONFIG: &str = "project.config.json";
 
 /// What runs the source code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -19,6 +19,7 @@
 
 #![forbid(unsafe_code)]
 
+mod before_upload;
 mod diff;
 mod export;
 mod flow;
@@ -77,6 +78,9 @@ pub struct MigrateCommand {
     /// Print a diff and the report without changing anything
     #[arg(long)]
     dry_run: bool,
+    /// Make WeChat DevTools run `yunbase deploy` before each upload of the app
+    #[arg(long)]
+    deploy_on_upload: bool,
     /// Import the exported collections in this directory, one COLLECTION.json each
     #[arg(long, value_name = "DIR", group = "import")]
     data: Option<PathBuf>,
@@ -144,6 +148,7 @@ impl Invocation {
         let (directory, overwrite) = (&command.directory, command.overwrite);
         let pull = pull::begin(&command.pull, directory, overwrite, &mut export).await?;
         let options = install::Options {
+            deploy_on_upload: command.deploy_on_upload,
             urls: command.url,
             env,
         };

@@ -10,7 +10,7 @@ use crate::layout::{Kind, Layout};
 use crate::report::{Changed, Domains, Finding, Report, Step, Task};
 use crate::survey::{self, Survey};
 use crate::tree::{Tree, child};
-use crate::{diff, install, project_file, views};
+use crate::{before_upload, diff, install, project_file, views};
 
 /// Returns the project with its staged changes. `findings` are those about the export.
 pub(crate) fn plan(
@@ -25,6 +25,9 @@ pub(crate) fn plan(
     let installed = install::stage(&mut tree, &layout, options, &mut findings)?;
     if layout.kind == Kind::MiniProgram {
         views::stage(&mut tree, &layout, &mut findings)?;
+    }
+    if options.deploy_on_upload {
+        before_upload::stage(&mut tree, &layout, options)?;
     }
     let path = child(&layout.project, project_file::NAME);
     if let Some(text) = &export.project_file {

@@ -33,6 +33,7 @@ impl Project {
 
     pub(crate) fn run(&self, urls: &[&str], env: Option<&str>) -> Result<Report, CliError> {
         let options = Options {
+            deploy_on_upload: false,
             urls: urls.iter().map(|url| url.parse().unwrap()).collect(),
             env: env.map(str::to_owned),
         };

@@ -87,13 +87,21 @@ impl InitCommand {
                 steps.push(format!(
                     "yunbase auth wechat set {appid} --secret-file FILE {target} --env {env}"
                 ));
-                steps.push(format!("yunbase deploy {target} --env {env}"));
+                steps.push(deploy_command(&self.url, env));
             }
         }
         format!(
             "Next steps:\n  {}\nThen import the directory in WeChat DevTools. README.md explains how to release the app.",
             steps.join("\n  ")
         )
+    }
+}
+
+/// The command that deploys the project to the cluster that its app uses.
+fn deploy_command(urls: &[String], env: &str) -> String {
+    match development_options(urls) {
+        Some(_) => "yunbase deploy".to_owned(),
+        None => format!("yunbase deploy --target {} --env {env}", urls.join(",")),
     }
 }
 

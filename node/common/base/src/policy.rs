@@ -82,6 +82,8 @@ impl Setting {
             (Preset::Production, _) => self.production,
             // An upgrade must not turn an AppSecret into a key.
             (Preset::Open, _) if self.name == names::APPSECRET => self.production,
+            // Nor must it begin to keep personal data.
+            (Preset::Open, _) if self.name == names::TRACE_PAYLOADS => self.production,
             (Preset::Open, Kind::Switch | Kind::Rule) => "true",
             (Preset::Open, Kind::Bytes | Kind::Count) => UNLIMITED,
         }
@@ -112,6 +114,8 @@ settings! {
     APPSECRET = "appsecret_access", Switch, "false";
     UNSIGNED_URLS = "unsigned_file_urls", Switch, "false";
     TRIGGERS = "triggers", Switch, "true";
+    TRACES = "traces", Switch, "true";
+    TRACE_PAYLOADS = "trace_payloads", Switch, "false";
     DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";
     TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "false";
     USER_FILE_BYTES = "user.file_bytes", Bytes, "104857600";

@@ -1,11 +1,12 @@
-//! Recent activity of a node: request figures over time, slow queries, function statistics and cluster events.
+//! Recent activity of a node: request figures over time, slow queries, function statistics, traces and cluster events.
 //!
 //! Handlers report each finished request to the [`Recorder`], which counts it without a lock. The counts are sampled
 //! every five seconds into histories of three resolutions. A node that is queried adds the figures of the other nodes
 //! that answer in time.
 //!
 //! All data is in memory, bounded, and lost on restart; long-term figures belong to whatever scrapes `/metrics`. This
-//! crate must never replicate or store anything, and never keeps the values in a query.
+//! crate must never replicate or store anything, and never keeps the values in a query. Only a trace holds an error message
+//! or, if its environment chooses to, the event and result of a function.
 
 pub mod called;
 pub mod events;
@@ -19,6 +20,7 @@ pub mod queries;
 pub mod recorder;
 pub mod series;
 mod times;
+pub mod traces;
 
 pub use called::EndedCall;
 pub use peers::{InsightPeers, PeerInsight};

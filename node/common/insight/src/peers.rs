@@ -45,20 +45,26 @@ impl InsightPeers {
         }
     }
 
-    fn client(&self, node: u64) -> Result<InsightClient<Channel>, String> {
-        let channel = self.channels.get(node)?;
-        Ok(InsightClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX))
-    }
-
     /// Queries all other members; returns responses with their node ids.
     pub async fn ask<T, F>(&self, send: impl Fn(InsightClient<Channel>) -> F) -> Vec<(u64, T)>
+    where
+        F: Future<Output = Result<Response<T>, Status>>,
+    {
+        self.ask_by(|channel| {
+            send(InsightClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX))
+        })
+        .await
+    }
+
+    /// Like [`Self::ask`], for any service of the peer port.
+    pub(crate) async fn ask_by<T, F>(&self, send: impl Fn(Channel) -> F) -> Vec<(u64, T)>
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {
         let map = self.map.get();
         let others = map.nodes.keys().copied().filter(|node| *node != self.node);
         let calls = others.map(|node| {
-            let answer = self.client(node).map(&send);
+            let answer = self.channels.get(node).map(&send);
             async move {
                 let answer = tokio::time::timeout(PEER_TIMEOUT, answer.ok()?).await;
                 match answer {

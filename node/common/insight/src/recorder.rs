@@ -20,6 +20,7 @@ use crate::limits::{DETAIL_BYTES_MAX, TIERS};
 use crate::meters::{Meter, Meters, measured};
 use crate::queries::CostlyQueries;
 use crate::series::Grid;
+use crate::traces::Traces;
 
 /// A node's metrics.
 pub struct Recorder {
@@ -30,6 +31,9 @@ pub struct Recorder {
     pub queries: CostlyQueries,
     /// Functions that were called here.
     pub functions: CalledFunctions,
+    /// Recent function calls and failed requests.
+    #[doc(hidden)]
+    pub traces: Traces,
     events: Events,
     disk_free_bytes: AtomicU64,
 }
@@ -53,6 +57,7 @@ impl Recorder {
             kept: Mutex::new(kept),
             queries: CostlyQueries::default(),
             functions: CalledFunctions::default(),
+            traces: Traces::new(node),
             events: Events::default(),
             disk_free_bytes: AtomicU64::new(0),
         }
@@ -121,6 +126,7 @@ impl Recorder {
     pub fn follow(&self, map: &ClusterMap) {
         self.queries
             .retain(|env| map.environments.contains_key(env));
+        self.traces.follow(map);
         let environments = measured(map);
         let mut kept = self.kept.lock();
         kept.environments

@@ -1,4 +1,4 @@
-//! The native API: the gRPC services for data, rules, storage, insight and `doctor`, and the routes of all public services.
+//! The native API: the gRPC services for data, rules, storage, insight, traces and `doctor`, and the routes of all public services.
 //!
 //! This crate connects the lower crates to the wire. It must never serve a call that has not passed the gRPC
 //! authenticator of `yunbase-auth`.
@@ -13,6 +13,7 @@ pub mod realtime;
 pub mod routes;
 pub mod rules;
 pub mod storage;
+pub mod traces;
 pub mod transfers;
 
 #[cfg(test)]

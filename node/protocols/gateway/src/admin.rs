@@ -67,10 +67,10 @@ pub(super) async fn answer(
         }
     };
     identity.note_browser(state, parts);
-    identity.name().clone_into(&mut trace.caller);
-    trace.env.clone_from(&identity.env);
+    trace.identify(&identity);
     let action = params.action()?;
     trace.name_action(&action);
+    trace.name_target(&params);
     if action == ws_sign::ACTION {
         // A socket is not behind the gate, so what a role allows would not count there.
         if identity.access.operator().is_some() {
@@ -94,7 +94,7 @@ pub(super) async fn answer(
         request_id,
     };
     if let Some(form) = &form {
-        return wechat::dispatch(state, parts, &gate, form, &params, &context).await;
+        return wechat::dispatch(state, parts, &gate, form, &params, &context, trace).await;
     }
     let answer = match &state.auth {
         _ if functions::is_action(&action) => {

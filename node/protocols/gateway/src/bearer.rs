@@ -107,8 +107,22 @@ pub(super) fn identify(
         let proven = authenticate_api_key(token, &*state.keys, now_unix_ms)?;
         return Identity::administrator(state, proven, named);
     }
-    // After a copy has taken over the name, the token is refused as invalid, which makes its client renew it.
-    let own = audience(token).map(|own| state.keys.resolve_alias(&own, None).unwrap_or(own));
+    let own = audience(token);
+    // A copy has taken over the name, with the sessions. js-sdk renews a token only after this error.
+    if let Some(own) = &own
+        && state
+            .keys
+            .resolve_alias(own, None)
+            .is_some_and(|env| env != *own)
+    {
+        let message =
+            "the access token was issued by the environment that this one replaced; refresh it";
+        return Err(Failure::new(
+            ErrorCode::AccessTokenExpired,
+            message,
+            Retry::Never,
+        ));
+    }
     let env = named.settle(state, own)?;
     environment::check(state, &env, None)?;
     let user = state.tokens.verify(&env, token, now_unix_ms)?;

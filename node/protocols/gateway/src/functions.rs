@@ -36,9 +36,9 @@ use crate::rest::{Proving, credentials, method};
 use crate::{GatewayState, operator, wechat};
 
 /// The one action.
-const INVOKE: &str = "functions.invokeFunction";
+pub(crate) const INVOKE: &str = "functions.invokeFunction";
 /// The longest that the gateway waits for a function: its time limit, plus time for a worker to become free.
-const CALL_MAX: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 30);
+pub(crate) const CALL_MAX: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 30);
 /// The bounds of the pause in [`check_session`]. Timers are not finer than the first.
 const SESSION_PAUSE_MIN: Duration = Duration::from_millis(1);
 const SESSION_PAUSE_MAX: Duration = Duration::from_millis(20);
@@ -126,6 +126,7 @@ pub(super) async fn answer(
     )
     .await?;
     trace.name_action(INVOKE);
+    name.unwrap_or_default().clone_into(&mut trace.target);
     let name = name.filter(|name| !name.is_empty() && !name.contains('/'));
     let name = name.ok_or_else(|| {
         let message = "functions are called at `/v1/functions/{name}`; for a path of an HTTP function, add `?webfn=true`";
@@ -239,12 +240,35 @@ impl Calling<'_> {
         let arrival = Arrival {
             at: arrival_of(state, context.deadline),
             attempt: attempt_of(parts)?,
+            request_id: (call.request_id != request_id).then(|| request_id.to_owned()),
+            parent_id: parent_id(state, &call.caller),
         };
         Ok(door
             .calls
             .call_as(door.on_behalf(call), arrival)
             .await?
             .result)
+    }
+}
+
+/// The id of a request below `/v1/functions`. Unless the client names another, it is the id of the call, so that the client's error
+/// still finds the function's log after the spans have expired.
+pub(crate) fn request_id(parts: &Parts, bytes_max: usize) -> String {
+    let key = parts
+        .headers
+        .get(IDEMPOTENCY_KEY)
+        .filter(|key| !key.is_empty());
+    match key.filter(|_| !parts.headers.contains_key("x-request-id")) {
+        Some(key) => request_id_of(key, bytes_max),
+        None => head::request_id(parts, bytes_max),
+    }
+}
+
+/// The request id of the function call whose key `caller` has.
+pub(crate) fn parent_id(state: &GatewayState, caller: &Caller) -> Option<String> {
+    match caller {
+        Caller::Administrator { key_id } => state.functions.as_ref()?.keys.call_of(key_id),
+        Caller::User(_) | Caller::System => None,
     }
 }
 

@@ -4,6 +4,7 @@
 
 mod server_api;
 mod streamed;
+mod trace;
 
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
@@ -21,12 +22,13 @@ use tokio::sync::Semaphore;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::shared_barrier;
-use yunbase_insight::Recorder;
 use yunbase_net::body::{self, HeldBody};
 use yunbase_net::head;
 use yunbase_net::large::LARGE_BODY_BYTES;
 
 pub(super) use self::server_api::server_api;
+pub use self::trace::with_traced_sign_ins;
+pub(super) use self::trace::{Trace, log};
 use crate::envelope::{self, Answer};
 use crate::outgoing::Outgoing;
 use crate::{GatewayState, admin, client_credential, functions, rest, storage, streams, web};
@@ -80,26 +82,6 @@ impl DeadlineExtension {
     }
 }
 
-/// What the access log says about a request besides its outcome.
-#[derive(Debug, Default)]
-pub(super) struct Trace {
-    /// The public half of a key, or the id of a user.
-    pub(super) caller: String,
-    pub(super) env: String,
-    pub(super) action: String,
-}
-
-impl Trace {
-    /// Longest action that a log line repeats; all real ones are shorter.
-    const ACTION_CHARS_MAX: usize = 64;
-
-    /// Takes over a name that came from outside.
-    pub(super) fn name_action(&mut self, action: &str) {
-        let plain = action.chars().filter(char::is_ascii_graphic);
-        self.action = plain.take(Self::ACTION_CHARS_MAX).collect();
-    }
-}
-
 /// A request without its body.
 struct Head {
     protocol: Protocol,
@@ -130,7 +112,11 @@ impl Gateway {
         let began = Instant::now();
         let (mut parts, body) = request.into_parts();
         parts.extensions.insert(DeadlineExtension::default());
-        let request_id = head::request_id(&parts, self.state.limits.request_id_bytes_max);
+        let bytes_max = self.state.limits.request_id_bytes_max;
+        let request_id = match protocol {
+            Protocol::Functions => functions::request_id(&parts, bytes_max),
+            _ => head::request_id(&parts, bytes_max),
+        };
         let head = Arc::new(Head {
             protocol,
             parts,
@@ -140,13 +126,7 @@ impl Gateway {
         let mut trace = Trace::default();
         let outcome = Box::pin(self.answer(&head, body, &mut trace)).await;
         let answer_bytes = outcome.as_ref().map(Reply::len);
-        log(
-            &self.state.recorder,
-            answer_bytes,
-            &head.request_id,
-            &trace,
-            began,
-        );
+        log(&self.state, answer_bytes, &head.request_id, &trace, began);
         let respond = |outcome| match protocol {
             Protocol::Admin | Protocol::Web => {
                 envelope::respond(&outcome, &head.request_id, &head.parts.headers)
@@ -204,7 +184,7 @@ impl Gateway {
         };
         // How much of a download the client will take is not known yet.
         let answer_bytes = outcome.as_ref().map(|_| 0);
-        log(&state.recorder, answer_bytes, request_id, &trace, began);
+        log(state, answer_bytes, request_id, &trace, began);
         outcome.unwrap_or_else(|failure| rest::respond(Err(failure), request_id))
     }
 
@@ -417,48 +397,4 @@ pub(super) async fn http_access(
     request: Request,
 ) -> Response<Body> {
     door.access(request).await
-}
-
-/// One line for each request, without any content of it, and one more in the figures.
-fn log(
-    recorder: &Recorder,
-    answer_bytes: Result<usize, &Failure>,
-    request_id: &str,
-    trace: &Trace,
-    began: Instant,
-) {
-    let (action, env, caller) = (
-        trace.action.as_str(),
-        trace.env.as_str(),
-        trace.caller.as_str(),
-    );
-    let took = began.elapsed();
-    let meter = recorder.meter(env);
-    meter.request_ended(took, answer_bytes.is_err());
-    let duration_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-    match answer_bytes {
-        Ok(answer_bytes) => {
-            tracing::debug!(
-                request_id,
-                action,
-                env,
-                caller,
-                duration_us,
-                answer_bytes,
-                "request completed"
-            );
-        }
-        Err(failure) => {
-            let code = failure.code.as_ref();
-            tracing::info!(
-                request_id,
-                action,
-                env,
-                caller,
-                duration_us,
-                code,
-                "request rejected"
-            );
-        }
-    }
 }

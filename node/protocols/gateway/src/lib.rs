@@ -22,9 +22,11 @@ mod outgoing;
 mod params;
 mod rest;
 mod signature;
+mod statements;
 mod storage;
 mod streams;
 mod tcb;
+mod trials;
 mod unknown;
 mod web;
 mod wechat;
@@ -49,7 +51,9 @@ use yunbase_net::limits::Limits;
 use yunbase_realtime::Tickets;
 
 pub use self::function_hosts::with_function_hosts;
+pub use self::handler::with_traced_sign_ins;
 pub use self::streams::Backends;
+pub use self::trials::trial_routes;
 pub use self::unknown::with_named_errors;
 
 /// What the gateway needs from the node around it.

@@ -74,6 +74,7 @@ pub(super) async fn answer(
     let gathered = Gathered::of(&address, &members, parts)?;
     let own = gathered.members();
     let params = Params::new(&own, &state.limits, now_unix_ms);
+    trace.name_target(&params);
     match &address.route {
         Route::Get { id, .. } => actions::get_one(&ids_of(id), params, &context).await,
         Route::UpdateOne { id, .. } => actions::update_one(&ids_of(id), params, &context).await,
@@ -133,8 +134,7 @@ impl Proving<'_> {
             None => self.holder()?,
         };
         identity.note_browser(self.state, self.parts);
-        identity.name().clone_into(&mut trace.caller);
-        trace.env.clone_from(&identity.env);
+        trace.identify(&identity);
         Ok(identity)
     }
 

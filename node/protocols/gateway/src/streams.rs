@@ -156,8 +156,7 @@ async fn identify(
     if let Some(token) = token.filter(|token| bearer::is_access_token(token))
         && let Ok(identity) = bearer::identify(state, token, Named::default(), now_unix_ms)
     {
-        identity.name().clone_into(&mut trace.caller);
-        trace.env.clone_from(&identity.env);
+        trace.identify(&identity);
         return Ok(identity);
     }
     let proving = Proving {

@@ -289,8 +289,7 @@ impl Request<'_> {
             .or(base_env);
         let identity = self.identify(parameter(query, "access_token"), env).await?;
         identity.note_browser(self.state, self.parts);
-        identity.name().clone_into(&mut trace.caller);
-        trace.env.clone_from(&identity.env);
+        trace.identify(&identity);
         let gate = operator::gate(self.state, self.parts, identity.access.clone());
         let context = CallContext {
             execute: &gate,

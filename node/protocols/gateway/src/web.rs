@@ -47,6 +47,7 @@ pub(super) async fn answer(
     let params = Params::new(&members, &state.limits, now_unix_ms);
     let action = params.action()?;
     trace.name_action(&action);
+    trace.name_target(&params);
     if QUERIES.contains(&&*action) {
         shared_barrier::declare_read_only();
     }
@@ -66,8 +67,7 @@ pub(super) async fn answer(
     })?;
     let identity = bearer::identify(state, &token, named, now_unix_ms)?;
     identity.note_browser(state, parts);
-    identity.name().clone_into(&mut trace.caller);
-    trace.env.clone_from(&identity.env);
+    trace.identify(&identity);
     state
         .check_session(&identity.caller, &identity.env, request_id, deadline)
         .await?;

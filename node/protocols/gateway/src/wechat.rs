@@ -18,7 +18,7 @@ use crate::GatewayState;
 use crate::actions::CallContext;
 use crate::envelope::Answer;
 use crate::form::{API_OPTIONS, Form, REQUEST_DATA};
-use crate::handler::Reply;
+use crate::handler::{Reply, Trace};
 use crate::params::{Params, wrong};
 
 const OPEN_API: &str = "wx.openApi";
@@ -44,6 +44,7 @@ pub(super) async fn dispatch(
     form: &Form<'_>,
     params: &Params<'_>,
     call: &CallContext<'_>,
+    trace: &mut Trace,
 ) -> Result<Reply, Failure> {
     (gate.permit(Action::DataWrite, &call.env, call.request_id)).await?;
     let name = params.text("apiName")?;
@@ -61,10 +62,14 @@ pub(super) async fn dispatch(
         Ok(bytes) => Ok(Reply::Binary(bytes)),
         Err(Error::Database(failure)) => Err(failure),
         // Only in this form does the SDK pass on both a number and a message.
-        Err(error) => Ok(Reply::Json(Answer::beside(&Map::from_iter([
-            ("errcode".to_owned(), error.errcode().into()),
-            ("errmsg".to_owned(), error.to_string().into()),
-        ])))),
+        Err(error) => {
+            let (errcode, errmsg) = (error.errcode(), error.to_string());
+            trace.refusal = Some(Failure::new(errcode.to_string(), &errmsg, Retry::Never));
+            Ok(Reply::Json(Answer::beside(&Map::from_iter([
+                ("errcode".to_owned(), errcode.into()),
+                ("errmsg".to_owned(), errmsg.into()),
+            ]))))
+        }
     }
 }
 

@@ -156,7 +156,11 @@ impl Auth {
         }))
     }
 
-    async fn first_user(&self, scope: &Scope, filter: bson::Document) -> AuthResult<UserRecord> {
+    pub(crate) async fn first_user(
+        &self,
+        scope: &Scope,
+        filter: bson::Document,
+    ) -> AuthResult<UserRecord> {
         let search = Search {
             filter,
             limit: 1,

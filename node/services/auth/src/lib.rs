@@ -22,6 +22,7 @@ mod codes;
 mod contact;
 mod error;
 pub mod grpc;
+mod impersonation;
 mod jws;
 pub mod keys;
 mod known_as;

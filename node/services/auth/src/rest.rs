@@ -53,7 +53,8 @@ async fn answer(State(door): State<Arc<Endpoint>>, request: HttpRequest) -> Resp
         .and_then(|value| value.to_str().ok());
     let request_id = adopt_request_id(offered, REQUEST_ID_BYTES_MAX);
     let path = request.uri().path().to_owned();
-    let outcome = Box::pin(door.carry_out(request, &request_id)).await;
+    let mut env = String::new();
+    let outcome = Box::pin(door.carry_out(request, &request_id, &mut env)).await;
     let duration_us = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
     // The path holds no secret: tokens travel in bodies and headers (`sudo_token` in a query, which is left out).
     let path: String = path
@@ -74,11 +75,49 @@ async fn answer(State(door): State<Arc<Endpoint>>, request: HttpRequest) -> Resp
             );
         }
     }
-    respond(outcome, &request_id)
+    // Clients find out in this way that a WeChat user is new.
+    let is_routine = |error: &&AuthError| {
+        matches!(error.reason, Reason::NotFound | Reason::UserNotFound)
+            && path.ends_with("/signin/with/provider")
+    };
+    let refused = outcome
+        .as_ref()
+        .err()
+        .filter(|error| !is_routine(error))
+        .map(|error| Refused {
+            env,
+            request_id: request_id.clone(),
+            path: path.clone(),
+            code: error.reason.name(),
+            message: error.message.clone(),
+        });
+    let mut response = respond(outcome, &request_id);
+    if let Some(refused) = refused {
+        response.extensions_mut().insert(refused);
+    }
+    response
+}
+
+/// The extension of a response that reports a failure, for traces.
+#[doc(hidden)]
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Refused {
+    /// Empty if the request names no environment that exists.
+    pub env: String,
+    pub request_id: String,
+    pub path: String,
+    pub code: &'static str,
+    pub message: String,
 }
 
 impl Endpoint {
-    async fn carry_out(&self, request: HttpRequest, request_id: &str) -> AuthResult<Value> {
+    async fn carry_out(
+        &self,
+        request: HttpRequest,
+        request_id: &str,
+        env: &mut String,
+    ) -> AuthResult<Value> {
         let Ok(_permit) = self.requests.try_acquire() else {
             return Err(AuthError::new(
                 Reason::Unavailable,
@@ -90,6 +129,7 @@ impl Endpoint {
         } = self.auth.limits;
         let work = async {
             let request = Request::read(&self.auth, request, request_id).await?;
+            env.clone_from(&request.scope.env);
             Box::pin(dispatch(&self.auth, &request)).await
         };
         let guarded = AssertUnwindSafe(work).catch_unwind();

@@ -1,6 +1,7 @@
 //! Dispatches function calls from any endpoint to a worker: on this node, or on another if this one cannot run functions.
 
 mod http;
+mod span;
 
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -16,7 +17,7 @@ use yunbase_base::functions::call::{Arrival, CallFunctions, FunctionAnswer, Func
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::system_store::Scope;
 use yunbase_functions::call::Observed;
-use yunbase_functions::{CallError, Completion, Ended, LateOutput, Reason};
+use yunbase_functions::{CallError, Completion, Ended, LateOutput, Level, LogLine, Reason};
 use yunbase_insight::{EndedCall, Recorder};
 use yunbase_load::Work;
 
@@ -89,32 +90,31 @@ impl Calls {
 
     async fn answer(
         &self,
-        call: FunctionCall,
-        arrival: Arrival,
+        call: &FunctionCall,
+        arrival: &Arrival,
     ) -> Result<FunctionAnswer, Failure> {
-        let scope = scope_of(&call);
-        let runnable = self.admit(&scope, &call).await?;
-        let run = || self.run(&call, &runnable, arrival.at);
+        let scope = scope_of(call);
+        let runnable = self.admit(&scope, call).await?;
+        let run = || self.run(call, &runnable, arrival.at);
         if !call.once {
             return run().await.0;
         }
         if let Some(attempt) = arrival.attempt {
-            let key = format!("{}/{}", call.env, runs::id_of(&call));
+            let key = format!("{}/{}", call.env, runs::id_of(call));
             let is_first = attempt.get() == 1 && self.0.map.lifecycle().level() >= FEATURE_LEVEL;
             if is_first && let Some(first) = self.0.first_attempts.begin(&key) {
                 let environment = Incarnation::of(&self.0.map, &call.env);
                 let (outcome, observed) = run().await;
                 if !observed.is_repeatable && environment.is_current() {
                     // The caller still gets the outcome, and repeats the call only if it loses the response too.
-                    if let Err(failure) = Box::pin(self.0.runs.keep(&scope, &call, &outcome)).await
-                    {
+                    if let Err(failure) = Box::pin(self.0.runs.keep(&scope, call, &outcome)).await {
                         tracing::warn!(request_id = call.request_id, %failure, "failed to store the outcome of a call");
                     }
                     first.recorded();
                 }
                 return outcome;
             }
-            if let Some(outcome) = Box::pin(self.0.runs.outcome(&scope, &call)).await? {
+            if let Some(outcome) = Box::pin(self.0.runs.outcome(&scope, call)).await? {
                 return outcome;
             }
             let (here, elsewhere) = (
@@ -124,7 +124,7 @@ impl Calls {
             Box::pin(futures::future::join(here, elsewhere)).await;
         }
         // The rare paths are boxed, so that each call allocates and copies a smaller task.
-        Box::pin(self.0.runs.once(&scope, &call, || async { run().await.0 })).await
+        Box::pin(self.0.runs.once(&scope, call, || async { run().await.0 })).await
     }
 
     /// Runs a call in its environment's turn.
@@ -203,7 +203,17 @@ impl Calls {
                 ended: None,
             }) => return Ran::Unable(why),
             Err(error) => {
-                let ended = error.ended.map(|ended| *ended).unwrap_or_default();
+                let mut ended = error.ended.map(|ended| *ended).unwrap_or_default();
+                // The log gets the stack. The caller gets only the message.
+                if let Reason::Threw { stack, .. } = &error.reason
+                    && !stack.is_empty()
+                {
+                    ended.lines.push(LogLine {
+                        at_ms: parts.clock.now_unix_ms(),
+                        level: Level::Error,
+                        text: stack.clone(),
+                    });
+                }
                 (ended, Err(failure_of(&error.reason)))
             }
         };
@@ -314,7 +324,11 @@ impl CallFunctions for Calls {
         call.event = well_formed_bytes(call.event);
         // Spawned, so that a started function finishes and is logged even if its caller disconnects.
         let calls = self.clone();
-        let running = tokio::spawn(async move { calls.answer(call, arrival).await });
+        let running = tokio::spawn(async move {
+            let outcome = calls.answer(&call, &arrival).await;
+            span::record(calls.parts(), &call, arrival, &outcome);
+            outcome
+        });
         Box::pin(async move {
             running.await.unwrap_or_else(|error| {
                 let message = format!("the call was aborted: {error}");

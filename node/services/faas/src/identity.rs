@@ -95,10 +95,13 @@ impl Identities {
             source: self.first_source(call, user),
             openapi: self.permissions.of(&runnable.version.digest).await.to_vec(),
         };
-        let key = self.keys.issue_grant(&grant).ok_or_else(|| {
-            let message = "this node has not loaded the cluster configuration yet; retry later";
-            Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
-        })?;
+        let key = self
+            .keys
+            .issue_for_call(&grant, Some(&call.request_id))
+            .ok_or_else(|| {
+                let message = "this node has not loaded the cluster configuration yet; retry later";
+                Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
+            })?;
         let mut identity = variables(call, user, &known, &grant.source);
         identity.insert("TENCENTCLOUD_SECRETID", key.id);
         identity.insert("TENCENTCLOUD_SECRETKEY", key.secret);

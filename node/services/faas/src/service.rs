@@ -39,6 +39,8 @@ const MAKE_LIVE: [&str; 2] = ["function.deploy", "function.rollback"];
 /// Maximum and default number of calls per log query.
 const LOG_CALLS_MAX: usize = 1000;
 const LOG_CALLS: usize = 100;
+/// Log entries with one request id that a trace shows. Only retries share an id.
+const TRACED_ENTRIES_MAX: usize = 3;
 /// Polling interval for new calls.
 const FOLLOW_PAUSE: Duration = Duration::from_millis(400);
 /// How long the log of a call that has just ended is waited for.
@@ -138,6 +140,28 @@ impl FunctionService {
             secrets: function.secrets.into_keys().collect(),
             updated_at_ms: function.updated_at_ms,
         }
+    }
+
+    /// The log entries with a request id that were written since `since_ms`. The caller must have authorized the read.
+    #[doc(hidden)]
+    pub async fn entries(
+        &self,
+        scope: &Scope,
+        request_id: &str,
+        since_ms: i64,
+    ) -> Result<Vec<proto::FunctionLogEntry>, Failure> {
+        let query = LogQuery {
+            request_id: request_id.to_owned(),
+            since_ms,
+            ..LogQuery::default()
+        };
+        let mut cursor = LogCursor::default();
+        let found = self
+            .calls
+            .parts()
+            .log
+            .last(scope, &query, TRACED_ENTRIES_MAX, &mut cursor);
+        Ok(found.await?.into_iter().map(shown_call).collect())
     }
 
     /// Waits briefly for the log entry of a call that has just ended.

@@ -121,7 +121,7 @@ impl Senders {
                 .into(),
             source: Source::Invoke,
             caller: Caller::Administrator {
-                key_id: "code-sender".to_owned(),
+                key_id: yunbase_base::functions::call::CODE_SENDER.to_owned(),
             },
             depth: 0,
             address: None,

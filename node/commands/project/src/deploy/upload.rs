@@ -1,4 +1,4 @@
-//! `yunbase deploy --upload`: uploads the Mini Program to WeChat with the project's own `miniprogram-ci`.
+//! `yunbase deploy --upload` and `--preview`: sends the Mini Program to WeChat with the project's own `miniprogram-ci`.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -22,36 +22,44 @@ const PROGRAM: &str = match cfg!(windows) {
 #[derive(Debug, Args)]
 pub(super) struct UploadArgs {
     /// After the deploy, upload the Mini Program to WeChat with the project's miniprogram-ci
-    #[arg(long, requires_all = ["upload_version", "upload_key"])]
+    #[arg(long, group = "send", requires_all = ["upload_version", "upload_key"])]
     upload: bool,
+    /// After the deploy, print a QR code that opens the Mini Program on a phone, with the project's miniprogram-ci
+    #[arg(long, group = "send", requires = "upload_key")]
+    preview: bool,
     /// Version of the upload, such as 1.4.0
-    #[arg(long, value_name = "VERSION", requires = "upload", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "VERSION", requires = "send", value_parser = NonEmptyStringValueParser::new())]
     upload_version: Option<String>,
     /// Description of the upload
     #[arg(
         long,
         value_name = "TEXT",
-        requires = "upload",
+        requires = "send",
         allow_hyphen_values = true
     )]
     upload_description: Option<String>,
     /// File with the code upload private key from WeChat's Mini Program console
-    #[arg(long, value_name = "FILE", requires = "upload")]
+    #[arg(long, value_name = "FILE", requires = "send")]
     upload_key: Option<PathBuf>,
 }
 
 /// An upload whose program, key and project have been checked.
-pub(super) struct Upload(Command);
+pub(super) struct Upload {
+    command: Command,
+    /// `upload` or `preview`.
+    verb: &'static str,
+}
 
 impl UploadArgs {
-    /// Checks everything that can be checked before the deploy; `None` without `--upload`.
+    /// Checks everything that can be checked before the deploy; `None` without `--upload` or `--preview`.
     pub(super) fn check(&self, project: &Path) -> Result<Option<Upload>, CliError> {
-        let (true, Some(version), Some(key)) =
-            (self.upload, &self.upload_version, &self.upload_key)
-        else {
+        let Some(key) = &self.upload_key else {
             return Ok(None);
         };
-        let missing = |what: String| CliError::new(Exit::NotFound, format!("--upload: {what}"));
+        let verb = if self.preview { "preview" } else { "upload" };
+        // `miniprogram-ci` requires a version for a preview too.
+        let version = self.upload_version.as_deref().unwrap_or("0.0.0");
+        let missing = |what: String| CliError::new(Exit::NotFound, format!("--{verb}: {what}"));
         let config = lenient_json::read(&project.join(WECHAT_FILE))?
             .ok_or_else(|| missing(format!("{} has no {WECHAT_FILE}", project.display())))?;
         let config = Members::of(&config, WECHAT_FILE)?;
@@ -60,7 +68,7 @@ impl UploadArgs {
             .filter(|appid| appid.starts_with("wx"));
         let appid = appid.ok_or_else(|| {
             CliError::usage(format!(
-                "--upload: `appid` in {WECHAT_FILE} must be the AppID of the Mini Program"
+                "--{verb}: `appid` in {WECHAT_FILE} must be the AppID of the Mini Program"
             ))
         })?;
         let kind = match config.text("compileType")?.as_deref() {
@@ -92,7 +100,8 @@ impl UploadArgs {
         let description = self.upload_description.iter();
         let mut command = Command::new(program);
         command
-            .args(["upload", "--use-project-config=true"])
+            .args([verb, "--use-project-config=true"])
+            .args(self.preview.then_some("--qrcode-format=terminal"))
             .arg(option("appid", appid.into()))
             .arg(option("project-type", kind.into()))
             .arg(option("project-path", project.into()))
@@ -110,23 +119,24 @@ impl UploadArgs {
                 command.env_remove(name);
             }
         }
-        Ok(Some(Upload(command)))
+        Ok(Some(Upload { command, verb }))
     }
 }
 
 impl Upload {
     pub(super) async fn run(mut self, dry_run: bool) -> Result<(), CliError> {
         if dry_run {
-            eprintln!("would upload the Mini Program with miniprogram-ci");
+            eprintln!("would {} the Mini Program with miniprogram-ci", self.verb);
             return Ok(());
         }
-        let why = match self.0.status().await {
+        let why = match self.command.status().await {
             Ok(status) if status.success() => return Ok(()),
             Ok(status) => format!("miniprogram-ci ended with {status}; see its output above"),
             Err(error) => format!("cannot start miniprogram-ci: {error}"),
         };
         Err(CliError::failed(format!(
-            "the deploy succeeded, but the Mini Program was not uploaded: {why}"
+            "the deploy succeeded, but the Mini Program was not {}ed: {why}",
+            self.verb
         )))
     }
 }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use yunbase_client::functions::{FunctionLogEntry, OK};
 
 use yunbase_cli::moment::shown;
+pub(crate) use yunbase_cli::output::plain;
 
 /// For people: one line on the call, and what it has printed, each line with its level.
 pub(crate) fn text(entry: &FunctionLogEntry) -> String {
@@ -30,14 +31,6 @@ pub(crate) fn text(entry: &FunctionLogEntry) -> String {
         ));
     }
     out
-}
-
-/// Lines below the first one are moved in, and nothing can steer the terminal.
-pub(crate) fn plain(text: &str) -> String {
-    let is_control = |c: char| c.is_control() && c != '\n' && c != '\t';
-    text.trim_end()
-        .replace(is_control, "\u{fffd}")
-        .replace('\n', "\n        ")
 }
 
 /// For programs.

@@ -1,4 +1,4 @@
-//! `yunbase fn invoke`: calls a function as an administrator.
+//! `yunbase fn invoke`: calls a function as an administrator or as an end user.
 
 use std::io::Read as _;
 
@@ -10,12 +10,15 @@ use super::{Session, entry};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::{Format, OutputArgs, Printed};
+use yunbase_cli::trials;
 
 /// Largest event: what a function may be given, as in CloudBase.
 const EVENT_BYTES_MAX: u64 = 6 << 20;
 
 #[derive(Debug, Args)]
-#[command(after_help = "The call has no end user, so getWXContext() returns no OPENID.")]
+#[command(
+    after_help = "Without --as, the call has no end user, so getWXContext() returns no OPENID."
+)]
 pub(super) struct InvokeArgs {
     /// Function name
     name: String,
@@ -28,6 +31,9 @@ pub(super) struct InvokeArgs {
     /// Idempotency key: repeated calls with the same id run the function only once
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
+    /// Call as this end user: an id, openid, user name or address. This is audited
+    #[arg(long = "as", value_name = "USER", conflicts_with_all = ["number", "request_id"])]
+    user: Option<String>,
 }
 
 impl InvokeArgs {
@@ -37,6 +43,19 @@ impl InvokeArgs {
         output: OutputArgs,
     ) -> Result<Printed, CliError> {
         let event = event(&self.data)?;
+        let result = match &self.user {
+            Some(user) => trials::call_as_user(&session.target, &self.name, event, user).await?,
+            None => self.call(session, event).await?,
+        };
+        Ok(match output.output {
+            None | Some(Format::Table) => Printed::Text("result", result),
+            Some(_) => {
+                Printed::Value(serde_json::from_str(&result).unwrap_or(Value::String(result)))
+            }
+        })
+    }
+
+    async fn call(&self, session: &Session, event: String) -> Result<String, CliError> {
         let request_id = self.request_id.as_deref();
         let called = session
             .functions
@@ -54,13 +73,7 @@ impl InvokeArgs {
                 format!("{}: {}", call.outcome, call.message),
             ));
         }
-        let result = String::from_utf8_lossy(&called.result).into_owned();
-        Ok(match output.output {
-            None | Some(Format::Table) => Printed::Text("result", result),
-            Some(_) => {
-                Printed::Value(serde_json::from_str(&result).unwrap_or(Value::String(result)))
-            }
-        })
+        Ok(String::from_utf8_lossy(&called.result).into_owned())
     }
 }
 

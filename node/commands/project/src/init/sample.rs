@@ -24,7 +24,9 @@ pub(super) fn files(urls: &[String], env: &str, appid: &str) -> Vec<(&'static st
     let app = include_str!("sample/miniprogram/app.js")
         .replace(&format!("url: '{DEFAULT_URL}'"), &address)
         .replace(&format!("env: '{DEFAULT_ENV}'"), &format!("env: '{env}'"));
-    let project = include_str!("sample/project.config.json").replace(DEFAULT_APPID, appid);
+    let project = include_str!("sample/project.config.json")
+        .replace(DEFAULT_APPID, appid)
+        .replace("yunbase deploy", &super::deploy_command(urls, env));
     let sample = embedded![
         "README.md",
         "yunbase.json",

@@ -12,6 +12,10 @@ use super::keys::FunctionKeys;
 use super::paths::Paths;
 use crate::call::{Caller, Failure};
 
+/// The key id with which the node calls a function that sends sign-in codes.
+#[doc(hidden)]
+pub const CODE_SENDER: &str = "code-sender";
+
 /// What made a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -117,12 +121,16 @@ pub trait CallFunctions: Send + Sync + 'static {
 
 /// How a call reached the node.
 #[doc(hidden)]
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct Arrival {
     /// When its request arrived.
     pub at: Instant,
     /// Which attempt with its idempotency key it is, if the client counts them.
     pub attempt: Option<NonZeroU32>,
+    /// The id of its request, if that is not the id of the call.
+    pub request_id: Option<String>,
+    /// The request id of the function call that makes it.
+    pub parent_id: Option<String>,
 }
 
 impl Arrival {
@@ -131,6 +139,8 @@ impl Arrival {
         Self {
             at: Instant::now(),
             attempt: None,
+            request_id: None,
+            parent_id: None,
         }
     }
 }

@@ -16,6 +16,7 @@ const PREFIX: &str = "fn-";
 /// Longest public half that is looked at.
 const ID_BYTES_MAX: usize = 4096;
 
+const CALL_ID_BYTES_MAX: usize = 256;
 /// Most bytes of method names in one key. With the rest of the key, encoded, they stay below [`ID_BYTES_MAX`].
 pub const OPENAPI_BYTES_MAX: usize = 2000;
 
@@ -58,6 +59,9 @@ struct Payload<T> {
     /// Missing in keys from nodes of an earlier release.
     #[serde(rename = "ec", skip_serializing_if = "Option::is_none")]
     env_created_at_ms: Option<i64>,
+    /// The request id of the call, for traces.
+    #[serde(rename = "c", skip_serializing_if = "Option::is_none")]
+    call_id: Option<String>,
 }
 
 /// A key as a function gets it.
@@ -104,8 +108,18 @@ impl FunctionKeys {
 
     /// A key with this grant; `None` until the node knows its cluster.
     pub fn issue_grant(&self, grant: &Grant) -> Option<IssuedKey> {
+        self.issue_for_call(grant, None)
+    }
+
+    /// Like [`Self::issue_grant`]. Requests with the key are traced as part of the call with the request id `call_id`.
+    #[doc(hidden)]
+    pub fn issue_for_call(&self, grant: &Grant, call_id: Option<&str>) -> Option<IssuedKey> {
         let payload = Payload {
             content: grant,
+            // A longer id could make the key too long.
+            call_id: call_id
+                .filter(|id| id.len() <= CALL_ID_BYTES_MAX)
+                .map(str::to_owned),
             env_created_at_ms: self.map.env_created_at_ms(&grant.right.env),
         };
         let payload = serde_json::to_vec(&payload).ok()?;
@@ -132,6 +146,23 @@ impl FunctionKeys {
     /// Like [`Self::right_of`], but returns all that the key states.
     pub fn grant_of(&self, id: &str) -> Option<Grant> {
         serde_json::from_slice(&self.payload(id)?).ok()
+    }
+
+    /// The request id of the call that a key was issued for.
+    #[doc(hidden)]
+    pub fn call_of(&self, id: &str) -> Option<String> {
+        #[derive(Deserialize)]
+        struct Call {
+            c: String,
+        }
+        let call: Call = serde_json::from_slice(&self.payload(id)?).ok()?;
+        Some(call.c)
+    }
+
+    /// Whether `id` has the form of a function's key.
+    #[doc(hidden)]
+    pub fn is_id(id: &str) -> bool {
+        id.starts_with(PREFIX)
     }
 
     fn payload(&self, id: &str) -> Option<Vec<u8>> {

@@ -93,6 +93,7 @@ pub fn run(
                 news.mark_unchanged();
                 recorder.follow(&views.map.get());
             }
+            recorder.traces.expire(at_ms);
             for event in before.compare(at_ms, views.sample()) {
                 recorder.notice(event);
             }

@@ -49,6 +49,6 @@ pub(crate) async fn server_api(
         .as_ref()
         .map(|_| 0)
         .map_err(|refusal| &refusal.failure);
-    log(&state.recorder, logged, request_id, &trace, began);
+    log(state, logged, request_id, &trace, began);
     outcome.unwrap_or_else(|refusal| refusal.response(request_id))
 }

@@ -103,7 +103,7 @@ impl Gateway {
         began: Instant,
     ) -> Response<Body> {
         log(
-            &self.state.recorder,
+            &self.state,
             outcome.as_ref().map(|_| 0),
             request_id,
             trace,

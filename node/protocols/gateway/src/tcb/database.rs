@@ -1,4 +1,4 @@
-//! The methods for documents, collections and indexes. A query string becomes the action that an SDK would send.
+//! The methods for documents, collections and indexes.
 
 use std::time::{Duration, Instant};
 
@@ -6,12 +6,11 @@ use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry, is_system};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
-use yunbase_net::body::Members;
 use yunbase_script::{Action, Statement};
 
 use super::{Call, Refusal, refusal, wrong};
-use crate::actions::{self, Family, unexpected_reply, unreadable};
-use crate::params::Params;
+use crate::actions::unexpected_reply;
+use crate::statements::{Outcome, Runner};
 
 /// Documents of a query without a limit, and collections of a list.
 const DEFAULT_LIMIT: u64 = 10;
@@ -20,22 +19,6 @@ const BUILD_POLL: Duration = Duration::from_millis(50);
 const BUILD_WAIT: Duration = Duration::from_secs(3);
 
 impl Call<'_> {
-    async fn action(&self, family: Family, name: &str, members: &Value) -> Result<String, Failure> {
-        let (text, limits) = (members.to_string(), &self.state.limits);
-        let members = Members::parse(text.as_bytes(), limits)?;
-        let params = Params::new(&members, limits, self.state.clock.now_unix_ms());
-        Ok(
-            Box::pin(actions::dispatch_as(family, name, params, self.context))
-                .await?
-                .data,
-        )
-    }
-
-    async fn result(&self, name: &str, members: &Value) -> Result<Value, Failure> {
-        serde_json::from_str(&self.action(Family::Rest, name, members).await?)
-            .map_err(|error| unreadable(&error))
-    }
-
     pub(super) fn statement(&self) -> Result<Statement, Refusal> {
         let (text, now_ms) = (self.text("query")?, self.state.clock.now_unix_ms());
         let parsed = yunbase_net::aside::aside(text.len(), || yunbase_script::parse(text, now_ms));
@@ -43,79 +26,47 @@ impl Call<'_> {
     }
 
     pub(super) async fn run_query(&self, method: &str) -> Result<Value, Refusal> {
-        let Statement {
-            collection,
-            filter,
-            action,
-            ..
-        } = self.statement()?;
-        let mut asked = json!({ "collectionName": collection, "query": filter });
-        Ok(match (method, action) {
-            (
-                "databasequery",
-                Action::Get {
-                    field,
-                    order,
-                    skip,
-                    limit,
-                },
-            ) => {
-                let (limit, most) = (
-                    limit.filter(|limit| *limit > 0).unwrap_or(DEFAULT_LIMIT),
-                    self.state.limits.find_limit_max,
-                );
-                if limit > most {
-                    return Err(wrong(format!(
-                        "the limit of the query is {limit}; at most {most} documents are returned at once, so use skip"
-                    )));
-                }
-                let total = self.result("database.countDocument", &asked).await?["total"].take();
-                (
-                    asked["projection"],
-                    asked["order"],
-                    asked["offset"],
-                    asked["limit"],
-                ) = (field, order, skip.into(), limit.into());
-                let found = self
-                    .action(Family::Json, "database.queryDocument", &asked)
-                    .await?;
-                json!({ "pager": { "Offset": skip, "Limit": limit, "Total": total }, "data": texts(&found)? })
+        let statement = self.statement()?;
+        let runner = Runner {
+            state: self.state,
+            context: self.context,
+            default_limit: DEFAULT_LIMIT,
+        };
+        let mut pager = Value::Null;
+        match (method, &statement.action) {
+            ("databasequery", Action::Get { skip, limit, .. }) => {
+                pager = json!({ "Offset": skip, "Limit": runner.limit(*limit).map_err(wrong)? });
             }
-            ("databaseaggregate", Action::Aggregate(stages)) => {
-                asked["pipeline"] = stages.into();
-                json!({ "data": texts(&self.action(Family::Rest, "database.aggregate", &asked).await?)? })
-            }
-            ("databasecount", Action::Count) => {
-                json!({ "count": self.result("database.countDocument", &asked).await?["total"] })
-            }
-            ("databaseadd", Action::Add(documents)) => {
-                asked["data"] = documents.into();
-                json!({ "id_list": self.result("database.addDocument", &asked).await?["insertedIds"] })
-            }
-            ("databaseupdate", action @ (Action::Update(_) | Action::Set(_))) => {
-                let is_set = matches!(action, Action::Set(_));
-                if let Action::Update(data) | Action::Set(data) = action {
-                    asked["data"] = data;
-                }
-                (asked["merge"], asked["multi"], asked["upsert"]) =
-                    (json!(!is_set), json!(!is_set), json!(is_set));
-                let result = self.result("database.updateDocument", &asked).await?;
-                match result.get("upsert_id") {
-                    Some(id) => json!({ "matched": 0, "modified": 0, "id": id }),
-                    None => {
-                        json!({ "matched": result["matched"], "modified": result["updated"], "id": "" })
-                    }
-                }
-            }
-            ("databasedelete", Action::Remove) => {
-                asked["multi"] = true.into();
-                json!({ "deleted": self.result("database.deleteDocument", &asked).await?["deleted"] })
-            }
+            ("databaseaggregate", Action::Aggregate(_))
+            | ("databasecount", Action::Count)
+            | ("databaseadd", Action::Add(_))
+            | ("databaseupdate", Action::Update(_) | Action::Set(_))
+            | ("databasedelete", Action::Remove) => {}
             _ => {
                 return Err(wrong(format!(
                     "the last call of the query does not belong to `{method}`; use the method for that call"
                 )));
             }
+        }
+        let Outcome {
+            documents,
+            matched,
+            changed,
+            ids,
+        } = runner.run(statement).await?;
+        Ok(match method {
+            "databasequery" => {
+                pager["Total"] = matched.into();
+                json!({ "pager": pager, "data": documents })
+            }
+            "databaseaggregate" => json!({ "data": documents }),
+            "databasecount" => json!({ "count": matched }),
+            "databaseadd" => json!({ "id_list": ids }),
+            "databasedelete" => json!({ "deleted": changed }),
+            _ => match ids.first() {
+                Some(id) => json!({ "matched": 0, "modified": 0, "id": id }),
+                None => json!({ "matched": matched, "modified": changed, "id": "" }),
+            },
         })
     }
 
@@ -247,21 +198,6 @@ impl Call<'_> {
             tokio::time::sleep(BUILD_POLL).await;
         }
     }
-}
-
-/// Each document in the `list` of an answer as a JSON text.
-fn texts(answer: &str) -> Result<Vec<&str>, Failure> {
-    #[derive(serde::Deserialize)]
-    struct Found<'a> {
-        #[serde(borrow)]
-        list: Vec<&'a serde_json::value::RawValue>,
-    }
-    let found: Found<'_> = serde_json::from_str(answer).map_err(|error| unreadable(&error))?;
-    Ok(found
-        .list
-        .into_iter()
-        .map(serde_json::value::RawValue::get)
-        .collect())
 }
 
 fn name_of(value: &Value) -> Result<String, Refusal> {

@@ -1,0 +1,14 @@
+# The functions of the suite `apps` on three nodes, with and without traces.
+# shellcheck shell=bash source=deploy/benchmarks/suite.sh
+source "$(dirname "$0")/../suite.sh"
+
+ensure_functions_runtime
+NODE_PATH=$(npm_packages "$root/deploy/benchmarks/query-benchmark")/node_modules
+export NODE_PATH
+start_yunbase 3
+"$yunbase" deploy "$benchmarks/shop/functions" --target "$dev" >/dev/null
+# As outside a development cluster.
+"$yunbase" policy set trace_payloads=false --target "$dev" >/dev/null
+node "$benchmarks/load/apps.js" --seconds "$seconds" --warmup-seconds "${BENCH_WARMUP_SECONDS:-5}" --rounds "$rounds" \
+  --dev "$dev" --file "$work/orders.bson" --yunbase "$yunbase" --peer untraced >>"$results"
+finish

@@ -1,0 +1,273 @@
+//! `yunbase trace`: shows one request with everything that it caused, or lists the failed ones.
+
+use std::collections::HashMap;
+
+use clap::Args;
+use serde_json::{Value, json};
+use yunbase_client::proto::FunctionLogEntry;
+use yunbase_proto::traces_client::TracesClient;
+use yunbase_proto::{GetTraceRequest, ListFailedRequestsRequest, Span, Trace};
+
+use crate::connection::Connection;
+use crate::environment::{Environment, EnvironmentArgs};
+use crate::exit::Exit;
+use crate::failure::{CliError, conclude};
+use crate::moment::shown;
+use crate::output::{Format, OutputArgs, Printed, line, plain, print_note};
+
+/// Above the spans of several nodes and the output of their calls.
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
+
+/// Show why a request failed.
+#[derive(Debug, Args)]
+pub struct TraceCommand {
+    /// Request id from a client's error or a log [default: list the latest failed requests]
+    request_id: Option<String>,
+    /// List at most this many failed requests
+    #[arg(long, default_value_t = 50, conflicts_with = "request_id", value_parser = clap::value_parser!(u32).range(1..=500))]
+    limit: u32,
+    #[command(flatten)]
+    target: EnvironmentArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+impl TraceCommand {
+    /// Carries out the command.
+    pub async fn run(self) -> Exit {
+        conclude(self.try_run().await)
+    }
+
+    async fn try_run(self) -> Result<(), CliError> {
+        let target = self.target.resolve()?;
+        let Some(id) = &self.request_id else {
+            return self.list(&target).await;
+        };
+        let trace = fetch(&target, id).await?;
+        if trace.spans.is_empty() && trace.calls.is_empty() {
+            let message = format!(
+                "environment `{}` has no trace of request `{id}`; only function calls and failed requests have one, for up to a day",
+                target.env
+            );
+            return Err(CliError::new(Exit::NotFound, message));
+        }
+        match self.output.format() {
+            Format::Table => line(text(&trace)),
+            Format::Json | Format::Jsonl => self.output.value(&trace_json(&trace))?,
+        }
+        Ok(())
+    }
+
+    async fn list(&self, target: &Environment) -> Result<(), CliError> {
+        let request = ListFailedRequestsRequest {
+            env: target.env.clone(),
+            limit: self.limit,
+        };
+        let listed = Connection::of(&target.cluster)
+            .await?
+            .list_failed_requests(request)
+            .await?;
+        note_silent(&listed.silent_nodes);
+        let row = |span: &Span| match self.output.format() {
+            Format::Table => json!({
+                "started": shown(span.started_at_ms), "request_id": span.request_id, "action": span.action,
+                "target": span.target, "caller": caller(span), "code": span.code,
+            }),
+            Format::Json | Format::Jsonl => span_json(span),
+        };
+        self.output
+            .printed(Printed::Rows(listed.spans.iter().map(row).collect()))
+    }
+}
+
+pub(crate) async fn fetch(target: &Environment, id: &str) -> Result<Trace, CliError> {
+    let connection = Connection::of(&target.cluster).await?;
+    let message = GetTraceRequest {
+        env: target.env.clone(),
+        request_id: id.to_owned(),
+    };
+    let request = connection.signed("Traces/GetTrace", message)?;
+    let mut client =
+        TracesClient::new(connection.channel()).max_decoding_message_size(RESPONSE_BYTES_MAX);
+    let trace = client.get_trace(request).await?.into_inner();
+    note_silent(&trace.silent_nodes);
+    Ok(trace)
+}
+
+fn note_silent(nodes: &[u64]) {
+    for node in nodes {
+        print_note(format_args!(
+            "node {node} did not respond, so its requests are missing"
+        ));
+    }
+}
+
+fn caller(span: &Span) -> String {
+    let mut text = format!("{} {}", span.caller_kind, span.caller)
+        .trim()
+        .to_owned();
+    if !span.login_type.is_empty() {
+        text.push_str(&format!(" ({}, openid {})", span.login_type, span.openid));
+    }
+    text
+}
+
+/// The fix as a command. An app chose the target, so only a plain name is put into a command that may be pasted.
+fn fix(span: &Span) -> Option<String> {
+    let is_plain = span.target.starts_with(char::is_alphanumeric)
+        && span
+            .target
+            .chars()
+            .all(|c| c.is_alphanumeric() || "_-".contains(c));
+    let name = if is_plain { &span.target } else { "NAME" };
+    Some(match span.fix.as_str() {
+        "create_collection" => {
+            format!("create the collection: yunbase db collection create {name}")
+        }
+        "change_rules" => format!("change the query, or the rules: yunbase rules set {name} MODE"),
+        "change_file_rules" => {
+            "change the rules for files: yunbase rules set _sys.files MODE".to_owned()
+        }
+        "change_invoke_rule" => {
+            format!("change who may call it: yunbase policy set invoke.{name}=RULE")
+        }
+        "add_index" => format!("add an index: yunbase db index create {name} FIELD..."),
+        "deploy_function" => format!("deploy the function: yunbase deploy --only {name}"),
+        "name_environment" => {
+            "correct `env` in the app, or add its name: yunbase env alias add NAME".to_owned()
+        }
+        "raise_quota" => {
+            "raise the quota that the message names: yunbase policy set SETTING=VALUE".to_owned()
+        }
+        _ => return None,
+    })
+}
+
+/// Each span with its details, indented below the function call that made it.
+pub(crate) fn text(trace: &Trace) -> String {
+    let (mut lines, mut depths) = (Vec::new(), HashMap::<&str, usize>::new());
+    let mut calls: Vec<&FunctionLogEntry> = trace.calls.iter().collect();
+    for span in &trace.spans {
+        let depth = depths
+            .get(span.parent_id.as_str())
+            .map_or(0, |depth| depth + 1);
+        if !span.call_id.is_empty() {
+            depths.insert(&span.call_id, depth);
+        }
+        let indent = "    ".repeat(depth);
+        let outcome = if span.code.is_empty() {
+            "ok"
+        } else {
+            &span.code
+        };
+        let head = format!(
+            "{} {} {outcome} {:.1} ms",
+            span.action,
+            span.target,
+            span.took_us as f64 / 1000.0
+        );
+        lines.push(format!("{indent}{}", plain(&head)));
+        let mut detail = |name: &str, text: &str| {
+            if !text.is_empty() {
+                lines.push(format!("{indent}  {name:<7} {}", plain(text)));
+            }
+        };
+        if depth == 0 {
+            detail(
+                "request",
+                &format!(
+                    "{} at {} on node {}",
+                    span.request_id,
+                    shown(span.started_at_ms),
+                    span.node
+                ),
+            );
+            detail("caller", &caller(span));
+        }
+        detail("event", &span.event);
+        for call in calls.extract_if(.., |call| {
+            call.request_id == span.call_id && call.function == span.target
+        }) {
+            call.lines
+                .iter()
+                .for_each(|line| detail(&line.level, &line.text));
+        }
+        detail("result", &span.result);
+        detail("message", &span.message);
+        detail("rules", &span.rules);
+        detail("fix", &fix(span).unwrap_or_default());
+    }
+    // Their spans have expired.
+    for call in calls {
+        let head = format!(
+            "function {} {} at {}",
+            call.function,
+            call.outcome,
+            shown(call.started_at_ms)
+        );
+        lines.push(plain(&format!("{head} {}", call.message)));
+        lines.extend(
+            call.lines
+                .iter()
+                .map(|line| format!("  {:<7} {}", line.level, plain(&line.text))),
+        );
+    }
+    if trace.omitted > 0 {
+        lines.push(format!("… and {} more requests", trace.omitted));
+    }
+    lines.join("\n")
+}
+
+fn span_json(span: &Span) -> Value {
+    let mut value = json!({
+        "started": shown(span.started_at_ms), "request_id": span.request_id, "call_id": span.call_id, "parent_id": span.parent_id,
+        "node": span.node, "took_us": span.took_us, "action": span.action, "target": span.target, "source": span.source,
+        "caller_kind": span.caller_kind, "caller": span.caller, "openid": span.openid, "login_type": span.login_type,
+        "code": span.code, "message": span.message, "event": span.event, "result": span.result, "rules": span.rules,
+        "fix": fix(span).unwrap_or_default(),
+    });
+    if let Value::Object(members) = &mut value {
+        members.retain(|_, value| value != "");
+    }
+    value
+}
+
+fn trace_json(trace: &Trace) -> Value {
+    let call = |call: &FunctionLogEntry| {
+        let lines =
+            (call.lines.iter()).map(|line| json!({ "level": line.level, "text": line.text }));
+        json!({
+            "call_id": call.request_id, "function": call.function, "version": call.number, "outcome": call.outcome,
+            "message": call.message, "lines": lines.collect::<Vec<_>>(),
+        })
+    };
+    json!({
+        "spans": trace.spans.iter().map(span_json).collect::<Vec<_>>(),
+        "calls": trace.calls.iter().map(call).collect::<Vec<_>>(),
+        "omitted": trace.omitted, "keeps_payloads": trace.keeps_payloads, "silent_nodes": trace.silent_nodes,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_from_an_app_reaches_neither_a_command_nor_the_terminal() {
+        let span = Span {
+            action: "database.getDocument".into(),
+            target: "a; rm\u{1b}[2J".into(),
+            fix: "create_collection".into(),
+            ..Span::default()
+        };
+        let text = text(&Trace {
+            spans: vec![span],
+            ..Trace::default()
+        });
+        assert!(
+            text.ends_with("yunbase db collection create NAME"),
+            "{text}"
+        );
+        assert!(!text.contains('\u{1b}'), "{text}");
+    }
+}

@@ -1,0 +1,150 @@
+//! `yunbase db run` and `yunbase fn invoke --as`: a statement in the SDKs' language, and calls as an end user.
+
+use std::io::Read as _;
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
+use serde_json::{Value, json};
+use yunbase_base::functions::limits::TIMEOUT_S_MAX;
+use yunbase_proto::trials_client::TrialsClient;
+use yunbase_proto::{CallAsUserRequest, RunScriptRequest};
+
+use crate::connection::Connection;
+use crate::environment::Environment;
+use crate::exit::Exit;
+use crate::failure::CliError;
+use crate::output::{OutputArgs, Printed, plain, print_note};
+use crate::trace;
+
+/// Above the largest result of a query or a function.
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
+/// Above the server's limit, so that a longer script is refused instead of cut.
+const SCRIPT_BYTES_MAX: u64 = 2 << 20;
+
+#[derive(Debug, Args)]
+pub(crate) struct RunArgs {
+    /// One statement, such as `db.collection("todos").where({done: false}).get()`, or `-` for standard input
+    script: String,
+    /// Run under the access rules of this end user: an id, openid, user name or address. This is audited
+    #[arg(long = "as", value_name = "USER", value_parser = NonEmptyStringValueParser::new())]
+    user: Option<String>,
+    /// Confirm a change that touches more than one document
+    #[arg(long)]
+    yes: bool,
+}
+
+impl RunArgs {
+    pub(crate) async fn run(
+        self,
+        target: &Environment,
+        output: OutputArgs,
+        dry_run: bool,
+    ) -> Result<(), CliError> {
+        let mut script = self.script;
+        if script == "-" {
+            script.clear();
+            let read = std::io::stdin()
+                .take(SCRIPT_BYTES_MAX)
+                .read_to_string(&mut script);
+            read.map_err(|error| CliError::failed(format!("cannot read standard input: {error}")))?;
+        }
+        let connection = Connection::of(&target.cluster).await?;
+        let send = async |dry_run| {
+            let message = RunScriptRequest {
+                env: target.env.clone(),
+                script: script.clone(),
+                user: self.user.clone().unwrap_or_default(),
+                dry_run,
+            };
+            let request = connection.signed("Trials/RunScript", message)?;
+            let response = client(&connection).run_script(request).await?.into_inner();
+            match response.code.is_empty() {
+                true => Ok(response),
+                false => Err(failed(
+                    &response.code,
+                    &response.message,
+                    &response.request_id,
+                )),
+            }
+        };
+        let mut response = send(dry_run || !self.yes).await?;
+        if response.is_change && !dry_run && !self.yes {
+            if response.matched > 1 && response.action != "add" {
+                let message = format!(
+                    "the statement touches up to {} documents; add --yes to run it",
+                    response.matched
+                );
+                return Err(CliError::new(Exit::Unsafe, message));
+            }
+            response = send(false).await?;
+        }
+        let parsed = |texts: &[String]| -> Vec<Value> {
+            let parse =
+                |text: &String| serde_json::from_str(text).unwrap_or_else(|_| text.as_str().into());
+            texts.iter().map(parse).collect()
+        };
+        output.printed(match response.action.as_str() {
+            "count" => Printed::Value(json!({ "count": response.matched })),
+            _ if !response.is_change => {
+                if response.matched > response.documents.len() as u64 {
+                    print_note(format_args!("showing {} of {} documents", response.documents.len(), response.matched));
+                }
+                Printed::Rows(parsed(&response.documents))
+            }
+            action if dry_run => Printed::Value(json!({ "would": action, "documents_at_most": response.matched })),
+            _ => Printed::Value(json!({ "matched": response.matched, "changed": response.changed, "ids": parsed(&response.ids) })),
+        })
+    }
+}
+
+/// Calls a function as an end user, prints its trace to standard error, and returns its result.
+pub async fn call_as_user(
+    target: &Environment,
+    function: &str,
+    event: String,
+    user: &str,
+) -> Result<String, CliError> {
+    let timeout = target.deadline() + Duration::from_secs(TIMEOUT_S_MAX.into());
+    let connection = Connection::to(
+        target.endpoints(),
+        timeout,
+        Some(target.cluster.require_credentials()?),
+    )
+    .await?;
+    let message = CallAsUserRequest {
+        env: target.env.clone(),
+        function: function.to_owned(),
+        event,
+        user: user.to_owned(),
+    };
+    let request = connection.signed("Trials/CallAsUser", message)?;
+    let response = client(&connection)
+        .call_as_user(request)
+        .await?
+        .into_inner();
+    match trace::fetch(target, &response.request_id).await {
+        Ok(trace) if trace.spans.is_empty() => {}
+        Ok(trace) => eprintln!("{}", trace::text(&trace)),
+        Err(error) => print_note(format_args!("cannot show the trace: {}", error.message)),
+    }
+    match response.code.is_empty() {
+        true => Ok(response.result),
+        false => Err(failed(
+            &response.code,
+            &response.message,
+            &response.request_id,
+        )),
+    }
+}
+
+fn client(connection: &Connection) -> TrialsClient<tonic::transport::Channel> {
+    TrialsClient::new(connection.channel()).max_decoding_message_size(RESPONSE_BYTES_MAX)
+}
+
+fn failed(code: &str, message: &str, request_id: &str) -> CliError {
+    CliError::new(
+        Exit::of_code(code),
+        format!("{code}: {} (request {request_id})", plain(message)),
+    )
+}

@@ -1,0 +1,70 @@
+//! Both sides of the peer service `Spans`. A node of a release without it counts as silent.
+
+use std::sync::Arc;
+
+use prost::Message as _;
+use tonic::service::Routes;
+use tonic::{Request, Response, Status};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_net::peers::PeerAuth;
+use yunbase_proto::Trace;
+
+pub use self::proto::SpansRequest;
+use self::proto::SpansResponse;
+use self::proto::spans_client::SpansClient;
+use self::proto::spans_server::{Spans, SpansServer};
+use crate::limits::MESSAGE_BYTES_MAX;
+use crate::{InsightPeers, Recorder};
+
+#[allow(
+    unreachable_pub,
+    unused_qualifications,
+    missing_docs,
+    clippy::all,
+    clippy::pedantic,
+    reason = "generated code"
+)]
+mod proto {
+    tonic::include_proto!("yunbase.peer.v1");
+}
+
+/// The spans of the other nodes that respond, with the id of each node.
+pub async fn of_peers(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace)> {
+    let answers = peers.ask_by(|channel| {
+        let (mut client, query) = (
+            SpansClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX),
+            query.clone(),
+        );
+        async move { client.find(query).await }
+    });
+    let decoded = |(node, response): (u64, SpansResponse)| {
+        Some((node, Trace::decode(&*response.answer).ok()?))
+    };
+    answers.await.into_iter().filter_map(decoded).collect()
+}
+
+/// Adds the service to `routes`, for the members of `map`.
+pub fn serve_peers(routes: Routes, recorder: Arc<Recorder>, map: SharedMap) -> Routes {
+    routes.add_service(SpansServer::with_interceptor(
+        PeerService(recorder),
+        PeerAuth::new(map),
+    ))
+}
+
+struct PeerService(Arc<Recorder>);
+
+#[tonic::async_trait]
+impl Spans for PeerService {
+    async fn find(
+        &self,
+        request: Request<SpansRequest>,
+    ) -> Result<Response<SpansResponse>, Status> {
+        let answer = self
+            .0
+            .traces
+            .find(request.get_ref(), now_ms())
+            .encode_to_vec();
+        Ok(Response::new(SpansResponse { answer }))
+    }
+}

@@ -1,0 +1,266 @@
+//! The gRPC service `Traces`: joins the spans of all nodes with the function log and the access rules.
+
+mod fix;
+
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_base::call::Failure;
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::collections::FILES;
+use yunbase_base::functions::limits::LOG_PAUSE;
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_faas::FunctionService;
+use yunbase_insight::traces::{FUNCTION, SPANS_MAX, SpansRequest, ids_of, importance, of_peers};
+use yunbase_insight::{InsightPeers, Recorder};
+use yunbase_net::status::status_of;
+use yunbase_proto::traces_server::{Traces, TracesServer};
+use yunbase_proto::{
+    GetTraceRequest, ListFailedRequestsRequest, ListFailedRequestsResponse, Span, Trace,
+};
+use yunbase_protocol::proto::FunctionLogEntry;
+
+const REQUEST_BYTES_MAX: usize = 4096;
+const FAILURES_DEFAULT: usize = 50;
+/// The function calls whose output a trace includes.
+const LOGGED_CALLS_MAX: usize = 10;
+/// Allows for the difference between the clocks of two nodes.
+const CLOCK_SKEW_MS: i64 = 5000;
+
+/// The service.
+#[allow(missing_docs, reason = "the types say what the fields are")]
+pub struct TraceService {
+    pub recorder: Arc<Recorder>,
+    pub others: InsightPeers,
+    pub map: SharedMap,
+    pub functions: FunctionService,
+    /// Reads the documents of environments.
+    pub documents: SystemStore,
+    pub authenticator: Authenticator,
+}
+
+impl TraceService {
+    /// The routes of the gRPC service.
+    pub fn into_routes(self) -> axum::Router {
+        let server = TracesServer::new(self).max_decoding_message_size(REQUEST_BYTES_MAX);
+        tonic::service::Routes::new(server)
+            .into_axum_router()
+            .reset_fallback()
+    }
+
+    /// Returns a query for the spans that the caller may see.
+    async fn admit<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        env: &str,
+    ) -> Result<(SpansRequest, Scope), Status> {
+        let method = format!("/yunbase.v1.Traces/{method}");
+        let authorized =
+            (self.authenticator).authorize_in(request, &method, Action::DataRead, env, status_of);
+        let (admitted, origin) = authorized.await?;
+        let query = SpansRequest {
+            env: env.to_owned(),
+            with_unplaced: admitted.access.allows(Action::DataRead, Place::Cluster),
+            ids: Vec::new(),
+        };
+        let scope = Scope {
+            env: env.to_owned(),
+            request_id: origin.request_id,
+        };
+        Ok((query, scope))
+    }
+
+    /// The spans of all nodes, one for each request.
+    async fn gather(&self, query: &SpansRequest) -> Trace {
+        let parts = of_peers(&self.others, query).await;
+        let mut silent: BTreeSet<u64> = self.map.get().nodes.keys().copied().collect();
+        silent.remove(&self.recorder.node());
+        let mut trace = self.recorder.traces.find(query, now_ms());
+        for (node, part) in parts {
+            silent.remove(&node);
+            trace.spans.extend(part.spans);
+            trace.omitted = trace.omitted.saturating_add(part.omitted);
+        }
+        trace.silent_nodes = silent.into_iter().collect();
+        trace.keeps_payloads = self.recorder.traces.keeps_payloads(&query.env);
+        // The gateway also records a request whose function call failed.
+        let calls = trace.spans.iter().filter(|span| span.action == FUNCTION);
+        let calls: HashSet<_> = calls
+            .map(|span| (span.node, span.request_id.clone()))
+            .collect();
+        trace.spans.retain(|span| {
+            !span.action.starts_with("functions.")
+                || !calls.contains(&(span.node, span.request_id.clone()))
+        });
+        for span in &mut trace.spans {
+            fix::of(span).unwrap_or_default().clone_into(&mut span.fix);
+            if !trace.keeps_payloads || query.ids.is_empty() {
+                (span.event, span.result) = Default::default();
+            }
+        }
+        trace
+    }
+
+    async fn trace(
+        &self,
+        mut query: SpansRequest,
+        scope: &Scope,
+        id: String,
+    ) -> Result<Trace, Failure> {
+        query.ids.push(id.clone());
+        let mut trace = self.gather(&query).await;
+        // A retry or a forwarded call continues on a node that does not know the first id.
+        let calls = trace.spans.iter().filter(|span| span.action == FUNCTION);
+        let others: BTreeSet<_> = calls
+            .flat_map(ids_of)
+            .filter(|other| **other != id)
+            .cloned()
+            .collect();
+        if !others.is_empty() {
+            query.ids.extend(others.into_iter().take(SPANS_MAX));
+            trace = self.gather(&query).await;
+        }
+        trace.spans.sort_by_key(importance);
+        let surplus = trace.spans.len().saturating_sub(SPANS_MAX);
+        trace.omitted = trace
+            .omitted
+            .saturating_add(u32::try_from(surplus).unwrap_or(u32::MAX));
+        trace.spans.truncate(SPANS_MAX);
+        trace.calls = self.output(scope, &id, &trace.spans).await?;
+        // Within one millisecond, a call precedes the shorter requests that it made.
+        trace.spans.sort_by_key(|span| {
+            (
+                span.started_at_ms,
+                !span.parent_id.is_empty(),
+                Reverse(span.took_us),
+            )
+        });
+        self.add_rules(scope, &mut trace.spans).await;
+        Ok(trace)
+    }
+
+    /// The log entries of the function calls among `spans`, or those with `id` if the spans have expired.
+    async fn output(
+        &self,
+        scope: &Scope,
+        id: &str,
+        spans: &[Span],
+    ) -> Result<Vec<FunctionLogEntry>, Failure> {
+        if spans.is_empty() {
+            return self.functions.entries(scope, id, 0).await;
+        }
+        let (mut entries, mut seen) = (Vec::new(), HashSet::new());
+        let calls = spans
+            .iter()
+            .filter(|span| span.action == FUNCTION && seen.insert(&span.call_id));
+        for call in calls.take(LOGGED_CALLS_MAX).collect::<Vec<_>>() {
+            // The log is written in batches, so the entry of a call that has just ended is not there yet.
+            let ended_ms = call
+                .started_at_ms
+                .saturating_add_unsigned(call.took_us / 1000);
+            let age = Duration::from_millis(u64::try_from(now_ms() - ended_ms).unwrap_or(0));
+            let mut patience = (10 * LOG_PAUSE).saturating_sub(age);
+            let since_ms = call.started_at_ms - CLOCK_SKEW_MS;
+            loop {
+                let found = self
+                    .functions
+                    .entries(scope, &call.call_id, since_ms)
+                    .await?;
+                if !found.is_empty() || patience.is_zero() || !call.fix.is_empty() {
+                    entries.extend(found);
+                    break;
+                }
+                tokio::time::sleep(LOG_PAUSE / 2).await;
+                patience = patience.saturating_sub(LOG_PAUSE / 2);
+            }
+        }
+        entries.sort_by_key(|entry| entry.started_at_ms);
+        Ok(entries)
+    }
+
+    async fn add_rules(&self, scope: &Scope, spans: &mut [Span]) {
+        let mut known = HashMap::new();
+        for span in spans {
+            let collection = match span.fix.as_str() {
+                fix::RULES => span.target.clone(),
+                fix::FILE_RULES => FILES.to_owned(),
+                _ => continue,
+            };
+            if !known.contains_key(&collection) {
+                let rules = self.rules(scope, collection.clone()).await;
+                known.insert(collection.clone(), rules.unwrap_or_default());
+            }
+            span.rules.clone_from(&known[&collection]);
+        }
+    }
+
+    /// `None` if the collection no longer exists or cannot be read now. The trace is useful without its rules.
+    async fn rules(&self, scope: &Scope, collection: String) -> Option<String> {
+        let reply = self
+            .documents
+            .run(scope, Op::GetAccess { collection })
+            .await;
+        let OpReply::Described { documents } = reply.ok()? else {
+            return None;
+        };
+        match documents
+            .first()
+            .and_then(|document| document.get_document("access").ok())
+        {
+            Some(access) => serde_json::to_string(&bson::Document::try_from(access).ok()?).ok(),
+            None => Some(r#"{"mode":"PRIVATE"}"#.to_owned()),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl Traces for TraceService {
+    async fn get_trace(
+        &self,
+        request: Request<GetTraceRequest>,
+    ) -> Result<Response<Trace>, Status> {
+        let (query, scope) = self
+            .admit(&request, "GetTrace", &request.get_ref().env)
+            .await?;
+        let id = request.get_ref().request_id.trim();
+        if id.is_empty() {
+            return Err(Status::invalid_argument(
+                "the request id is empty; copy it from the client's error",
+            ));
+        }
+        let trace = self.trace(query, &scope, id.to_owned()).await;
+        trace
+            .map(Response::new)
+            .map_err(|failure| status_of(failure, &scope.request_id))
+    }
+
+    async fn list_failed_requests(
+        &self,
+        request: Request<ListFailedRequestsRequest>,
+    ) -> Result<Response<ListFailedRequestsResponse>, Status> {
+        let ListFailedRequestsRequest { env, limit } = request.get_ref();
+        let (query, _) = self.admit(&request, "ListFailedRequests", env).await?;
+        let Trace {
+            mut spans,
+            silent_nodes,
+            ..
+        } = self.gather(&query).await;
+        spans.sort_by_key(|span| Reverse(span.started_at_ms));
+        spans.truncate(match *limit as usize {
+            0 => FAILURES_DEFAULT,
+            limit => limit.min(SPANS_MAX),
+        });
+        Ok(Response::new(ListFailedRequestsResponse {
+            spans,
+            silent_nodes,
+        }))
+    }
+}

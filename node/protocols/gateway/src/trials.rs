@@ -1,0 +1,313 @@
+//! The gRPC service `Trials`: runs a script or a function as an administrator, or with the rights and quotas of an end user.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use tonic::{Request, Response, Status};
+use yunbase_auth::Auth;
+use yunbase_auth::grpc::{Admitted, Authenticator};
+use yunbase_auth::operators::access::Access;
+use yunbase_auth::operators::gate::Gate;
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::roles::Action as Permission;
+use yunbase_net::status::status_of;
+use yunbase_proto::trials_server::{Trials, TrialsServer};
+use yunbase_proto::{CallAsUserRequest, CallAsUserResponse, RunScriptRequest, RunScriptResponse};
+use yunbase_script::{Action, Statement};
+
+use crate::actions::CallContext;
+use crate::handler::{Trace, log};
+use crate::statements::{Outcome, Runner};
+use crate::{GatewayState, functions};
+
+/// The largest event of a function, and some room for the other members.
+const MESSAGE_BYTES_MAX: usize = 7 << 20;
+const DEFAULT_LIMIT: u64 = 100;
+
+struct Service {
+    state: GatewayState,
+    auth: Arc<Auth>,
+    authenticator: Authenticator,
+}
+
+/// The routes of the gRPC service `Trials`.
+pub fn trial_routes(
+    state: GatewayState,
+    auth: Arc<Auth>,
+    authenticator: Authenticator,
+) -> axum::Router {
+    let server = TrialsServer::new(Service {
+        state,
+        auth,
+        authenticator,
+    });
+    let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
+    routes.into_axum_router().reset_fallback()
+}
+
+/// Refuses every operation that writes, such as a pipeline with `$out`.
+struct ReadOnly(Gate);
+
+/// An authorized request.
+struct Trial {
+    admitted: Admitted,
+    origin: Origin,
+    env: String,
+}
+
+impl Service {
+    async fn admit<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        (env, user): (&str, &str),
+    ) -> Result<Trial, Status> {
+        let method = format!("/yunbase.v1.Trials/{method}");
+        // The gate checks each operation of an administrator. Whoever may reset a user's password may also act as that user.
+        let permission = if user.is_empty() {
+            Permission::DataRead
+        } else {
+            Permission::UserChange
+        };
+        let authorized =
+            (self.authenticator).authorize_in(request, &method, permission, env, status_of);
+        let (admitted, origin) = authorized.await?;
+        Ok(Trial {
+            admitted,
+            origin,
+            env: env.to_owned(),
+        })
+    }
+
+    /// Begins a session as the user `name`. The audit entry is written first, so that it exists whatever happens next.
+    async fn impersonate(
+        &self,
+        trial: &Trial,
+        name: &str,
+        purpose: String,
+    ) -> Result<Caller, Failure> {
+        let scope = self.scope(trial)?;
+        let user = self.auth.begin_impersonation(&scope, name).await;
+        let user = user.map_err(|error| {
+            Failure::new(error.reason.action_code(), error.message, Retry::Never)
+        })?;
+        let act = Act::new("user.impersonate", &user.uid).with(purpose);
+        self.authenticator
+            .audit(&trial.env, &trial.origin, act, None)
+            .await;
+        Ok(Caller::User(Arc::new(user)))
+    }
+
+    async fn end_session(&self, trial: &Trial, caller: &Caller) {
+        if let (Caller::User(user), Ok(scope)) = (caller, self.scope(trial))
+            && let Err(error) = self.auth.end_impersonation(&scope, user).await
+        {
+            tracing::warn!(env = trial.env, %error, "failed to end the session of a trial; it expires by itself");
+        }
+    }
+
+    fn scope(&self, trial: &Trial) -> Result<yunbase_auth::Scope, Failure> {
+        let timeout = self.state.limits.request_deadline;
+        Ok(self
+            .auth
+            .scope(&trial.env, &trial.origin.request_id, timeout, None)?)
+    }
+
+    async fn script(
+        &self,
+        trial: &Trial,
+        request: &RunScriptRequest,
+        response: &mut RunScriptResponse,
+    ) -> Result<Outcome, Failure> {
+        let (state, text, began) = (&self.state, &request.script, Instant::now());
+        let now_ms = state.clock.now_unix_ms();
+        let statement =
+            yunbase_net::aside::aside(text.len(), || yunbase_script::parse(text, now_ms)).map_err(
+                |error| {
+                    Failure::new(
+                        ErrorCode::InvalidParam,
+                        format!("cannot parse the script: {error}"),
+                        Retry::Never,
+                    )
+                },
+            )?;
+        let (action, is_change) = describe(&statement.action);
+        (response.action, response.is_change) = (action.to_owned(), is_change);
+        response.collection.clone_from(&statement.collection);
+        let (caller, access) = match request.user.as_str() {
+            "" => (trial.admitted.caller.clone(), trial.admitted.access.clone()),
+            name => {
+                let verb = if request.dry_run && is_change {
+                    "count"
+                } else {
+                    action
+                };
+                let purpose = format!("{verb} {}", statement.collection);
+                (self.impersonate(trial, name, purpose).await?, Access::User)
+            }
+        };
+        let trace = Trace {
+            env: trial.env.clone(),
+            action: format!("database.{action}"),
+            target: statement.collection.clone(),
+            identified: Some(caller.clone()),
+            ..Trace::default()
+        };
+        let (execute, transactions) = (state.execute.clone(), state.transactions.clone());
+        let gate = Gate::new(
+            execute,
+            transactions,
+            state.operators.clone(),
+            access,
+            trial.admitted.address,
+        );
+        let read_only = ReadOnly(gate.clone());
+        let context = CallContext {
+            execute: if request.dry_run { &read_only } else { &gate },
+            transactions: &gate,
+            caller,
+            env: trial.env.clone(),
+            deadline: Instant::now() + state.limits.request_deadline,
+            request_id: &trial.origin.request_id,
+        };
+        let runner = Runner {
+            state,
+            context: &context,
+            default_limit: DEFAULT_LIMIT,
+        };
+        let outcome = match request.dry_run && is_change {
+            true => preview(&runner, &statement).await,
+            false => runner.run(statement).await,
+        };
+        log(
+            state,
+            outcome.as_ref().map(|_| 0),
+            context.request_id,
+            &trace,
+            began,
+        );
+        self.end_session(trial, &context.caller).await;
+        outcome
+    }
+
+    async fn call(&self, trial: &Trial, request: CallAsUserRequest) -> Result<String, Failure> {
+        functions::check_event(request.event.as_bytes(), self.state.limits.json_depth_max)?;
+        let backend = functions::door(&self.state)?;
+        let caller = self
+            .impersonate(trial, &request.user, format!("call {}", request.function))
+            .await?;
+        let outcome = backend.calls.call(FunctionCall {
+            env: trial.env.clone(),
+            function: request.function,
+            qualifier: None,
+            event: request.event.into(),
+            source: Source::Call,
+            caller: caller.clone(),
+            depth: 0,
+            address: trial.admitted.address,
+            request_id: trial.origin.request_id.clone(),
+            once: false,
+            deadline: Instant::now() + functions::CALL_MAX,
+        });
+        let outcome = outcome.await;
+        self.end_session(trial, &caller).await;
+        Ok(String::from_utf8_lossy(&outcome?.result).into_owned())
+    }
+}
+
+/// The name of an action, and whether it changes documents.
+fn describe(action: &Action) -> (&'static str, bool) {
+    match action {
+        Action::Get { .. } => ("get", false),
+        Action::Count => ("count", false),
+        Action::Aggregate(_) => ("aggregate", false),
+        Action::Add(_) => ("add", true),
+        Action::Update(_) => ("update", true),
+        Action::Set(_) => ("set", true),
+        Action::Remove => ("remove", true),
+    }
+}
+
+/// Counts the documents that a change would touch.
+async fn preview(runner: &Runner<'_>, statement: &Statement) -> Result<Outcome, Failure> {
+    let matched = match &statement.action {
+        Action::Add(documents) => documents.len() as u64,
+        Action::Set(_) => 1,
+        _ => runner.count(statement).await?,
+    };
+    Ok(Outcome {
+        matched,
+        ..Outcome::default()
+    })
+}
+
+impl Execute for ReadOnly {
+    fn execute(&self, call: Call) -> CallFuture {
+        if call.op.is_read() && !call.op.has_output() {
+            return self.0.execute(call);
+        }
+        let message = "a dry run cannot run a pipeline that writes; remove its last stage to see the documents, or run it with `yunbase db run --yes`";
+        Box::pin(std::future::ready(Err(Failure::new(
+            ErrorCode::InvalidParam,
+            message,
+            Retry::Never,
+        ))))
+    }
+}
+
+#[tonic::async_trait]
+impl Trials for Service {
+    async fn run_script(
+        &self,
+        request: Request<RunScriptRequest>,
+    ) -> Result<Response<RunScriptResponse>, Status> {
+        let message = request.get_ref();
+        let trial = self
+            .admit(&request, "RunScript", (&message.env, &message.user))
+            .await?;
+        let mut response = RunScriptResponse {
+            request_id: trial.origin.request_id.clone(),
+            ..RunScriptResponse::default()
+        };
+        match Box::pin(self.script(&trial, message, &mut response)).await {
+            Ok(outcome) => {
+                response.ids = outcome.ids.iter().map(ToString::to_string).collect();
+                (response.documents, response.matched, response.changed) =
+                    (outcome.documents, outcome.matched, outcome.changed);
+            }
+            Err(failure) => {
+                (response.code, response.message) = (failure.code.into_owned(), failure.message);
+            }
+        }
+        Ok(Response::new(response))
+    }
+
+    async fn call_as_user(
+        &self,
+        request: Request<CallAsUserRequest>,
+    ) -> Result<Response<CallAsUserResponse>, Status> {
+        let message = request.get_ref();
+        let trial = self
+            .admit(&request, "CallAsUser", (&message.env, &message.user))
+            .await?;
+        if message.user.is_empty() {
+            return Err(Status::invalid_argument(
+                "`user` is empty; name a user, or call `Functions/Invoke` as an administrator",
+            ));
+        }
+        let mut response = CallAsUserResponse {
+            request_id: trial.origin.request_id.clone(),
+            ..CallAsUserResponse::default()
+        };
+        match Box::pin(self.call(&trial, request.into_inner())).await {
+            Ok(result) => response.result = result,
+            Err(failure) => {
+                (response.code, response.message) = (failure.code.into_owned(), failure.message);
+            }
+        }
+        Ok(Response::new(response))
+    }
+}

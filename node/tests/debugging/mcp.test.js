@@ -1,0 +1,81 @@
+'use strict';
+// `yunbase mcp` with the official client.
+
+const assert = require('node:assert/strict');
+const { createRequire } = require('node:module');
+const path = require('node:path');
+const { before, test } = require('node:test');
+const { cli, createEnv, deploy, env } = require('../mini-program/client-harness');
+
+const packages = createRequire(path.resolve(process.env.YUNBASE_DEBUGGING_DIR || __dirname, 'package.json'));
+const { Client } = packages('@modelcontextprotocol/sdk/client/index.js');
+const { StdioClientTransport } = packages('@modelcontextprotocol/sdk/client/stdio.js');
+
+const WRITES = [
+  ['create_collection', { collection: 'notes' }, /notes/],
+  ['create_index', { collection: 'notes', fields: { n: -1 }, unique: true }, /n_-1/],
+  ['set_rules', { collection: 'notes', mode: 'custom', rule: { read: 'doc.n > 1' } }, /doc\.n > 1/],
+  ['change_documents', { script: 'db.collection("notes").add({data: {_id: "茶", n: 1}})' }, /"changed":1/],
+  ['call_function', { function: 'echo', event: { n: 5 } }, /^{"n":5}/],
+];
+
+async function connect(t, ...flags) {
+  const args = ['mcp', '--target', path.dirname(path.resolve(process.env.YUNBASE_DEV_JSON)), '--env', env, ...flags];
+  const client = new Client({ name: 'test', version: '1' });
+  await client.connect(new StdioClientTransport({ command: process.env.YUNBASE_BIN || 'yunbase', args }));
+  t.after(() => client.close());
+  const called = new Set();
+  const call = async (name, members, pattern, isError = false) => {
+    const result = await client.callTool({ name, arguments: members });
+    called.add(name);
+    assert.equal(result.isError, isError, result.content[0].text);
+    assert.match(result.content[0].text, pattern);
+    return result.content[0].text;
+  };
+  return { client, call, called, tools: (await client.listTools()).tools };
+}
+
+before(async () => {
+  await createEnv();
+  await deploy({ echo: '({ n }) => { if (!n) throw new Error("no n"); return { n }; }' });
+});
+
+test('with --allow-writes, every tool works', async (t) => {
+  const { call, called, tools } = await connect(t, '--allow-writes');
+  for (const step of WRITES) await call(...step);
+  await call('call_function', { function: 'echo' }, /no n/, true);
+  const failures = await call('failed_requests', {}, /FUNCTION_INVOCATION_FAILED/);
+  const { request_id } = failures.split('\n').map((line) => JSON.parse(line)).find((span) => span.target === 'echo');
+  await call('trace', { request_id }, /index\.js:1:/);
+  await call('function_logs', { function: 'echo', errors: true }, /no n/);
+  await call('list_functions', {}, /"echo"/);
+  await call('list_collections', {}, /"notes"/);
+  await call('list_indexes', { collection: 'notes' }, /n_-1/);
+  await call('get_rules', { collection: 'notes' }, /doc\.n > 1/);
+  await call('query', { script: 'db.collection("notes").get()' }, /^{"_id":"茶","n":1}$/);
+  await call('test_rule', { collection: 'notes', action: 'read', before: { n: 2 } }, /"allowed":true/);
+  await call('search_manual', { words: 'publishable keys visitors' }, /\[page web-sign-in]/);
+  await call('read_manual', { page: 'functions' }, /^# /);
+  assert.deepEqual([...called].sort(), tools.map((tool) => tool.name).sort());
+});
+
+test('by default nothing can be written', async (t) => {
+  const { call, tools } = await connect(t);
+  assert.ok(tools.every((tool) => tool.annotations.readOnlyHint && !WRITES.some(([name]) => name === tool.name)));
+  for (const [name, members] of WRITES) await call(name, members, /without --allow-writes/, true);
+  await call('query', { script: 'db.collection("notes").where({}).remove()' }, /"would":"remove","documents_at_most":1/);
+  await call('query', { script: 'db.collection("notes").aggregate().out("copy").end()' }, /dry run cannot|`out`/, true);
+  await call('query', { script: 'db.collection("notes").where({}).remove()', yes: true }, /no parameter `yes`/, true);
+  await call('query', { script: 'db.collection("notes").get()', user: '--yes' }, /no user has .* `--yes`/, true);
+  await call('trace', { request_id: '--env=demo' }, /no trace of request `--env=demo`/, true);
+  await call('test_rule', { collection: 'notes', action: 'read', before: '@file' }, /`before` must have the type object/, true);
+  assert.deepEqual(await cli('db', 'count', 'notes'), [{ count: 1 }]);
+  assert.deepEqual((await cli('db', 'collection', 'list')).map(({ name }) => name).filter((name) => !name.startsWith('_sys.')), ['notes']);
+});
+
+test('the manual is offered as resources', async (t) => {
+  const { client } = await connect(t);
+  const { uri, title } = (await client.listResources()).resources.find(({ name }) => name === 'queries');
+  assert.ok((await client.readResource({ uri })).contents[0].text.startsWith(`# ${title}\n`));
+  await assert.rejects(client.readResource({ uri: 'yunbase://manual/../README' }), /no page/);
+});

@@ -1,0 +1,154 @@
+'use strict';
+// From the request id in a client's error to its cause; calls and scripts as a chosen user.
+
+const assert = require('node:assert/strict');
+const { before, test } = require('node:test');
+const { cli, createCollection, createEnv, deploy, env, launch, newName, until, urls } = require('../mini-program/client-harness');
+
+const trace = async (id, ...flags) => (await cli('trace', id, ...flags))[0];
+const outline = ({ spans }) => spans.map(({ action, target, code }) => [action, target, code].filter(Boolean).join(' '));
+const errorOf = (promise) => promise.then(() => assert.fail('the call succeeded'), (error) => error);
+const SDK = 'const cloud = require("wx-server-sdk"); cloud.init()';
+let phone;
+let openid;
+
+before(async () => {
+  await createEnv();
+  await cli('db', 'collection', 'create', 'orders');
+  await deploy({
+    who: `(event) => { ${SDK}; return { openid: cloud.getWXContext().OPENID, n: event.n }; }`,
+    inner: `async () => { ${SDK}; return (await cloud.database().collection('orders').count()).total; }`,
+    pay: `async () => { ${SDK};
+      await cloud.callFunction({ name: 'inner' });
+      await cloud.uploadFile({ cloudPath: 'receipt.txt', fileContent: Buffer.from('a') });
+      await cloud.openapi.wxacode.get({ path: 'a' }).catch(() => {});
+      console.log('charging');
+      await cloud.database().collection('payments').add({ data: {} }).catch(() => {});
+      throw new Error('no stock');
+    }`,
+  });
+  phone = launch();
+  ({ openid } = (await phone.cloud.callFunction({ name: 'who' })).result);
+});
+
+test("a function's error leads to its caller, its stack and each call that it made", async () => {
+  const error = await errorOf(phone.cloud.callFunction({ name: 'pay', data: { order: '订单' } }));
+  assert.doesNotMatch(error.errMsg, /index\.js/);
+  const found = await trace(error.requestID);
+  assert.deepEqual(outline(found).map((line) => line.replace(/ -?\d+$/, ' NUMBER')), [
+    'function pay FUNCTION_INVOCATION_FAILED',
+    'function inner',
+    'database.calculateDocument orders',
+    'storage.getUploadMetadata receipt.txt',
+    'wx.openApi wxacode.get NUMBER',
+    'database.insertDocument payments DATABASE_COLLECTION_NOT_EXIST',
+  ]);
+  const [call, inner, count] = found.spans;
+  assert.deepEqual([call.caller_kind, call.openid, call.login_type, call.event], ['user', openid, 'WECHAT', '{"order":"订单"}']);
+  assert.deepEqual([inner.parent_id, inner.result, count.parent_id], [call.call_id, '0', inner.call_id]);
+  assert.ok(count.took_us > 0 && count.took_us < inner.took_us && inner.took_us < call.took_us);
+  assert.match(found.spans.at(-1).fix, /yunbase db collection create payments$/);
+  const [output, stack] = found.calls[0].lines.slice(-2);
+  assert.equal(output.text, 'charging');
+  assert.match(stack.text, /^Error: no stock\n +at .*index\.js:7:13/);
+  assert.deepEqual(outline(await trace(count.request_id)), outline(found));
+  assert.deepEqual((await cli('fn', 'logs', '--request-id', error.requestID)).map((entry) => entry.function), ['pay']);
+});
+
+test('failed requests of pages are listed on every node, with the rule and the fix', async () => {
+  const shared = await createCollection();
+  await cli('rules', 'set', shared, 'custom', '--rule', '{"read": "doc.isPublic == true"}');
+  await cli('rules', 'set', '_sys.files', 'adminonly');
+  await cli('policy', 'set', 'invoke.inner=false');
+  const [a, b, c] = urls.map(() => launch());
+  const errors = [];
+  for (const attempt of [
+    () => a.db.collection(shared).get(),
+    () => b.db.collection('absent').get(),
+    () => c.cloud.callFunction({ name: 'absent' }),
+    () => a.cloud.callFunction({ name: 'inner' }),
+    () => b.db.collection('orders').where({ at: b._.geoNear({ geometry: b.db.Geo.Point(1, 2) }) }).get(),
+  ]) errors.unshift(await errorOf(attempt()));
+  const listed = await cli('trace', '--limit', '5');
+  assert.deepEqual(listed.map((span) => span.request_id), errors.map((error) => error.requestID));
+  assert.deepEqual(listed.map((span) => span.fix.split(': ')[1]), [
+    'yunbase db index create orders FIELD...',
+    'yunbase policy set invoke.inner=RULE',
+    'yunbase deploy --only absent',
+    'yunbase db collection create absent',
+    `yunbase rules set ${shared} MODE`,
+  ]);
+  const [denied] = (await trace(errors.at(-1).requestID)).spans;
+  assert.deepEqual(JSON.parse(denied.rules), { mode: 'CUSTOM', rule: { read: 'doc.isPublic == true' } });
+
+  const signIn = await fetch(`${urls[1]}/auth/v1/signin?client_id=${env}`, { method: 'POST', body: '{"username":"nobody","password":"secret-1"}' });
+  const found = await trace((await signIn.json()).request_id);
+  assert.deepEqual(outline(found), ['auth /auth/v1/signin invalid_username_or_password']);
+  assert.doesNotMatch(JSON.stringify(found), /secret-1/);
+});
+
+test('a trace stays in its environment, and the policy decides what it keeps', async () => {
+  const call = async () => (await phone.cloud.callFunction({ name: 'who', data: { n: 7 } })).requestID;
+  const first = await call();
+  assert.equal(JSON.parse((await trace(first)).spans[0].result).n, 7);
+  const other = newName();
+  await createEnv(other);
+  await assert.rejects(trace(first, '--env', other), { code: 4 });
+
+  await cli('policy', 'set', 'trace_payloads=false');
+  const second = await call();
+  assert.equal((await trace(first)).spans[0].event, undefined);
+  await cli('policy', 'unset', 'trace_payloads');
+  assert.equal((await trace(second)).spans[0].event, undefined);
+
+  await cli('policy', 'set', 'traces=false');
+  const third = await call();
+  await until(async () => {
+    const { spans, calls } = await trace(third);
+    assert.deepEqual([spans, calls.map((entry) => entry.function)], [[], ['who']]);
+  });
+  await cli('policy', 'unset', 'traces');
+});
+
+test('an administrator acts as a user under that user\'s rules, and the audit log says so', async () => {
+  const notes = await createCollection();
+  await phone.db.collection(notes).add({ data: { _id: 'mine', n: 1 } });
+  await cli('db', 'insert', notes, '[{"_id": "a", "n": 1}, {"_id": "b", "n": 1}]');
+  const run = (calls, ...flags) => cli('db', 'run', `db.collection("${notes}").${calls}`, ...flags);
+  assert.deepEqual(await cli('fn', 'invoke', 'who', '--as', openid, '-d', '{"n": 1}'), [{ openid, n: 1 }]);
+  await assert.rejects(cli('fn', 'invoke', 'inner', '--as', openid), /invoke\.inner/);
+  await assert.rejects(cli('fn', 'invoke', 'who', '--as', 'nobody'), /no user has .* `nobody`/);
+  assert.deepEqual(await run('field({n: true}).get()', '--as', openid), [{ _id: 'mine', n: 1 }]);
+  assert.deepEqual(await run('where({n: 1}).update({data: {n: 2}})', '--as', openid), [{ matched: 1, changed: 1, ids: [] }]);
+
+  const entries = (await cli('audit', '--env', env)).filter((entry) => entry.action === 'user.impersonate');
+  assert.deepEqual(entries.map((entry) => entry.detail).sort(), ['call inner', 'call who', `count ${notes}`, `get ${notes}`, `update ${notes}`]);
+  assert.equal((await cli('user', 'sessions', '--id', entries[0].target)).length, 1);
+
+  const change = 'where({n: 1}).update({data: {n: _.inc(5)}})';
+  assert.deepEqual(await run(change, '--dry-run'), [{ would: 'update', documents_at_most: 2 }]);
+  await assert.rejects(run(change), /touches up to 2 documents; add --yes/);
+  await assert.rejects(run('where({n: (() => 1)()}).remove()', '--yes'), /cannot parse the script: line 1/);
+  assert.deepEqual(await run('where({n: 1}).count()'), [{ count: 2 }]);
+  assert.deepEqual(await run(change, '--yes'), [{ matched: 2, changed: 2, ids: [] }]);
+  assert.deepEqual(await run('add({data: {_id: "c"}})'), [{ matched: 0, changed: 1, ids: ['c'] }]);
+});
+
+test('a viewer reads no traces and runs no scripts', async () => {
+  const name = newName();
+  const [{ password }] = await cli('operator', 'add', name, '--role', `viewer@${env}`);
+  const post = (route, body, token) => fetch(`${urls[0]}/${route}`, {
+    method: 'POST', body: JSON.stringify(body), headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
+  });
+  const { access_token } = await (await post('operators/v1/sign-in', { name, password })).json();
+  for (const [method, members] of [
+    ['Traces/GetTrace', { requestId: 'a' }],
+    ['Traces/ListFailedRequests', {}],
+    ['Trials/RunScript', { script: 'db.collection("orders").count()' }],
+    ['Trials/RunScript', { script: 'db.collection("orders").get()', user: openid }],
+    ['Trials/CallAsUser', { function: 'who', user: openid }],
+  ]) {
+    assert.equal((await post(`yunbase.v1.${method}`, { env, ...members }, access_token)).status, 403, method);
+  }
+  await cli('operator', 'remove', name);
+});
