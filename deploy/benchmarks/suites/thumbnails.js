@@ -10,7 +10,7 @@ const { comparison, summaryTable } = require('../report/summary');
  * @returns {import('../report/results').Report}
  */
 function report(results) {
-  const pair = results.pair('cached thumbnail, 32 clients', {});
+  const pair = results.pair('Cached thumbnail, 32 clients', {});
   const rows = [comparison('Thumbnail vs. a file of the same size', pair)];
   const [ours, theirs] = ['yunbase', 'peer'].map((side) => Number(results.note(`${side}_render_ms`)));
   const details = paragraphs(
