@@ -36,7 +36,8 @@ before(async () => {
 test('a link to a file that all may read has no expiry, can be cached, and accepts an appended query', async () => {
   assert.deepEqual([...new URL(link).searchParams.keys()], ['link', 'v']);
   assert.equal(await linkTo('头像 1.txt'), link);
-  for (const appended of ['', '?t=1', '&t=1', '?imageMogr2/thumbnail/200x']) assert.deepEqual(await read(link + appended), ['first', 'public, max-age=600'], appended);
+  for (const appended of ['', '?t=1', '&t=1']) assert.deepEqual(await read(link + appended), ['first', 'public, max-age=600'], appended);
+  assert.match(await (await fetch(`${link}?imageMogr2/thumbnail/200x`)).text(), /the file is not a JPEG/);
   for (const url of [link.split('?')[0], link.replace('头像 1', 'other'), link.replace(/link=../, 'link=')]) assert.equal(await read(url), 403, url);
 });
 
