@@ -283,7 +283,10 @@ mod tests {
         let mut policy = Policy::default();
         for setting in SETTINGS {
             let is_open = policy.allows(setting.name) || policy.value(setting.name) == UNLIMITED;
-            assert_eq!(is_open, setting.name != APPSECRET);
+            assert_eq!(
+                is_open,
+                ![APPSECRET, TRACE_PAYLOADS].contains(&setting.name)
+            );
             let production = setting.value(Preset::Production);
             assert_eq!(normalized(setting.kind, production).unwrap(), production);
         }
