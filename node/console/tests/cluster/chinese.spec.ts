@@ -26,7 +26,8 @@ async function products(call: Call): Promise<string> {
 }
 
 async function write(page: Page, name: RegExp, text: string): Promise<void> {
-  await page.getByRole('textbox', { name }).first().click();
+  // The suggestions for an earlier text may cover the editor, so it is not clicked.
+  await page.getByRole('textbox', { name }).first().focus();
   await page.keyboard.press('Control+a');
   await page.keyboard.insertText(text);
 }
