@@ -66,7 +66,7 @@ impl Service {
         (env, user): (&str, &str),
     ) -> Result<Trial, Status> {
         let method = format!("/yunbase.v1.Trials/{method}");
-        // The gate checks each operation of an administrator. Whoever may reset a user's password may also act as that user.
+        // The gate checks each operation of an administrator. Acting as a user needs the right to reset that user's password.
         let permission = if user.is_empty() {
             Permission::DataRead
         } else {
