@@ -31,7 +31,7 @@ use crate::error::{StorageError, StorageResult};
 use crate::limits::{CONTENT_TYPE_BYTES_MAX, PROOF_READ_BYTES_MAX, StorageLimits};
 use crate::manifests::Manifests;
 use crate::path::FilePath;
-use crate::record::{Content, DELETED_FILES, DeletedRecord, FileRecord};
+use crate::record::{Content, DELETED_FILES, DeletedRecord, FileRecord, STAGED_PACKAGES};
 use crate::store;
 
 /// How long an upload waits for its turn beside other environments.
@@ -284,7 +284,8 @@ impl Files {
             let mut changes = Changes::default();
             changes.expect_id(FILES, path.as_str(), &kept);
             changes.remove(FILES, path.as_str());
-            if !self.inner.limits.retention.is_zero() {
+            if !self.inner.limits.retention.is_zero() && !path.as_str().starts_with(STAGED_PACKAGES)
+            {
                 changes.put(DELETED_FILES, &deleted.id, &deleted)?;
             }
             if self.inner.store.commit(scope, changes).await? {

@@ -10,6 +10,8 @@ use crate::path::FilePath;
 
 /// Manifests of deleted files: [`DeletedRecord`].
 pub const DELETED_FILES: &str = "_sys.files_deleted";
+/// Where `yunbase deploy` puts a function's package until the deploy takes it. These files are not the app's.
+pub(crate) const STAGED_PACKAGES: &str = ".yunbase/packages/";
 /// Uploads in parts: [`UploadRecord`].
 pub const UPLOADS: &str = "_sys.file_uploads";
 /// Their parts: [`PartRecord`].

@@ -10,7 +10,9 @@ use yunbase_docdb_core::op::{Op, OpReply};
 
 use crate::error::{StorageError, StorageResult};
 use crate::files::Files;
-use crate::record::{DELETED_FILES, PARTS};
+use crate::limits::LIST_FILES_MAX;
+use crate::list::ListQuery;
+use crate::record::{DELETED_FILES, PARTS, STAGED_PACKAGES};
 use crate::store::size_path;
 
 /// Records of one kind.
@@ -43,7 +45,7 @@ enum Told {
 }
 
 impl Files {
-    /// How many files there are, and how large they are.
+    /// How many files there are, and how large they are. Packages that wait for their deploy do not count.
     pub async fn usage(&self, scope: &Scope) -> StorageResult<Usage> {
         let store = &self.inner().store;
         let mut told = holdings(store, scope).await?;
@@ -71,6 +73,17 @@ impl Files {
                 FILES => usage.files = held,
                 DELETED_FILES => usage.deleted = held,
                 _ => usage.parts = held,
+            }
+        }
+        if usage.files.count > 0 {
+            let query = ListQuery {
+                prefix: STAGED_PACKAGES.to_owned(),
+                limit: LIST_FILES_MAX,
+                ..ListQuery::default()
+            };
+            for package in self.list(scope, query).await?.files {
+                usage.files.count = usage.files.count.saturating_sub(1);
+                usage.files.bytes = usage.files.bytes.saturating_sub(package.bytes());
             }
         }
         Ok(usage)
@@ -130,6 +143,10 @@ mod tests {
         let path = FilePath::parse("b").expect("good");
         let deleted = files.delete(&scope, &path, Condition::None).await;
         assert_eq!(deleted, Ok(true));
+        put(".yunbase/packages/f/1.tar", 5).await;
+        let discarded = put(".yunbase/packages/g/2.tar", 5).await;
+        let path = FilePath::parse(&discarded.path).expect("good");
+        assert_eq!(files.delete(&scope, &path, Condition::None).await, Ok(true));
         let expected = Usage {
             files: held(1, 10),
             deleted: held(1, 50),
