@@ -17,9 +17,10 @@ const banner = `/*! yunbase wx-cloud ${version} */\n`;
 
 // The result is ES5, so WeChat's and the frameworks' compilers find nothing that needs a runtime library. esbuild cannot
 // lower classes and async functions that far, so TypeScript does. Each async function costs about 200 bytes.
-function script() {
+/** @param {string} entry */
+function script(entry) {
   const bundle = esbuild.buildSync({
-    entryPoints: ['src/index.ts'],
+    entryPoints: [entry],
     bundle: true,
     format: 'esm',
     target: 'es2017',
@@ -32,7 +33,8 @@ function script() {
 }
 
 const files = {
-  'dist/wx-cloud.js': banner + script(),
+  'dist/wx-cloud.js': banner + script('src/index.ts'),
+  'dist/console-sign-in.js': banner + script('src/console-sign-in.ts'),
   'dist/wx-cloud.wxs': banner + read('src/views/file-url.wxs'),
   'dist/wx-cloud.d.ts': banner + ts.transpileDeclaration(read('src/index.ts'), {}).outputText,
 };

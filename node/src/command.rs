@@ -41,6 +41,7 @@ fn command() -> Command {
         .subcommand(yunbase_cli::upstreams::ServiceCommand::augment_args(Command::new("service").about("Manage the services that apps reach with callContainer")))
         .subcommand(yunbase_cli::upstreams::AiCommand::augment_args(Command::new("ai").about("Manage AI providers, and show their usage")))
         .subcommand(users::UserCommand::augment_args(Command::new("user").about("Manage the end users of an environment")))
+        .subcommand(yunbase_cli::form::FormCommand::augment_args(Command::new("form").about("Let operators edit a collection in a form, without any other permission")))
         .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("Configure sign-in for end users")))
         .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("Manage security rules for end-user access")))
         .subcommand(policy::PolicyCommand::augment_args(Command::new("policy").about("Manage sign-in methods, invoke rules and quotas")))

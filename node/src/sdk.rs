@@ -4,7 +4,11 @@ use axum::Router;
 use axum::http::header;
 use axum::routing::get;
 
-const FILES: [(&str, &str); 2] = [
+const FILES: [(&str, &str); 3] = [
+    (
+        "/sdk/console-sign-in.js",
+        include_str!("../../client/js/dist/console-sign-in.js"),
+    ),
     (
         "/sdk/wx-cloud.js",
         include_str!("../../client/js/dist/wx-cloud.js"),

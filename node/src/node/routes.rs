@@ -14,6 +14,7 @@ use yunbase_api::certificates::CertificateService;
 use yunbase_api::data_service::DataService;
 use yunbase_api::doctor::DoctorService;
 use yunbase_api::file_links::FileLinkService;
+use yunbase_api::forms::FormService;
 use yunbase_api::insight::service::InsightService;
 use yunbase_api::routes::GrpcServices;
 use yunbase_api::rules::RulesService;
@@ -161,6 +162,9 @@ fn routes(
     services.inside.open(with_public_url(node, inside));
     let for_apps = (wechat.routes)
         .merge(services.realtime.routes())
+        .merge(operators::wechat_sign_in::router(
+            services.operators.clone(),
+        ))
         .merge(crate::sdk::router());
     let app_cors = cors::for_apps(&node.config.cors_origins, members.clone());
     let without_cors = gateway::with_named_errors(for_apps);
@@ -182,6 +186,18 @@ fn routes(
     let senders = yunbase_senders::grpc_routes(services.senders.clone(), authenticator.clone());
     let publishable =
         yunbase_auth::publishable::grpc_routes(services.auth.clone(), authenticator.clone());
+    let visits =
+        yunbase_auth::visits::service::grpc_routes(services.auth.clone(), authenticator.clone());
+    let scans =
+        operators::wechat_sign_in::grpc_routes(authenticator.clone(), services.wechat.clone());
+    let forms = FormService {
+        execute: Enforced::new(services.enforcer.clone(), Arc::new(node.handle())),
+        store: services.store.clone(),
+        files: services.files.clone(),
+        map: node.map.clone(),
+        authenticator: authenticator.clone(),
+        timeout: node.config.request_timeout,
+    };
     let policies = PolicyService::new(services.store.clone(), authenticator);
     let policies = Routes::new(policies.into_server()).into_axum_router();
     let for_operators = grpc_services(node, services, files)
@@ -194,6 +210,9 @@ fn routes(
                 .merge(senders)
                 .merge(publishable)
                 .merge(trials)
+                .merge(visits)
+                .merge(scans)
+                .merge(forms.into_routes())
                 .merge(traces.into_routes())
                 .merge(policies.reset_fallback()),
         )?

@@ -12,10 +12,13 @@ use yunbase_client::proto::cluster_client::ClusterClient;
 use yunbase_client::proto::operators_client::OperatorsClient;
 use yunbase_client::proto::wechat_client::WechatClient;
 use yunbase_proto::code_senders_client::CodeSendersClient;
+use yunbase_proto::forms_client::FormsClient;
 use yunbase_proto::message_push_client::MessagePushClient;
 use yunbase_proto::payments_client::PaymentsClient;
 use yunbase_proto::traces_client::TracesClient;
 use yunbase_proto::upstreams_client::UpstreamsClient;
+use yunbase_proto::visits_client::VisitsClient;
+use yunbase_proto::wechat_sign_in_client::WechatSignInClient;
 
 use crate::connect;
 use crate::environment::Environment;
@@ -202,6 +205,26 @@ calls! {
     list_code_senders("ListCodeSenders"): ListCodeSendersRequest => ListCodeSendersResponse;
     remove_code_sender("RemoveCodeSender"): RemoveCodeSenderRequest => CodeSenderResponse;
     test_code_sender("TestCodeSender"): TestCodeSenderRequest => CodeSenderResponse;
+}
+
+calls! {
+    Connection, pub(crate), CliError, "Forms", FormsClient, yunbase_proto;
+    set_form("SetForm"): SetFormRequest => Form;
+    list_forms("ListForms"): ListFormsRequest => ListFormsResponse;
+    remove_form("RemoveForm"): RemoveFormRequest => FormResponse;
+}
+
+calls! {
+    Connection, pub(crate), Status, "Visits", VisitsClient, yunbase_proto;
+    get_last_visits("GetLastVisits"): GetLastVisitsRequest => GetLastVisitsResponse;
+    list_active_users("ListActiveUsers"): ListActiveUsersRequest => ListActiveUsersResponse;
+}
+
+calls! {
+    Connection, pub(crate), CliError, "WechatSignIn", WechatSignInClient, yunbase_proto;
+    get_wechat_sign_in("GetWechatSignIn"): WechatSignInRequest => WechatSignInState;
+    set_wechat_sign_in("SetWechatSignIn"): SetWechatSignInRequest => WechatSignInResponse;
+    unlink_wechat("UnlinkWechat"): UnlinkWechatRequest => WechatSignInResponse;
 }
 
 calls! {

@@ -19,6 +19,7 @@ pub fn run(name: &str, matches: &ArgMatches) -> Exit {
         "rules" => parsed(matches, rules::RulesCommand::run),
         "status" => parsed(matches, status::StatusCommand::run),
         "trace" => parsed(matches, crate::trace::TraceCommand::run),
+        "form" => parsed(matches, crate::form::FormCommand::run),
         "doctor" => parsed(matches, doctor::DoctorCommand::run),
         "alert" => parsed(matches, alert::AlertCommand::run),
         "service" => parsed(matches, crate::upstreams::ServiceCommand::run),

@@ -5,6 +5,7 @@ mod credentials;
 mod login;
 pub(crate) mod note;
 mod operator;
+mod wechat;
 
 pub use audit::AuditCommand;
 pub use login::{LoginCommand, LogoutCommand, WhoAmICommand};

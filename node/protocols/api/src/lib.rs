@@ -1,4 +1,4 @@
-//! The native API: the gRPC services for data, rules, storage, insight, traces and `doctor`, and the routes of all public services.
+//! The native API: the gRPC services for data, rules, storage, forms, insight, traces and `doctor`, and the routes of all public services.
 //!
 //! This crate connects the lower crates to the wire. It must never serve a call that has not passed the gRPC
 //! authenticator of `yunbase-auth`.
@@ -8,6 +8,7 @@ pub mod certificates;
 pub mod data_service;
 pub mod doctor;
 pub mod file_links;
+pub mod forms;
 pub mod insight;
 pub mod realtime;
 pub mod routes;

@@ -11,6 +11,7 @@
 //! | `sign_in`, `tickets`, `wechat`, `wechat_apps` | anonymous, password, custom and WeChat sign-in |
 //! | `passwords`, `throttle` | argon2id with bounded concurrency; delays after wrong passwords |
 //! | `codes`, `contact` | codes by e-mail and SMS |
+//! | `visits` | last visits and active users by day |
 //! | `publishable` | keys for web pages |
 //! | `rest`, `web_actions` | `/auth/v1`, `/auth/v2`, and the login actions of js-sdk 1 |
 //! | `admin`, `service` | user administration and its gRPC service |
@@ -44,6 +45,8 @@ mod throttle;
 mod tickets;
 mod users;
 mod verified_tokens;
+#[doc(hidden)]
+pub mod visits;
 mod web_actions;
 pub(crate) mod wechat;
 mod wechat_apps;

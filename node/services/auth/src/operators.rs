@@ -13,6 +13,8 @@
 //! | `manage` | adding, changing and removing operators; the last owner cannot be removed |
 //! | `first_run` | creating the first operator with a setup code |
 //! | `qr_login` | signing in a browser from a phone that is already signed in |
+//! | `wechat_sign_in` | signing in a browser from a linked WeChat account |
+//! | `scan_slots` | the limit on pending scans of both kinds |
 //! | `service`, `http` | the `Operators` gRPC service; HTTP sign-in for scripts |
 //! | `sweep` | removes expired records |
 //!
@@ -27,9 +29,12 @@ pub mod limits;
 pub mod manage;
 pub mod qr_login;
 pub mod records;
+mod scan_slots;
 pub mod service;
 mod sessions;
 pub mod sweep;
+#[doc(hidden)]
+pub mod wechat_sign_in;
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;

@@ -223,7 +223,7 @@ fn missing(method: &Method, action: &str) -> AuthError {
     AuthError::new(reason, format!("{method} {shown} is not supported: {why}"))
 }
 
-fn respond(outcome: AuthResult<Value>, request_id: &str) -> Response<Body> {
+pub(crate) fn respond(outcome: AuthResult<Value>, request_id: &str) -> Response<Body> {
     let (status, body, retry_after_s) = match outcome {
         Ok(body) => (StatusCode::OK, body, None),
         Err(error) => {

@@ -265,9 +265,11 @@ impl Auth {
         session: &SessionRecord,
         secret: &[u8; 32],
     ) -> AuthResult<Credentials> {
+        let access_token = self.access_token(scope, user, session).await?;
+        self.note_visit(scope, user).await;
         Ok(Credentials {
             token_type: "Bearer",
-            access_token: self.access_token(scope, user, session).await?,
+            access_token,
             refresh_token: RefreshToken::text(&session.id, session.generation, secret),
             expires_in: self.limits.access_token_ms / 1000,
             scope: if user.anonymous { ANONYMOUS } else { USER },

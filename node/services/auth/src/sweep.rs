@@ -65,6 +65,7 @@ impl Auth {
         let forgotten = scope.now_ms - self.limits.throttle_memory_ms;
         let old = doc! { "last_ms": { "$lt": forgotten } };
         self.store.remove(scope, THROTTLE, old, true).await?;
+        self.remove_old_days(scope).await?;
         self.encrypt_signing_keys(scope).await?;
         self.encrypt_app_secrets(scope).await
     }

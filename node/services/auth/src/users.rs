@@ -14,6 +14,7 @@ use crate::limits::AuthLimits;
 use crate::records::{IDENTITIES, IdentityRecord, Profile, USERS, UserRecord};
 use crate::store::{PAGE_MAX, Scope, Search};
 use crate::throttle::keyed_hash;
+use crate::visits::VISITS;
 use crate::{Auth, random};
 
 /// What a user signs in with.
@@ -320,8 +321,11 @@ impl Auth {
         self.set_disabled(scope, uid, true).await?;
         let filter = doc! { "uid": uid };
         self.store.remove(scope, IDENTITIES, filter, true).await?;
-        let filter = doc! { "_id": uid };
-        self.store.remove(scope, USERS, filter, false).await?;
+        for collection in [VISITS, USERS] {
+            self.store
+                .remove(scope, collection, doc! { "_id": uid }, false)
+                .await?;
+        }
         Ok(())
     }
 

@@ -80,7 +80,11 @@ impl WechatClient {
     }
 
     /// Exchanges a code of `wx.login` for the user's ids.
-    async fn code_to_session(&self, app: &WechatRecord, code: &str) -> AuthResult<WechatUser> {
+    pub(crate) async fn code_to_session(
+        &self,
+        app: &WechatRecord,
+        code: &str,
+    ) -> AuthResult<WechatUser> {
         let Ok(_turn) = self.turns.try_acquire() else {
             return Err(unavailable(
                 "too many concurrent requests to WeChat; retry later",

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use http::Response;
 use subtle::ConstantTimeEq as _;
+use yunbase_auth::operators::wechat_sign_in::CodeImages;
 use yunbase_auth::{AuthError, AuthResult, PhoneNumbers, Reason};
 use yunbase_base::policy::names;
 use yunbase_base::signed_token::{Kind, TokenSigner};
@@ -143,6 +144,43 @@ impl Wechat {
     }
 }
 
+fn sign_in_error(error: Error) -> AuthError {
+    match error {
+        Error::Database(failure) => failure.into(),
+        Error::Unavailable(why) => AuthError::new(Reason::Unavailable, why),
+        other => AuthError::new(Reason::FailedPrecondition, other.to_string()),
+    }
+}
+
+impl CodeImages for Wechat {
+    fn code_image<'a>(
+        &'a self,
+        scope: &'a yunbase_auth::Scope,
+        appid: &'a str,
+        request: serde_json::Value,
+    ) -> BoxFuture<'a, AuthResult<(String, Bytes)>> {
+        Box::pin(async move {
+            let context = Context::of_node(&scope.env, scope.deadline);
+            let target = ("/wxa/getwxacodeunlimit".to_owned(), Vec::new());
+            let body = (JSON.to_owned(), request.to_string().into());
+            let response = self.pass_on(&context, appid, target, Some(body)).await;
+            let (head, image) = response.map_err(sign_in_error)?.into_parts();
+            let content_type =
+                yunbase_net::head::text(&head.headers, "content-type").unwrap_or_default();
+            let why = match Outcome::of(&image).errcode {
+                0 if content_type.starts_with("image/") => return Ok((content_type.to_owned(), image)),
+                0 => "its response is not an image".to_owned(),
+                41_030 => "the released Mini Program has no such page (41030); correct the page, or choose the version `trial`".to_owned(),
+                errcode => format!("error code {errcode}; look it up in WeChat's documentation"),
+            };
+            Err(AuthError::new(
+                Reason::FailedPrecondition,
+                format!("WeChat returned no Mini Program code: {why}"),
+            ))
+        })
+    }
+}
+
 impl PhoneNumbers for Wechat {
     fn phone_number<'a>(
         &'a self,
@@ -163,11 +201,7 @@ impl PhoneNumbers for Wechat {
                     Some((JSON.to_owned(), body.into())),
                 )
                 .await;
-            let response = response.map_err(|error| match error {
-                Error::Database(failure) => failure.into(),
-                Error::Unavailable(why) => AuthError::new(Reason::Unavailable, why),
-                other => AuthError::new(Reason::FailedPrecondition, other.to_string()),
-            })?;
+            let response = response.map_err(sign_in_error)?;
             let answer: serde_json::Value =
                 serde_json::from_slice(response.body()).unwrap_or_default();
             let info = &answer["phone_info"];

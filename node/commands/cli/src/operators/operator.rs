@@ -36,7 +36,7 @@ enum Verb {
     Add {
         /// Operator name
         name: String,
-        /// owner, developer or viewer, optionally for one environment as in `developer@shop`; may be repeated
+        /// owner, developer or viewer, optionally for one environment as in `developer@shop`; may be repeated. Or `editor`, which allows only forms
         #[arg(long = "role", required = true, value_name = "ROLE[@ENV]", value_parser = parse_role)]
         roles: Vec<Role>,
         /// File whose first line is the password, `-` for standard input; if omitted, a password is generated and printed
@@ -90,13 +90,16 @@ enum Verb {
         #[command(flatten)]
         change: ChangeArgs,
     },
+    /// Let operators sign in to the console by scanning a code with WeChat
+    #[command(subcommand)]
+    Wechat(super::wechat::Verb),
 }
 
 fn parse_role(text: &str) -> Result<Role, String> {
     let (role, env) = text.split_once('@').unwrap_or((text, ""));
-    if roles::Role::of(role).is_none() {
+    if roles::Role::of(role).is_none() && text != "editor" {
         return Err(
-            "role must be owner, developer or viewer, optionally for one environment as in `developer@shop`"
+            "role must be owner, developer or viewer, optionally for one environment as in `developer@shop`; or editor, without an environment"
                 .to_owned(),
         );
     }
@@ -121,6 +124,7 @@ impl OperatorCommand {
 
 async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, CliError> {
     match verb {
+        Verb::Wechat(verb) => verb.run(connection).await,
         Verb::List => {
             let operators = operators(connection).await?;
             Ok(Printed::Rows(operators.iter().map(row).collect()))

@@ -9,12 +9,14 @@ use yunbase_client::proto::{
     CreateUserRequest, DeleteUserRequest, EndUser, ListSessionsRequest, ListUsersRequest,
     ResetPasswordRequest, RevokeSessionsRequest, SetUserDisabledRequest,
 };
+use yunbase_proto::{GetLastVisitsRequest, LastVisit, ListActiveUsersRequest};
 
 use super::{Shared, secret};
 use crate::connection::Connection;
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
+use crate::output::Printed;
 
 /// The number of users that are printed by default.
 const LIST_USERS_DEFAULT: u32 = 100;
@@ -32,6 +34,12 @@ pub struct UserCommand {
 enum Verb {
     /// List users, ordered by id
     List(ListArgs),
+    /// Count the active and the new users of each day, in China Standard Time
+    Activity {
+        /// Number of days, including today
+        #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=400))]
+        days: u32,
+    },
     /// Create a user with a username and a password
     Create(CreateArgs),
     /// Prevent a user from signing in and end all their sessions
@@ -128,6 +136,7 @@ impl UserCommand {
         };
         match verb {
             Verb::List(args) => session.list(args).await,
+            Verb::Activity { days } => session.activity(days).await,
             Verb::Create(args) => session.create(args).await,
             Verb::Disable(who) => session.set_disabled(who, true).await,
             Verb::Enable(who) => session.set_disabled(who, false).await,
@@ -161,8 +170,39 @@ impl Session {
         if let (true, Some(last)) = (page.more, page.users.last()) {
             eprintln!("output truncated; continue with --after {}", last.uid);
         }
-        let users = page.users.iter().map(shown).collect();
-        self.shared.output.documents(users)
+        let uids = page.users.iter().map(|user| user.uid.clone()).collect();
+        let visits = match self
+            .connection
+            .get_last_visits(GetLastVisitsRequest {
+                env: self.env(),
+                uids,
+            })
+            .await
+        {
+            // A node of an earlier release.
+            Err(status) if status.code() == tonic::Code::Unimplemented => Vec::new(),
+            found => found?.visits,
+        };
+        let users = page
+            .users
+            .iter()
+            .map(|user| shown(user, visits.iter().find(|visit| visit.uid == user.uid)));
+        self.shared.output.documents(users.collect())
+    }
+
+    async fn activity(&mut self, days: u32) -> Result<(), CliError> {
+        let days = self
+            .connection
+            .list_active_users(ListActiveUsersRequest {
+                env: self.env(),
+                days,
+            })
+            .await?
+            .days;
+        let rows = days
+            .iter()
+            .map(|day| json!({ "day": day.day, "active": day.active, "new": day.created }));
+        self.shared.output.printed(Printed::Rows(rows.collect()))
     }
 
     async fn create(&mut self, args: CreateArgs) -> Result<(), CliError> {
@@ -279,7 +319,7 @@ impl Session {
     }
 }
 
-fn shown(user: &EndUser) -> Document {
+fn shown(user: &EndUser, visit: Option<&LastVisit>) -> Document {
     doc! {
         "uid": &user.uid,
         "username": &user.username,
@@ -289,6 +329,7 @@ fn shown(user: &EndUser) -> Document {
         "openid": &user.openid,
         "disabled": user.disabled,
         "created": time(user.created_at_ms),
+        "lastVisit": visit.map(|visit| time(visit.at_ms)).unwrap_or_default(),
     }
 }
 

@@ -102,6 +102,15 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("session_ended", "the session has ended; run `yunbase login` again"),
     ("setup_code_wrong", "the setup code is wrong; find it in the log or in the data directory (`setup-code`) of one of the nodes"),
     ("setup_done", "an operator already exists; sign in, or ask an owner to add you"),
+    ("scan_expired", "the QR code is unknown or has expired; display a new code in the browser"),
+    ("scans_limit", "too many QR code sign-ins are pending from your network; sign in with a password, or wait two minutes"),
+    // Forms.
+    ("form_forbidden", "you are not an editor of this form; ask a developer to add you"),
+    ("form_value_required", "`{label}` is required; fill it in"),
+    ("form_field_missing", "the form has no field `{field}`; reload the page"),
+    ("form_row_missing", "the row no longer exists; reload the list"),
+    ("form_row_changed", "someone else has changed these fields since you opened the row; reload it and repeat your change"),
+    ("form_image_invalid", "a picture must be a JPEG, PNG, GIF or WebP file of at most {limit} MiB"),
     // Environments and the cluster.
     ("environment_missing", "environment `{env}` does not exist"),
     ("restore_running", "a restore of environment `{env}` is running; wait until it has ended"),

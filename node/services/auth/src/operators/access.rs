@@ -55,7 +55,6 @@ impl Access {
                 if permits(&operator.grants, action, place) {
                     return Ok(());
                 }
-                let roles: Vec<String> = operator.grants.iter().map(Grant::to_string).collect();
                 let place = match place {
                     Place::Cluster => " in the cluster".to_owned(),
                     Place::Environment(env) => format!(" in environment `{env}`"),
@@ -64,11 +63,7 @@ impl Access {
                 Err(denied(format!(
                     "operator `{}` ({}) may not perform `{}`{place}; ask an owner for a role with this permission",
                     operator.name,
-                    if roles.is_empty() {
-                        "no role".to_owned()
-                    } else {
-                        roles.join(", ")
-                    },
+                    super::manage::shown(&operator.grants),
                     action.name(),
                 )))
             }

@@ -178,6 +178,9 @@ fn malformed(rejection: JsonRejection) -> AuthError {
 }
 
 fn shown_roles(grants: &[Grant]) -> Vec<Value> {
+    if grants.is_empty() {
+        return vec![json!({ "role": super::manage::EDITOR, "env": null })];
+    }
     let shown = |grant: &Grant| json!({ "role": grant.role.as_str(), "env": grant.env });
     grants.iter().map(shown).collect()
 }

@@ -13,6 +13,9 @@ use super::records::{OPERATOR_SETUP, OPERATORS, OperatorRecord, SETUP_ID};
 use super::{Operators, busy};
 use crate::{AuthError, AuthResult, Counted, Reason};
 
+/// The role of an operator without grants, who may only use the forms that name them.
+pub(super) const EDITOR: &str = "editor";
+
 /// What the first operator is.
 pub(super) const OWNER: Grant = Grant {
     role: Role::Owner,
@@ -227,6 +230,12 @@ impl Operators {
                 Some(after) => changes.put(OPERATORS, &name, after)?,
                 None => changes.remove(OPERATORS, &name),
             }
+            if after
+                .as_ref()
+                .is_none_or(|after| after.credential_version != known.record.credential_version)
+            {
+                self.remove_wechat_link(&name, &mut changes).await?;
+            }
             changes.tell(self.audit.entry(origin, &act)?);
             if self.store.commit(changes).await? {
                 return Ok(after);
@@ -253,6 +262,9 @@ fn no_such(name: &str) -> AuthError {
 
 /// Roles in words, such as `developer@shop, viewer`.
 pub fn shown(grants: &[Grant]) -> String {
+    if grants.is_empty() {
+        return EDITOR.to_owned();
+    }
     let grants: Vec<String> = grants.iter().map(Grant::to_string).collect();
     grants.join(", ")
 }
@@ -289,9 +301,9 @@ fn check_grants(
     environments: &dyn KeyDirectory,
     limits: &OperatorLimits,
 ) -> AuthResult<()> {
-    if grants.is_empty() || grants.len() > limits.grants_max {
+    if grants.len() > limits.grants_max {
         return Err(AuthError::argument(format!(
-            "an operator must have 1 to {} roles",
+            "an operator may have at most {} roles",
             limits.grants_max
         )));
     }

@@ -72,7 +72,12 @@ async fn what_cannot_be_is_refused_and_changes_nothing() {
         ("ROOT", PASSWORD, owner(), Reason::AlreadyExists),
         ("a b", PASSWORD, owner(), Reason::InvalidArgument),
         ("ann", "short", owner(), Reason::InvalidArgument),
-        ("ann", PASSWORD, vec![], Reason::InvalidArgument),
+        (
+            "ann",
+            PASSWORD,
+            vec![grant(Role::Viewer, None); 65],
+            Reason::InvalidArgument,
+        ),
         ("ann", PASSWORD, owner_of_one, Reason::InvalidArgument),
         ("ann", PASSWORD, elsewhere, Reason::NotFound),
         ("ann", PASSWORD, cluster, Reason::NotFound),

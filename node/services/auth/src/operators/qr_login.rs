@@ -5,12 +5,10 @@
 //! node can execute any step. The commit that removes the scan creates the session, so a scan yields at most one session,
 //! and only while the confirming session is valid. The new session expires no later than the confirming one.
 //!
-//! Scans occupy numbered slots, a fixed number for each bucket of addresses, which limits how many scans unauthenticated
-//! clients can create. The code and the secret both identify the slot; they are random and stored as hashes.
+//! The code and the secret both identify the scan's slot; they are random and stored as hashes.
 
 use std::net::IpAddr;
 
-use bson::doc;
 use tokio::time::{Instant, sleep, timeout_at};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::system_store::{Changes, Kept};
@@ -18,8 +16,8 @@ use yunbase_base::system_store::{Changes, Kept};
 use super::access::{Operator, by_operator};
 use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS, OPERATORS, ScanAnswer, ScanRecord};
 use super::sessions::signed_in;
-use super::{Operators, SignedIn, busy};
-use crate::{AuthError, AuthResult, Counted, Reason, equal, hash, random_bytes};
+use super::{Operators, SignedIn};
+use crate::{AuthError, AuthResult, Reason, equal, hash, random_bytes};
 
 /// What the browser gets that begins a scan.
 pub struct Begun {
@@ -77,65 +75,29 @@ impl Operators {
         address: Option<IpAddr>,
         browser: &str,
     ) -> AuthResult<Begun> {
-        if browser.chars().count() > self.limits.browser_chars_max {
-            return Err(AuthError::argument(format!(
-                "a browser name may have at most {} characters",
-                self.limits.browser_chars_max
-            )));
-        }
-        let scope = self.scope(&origin.request_id, address);
-        let counted = Counted::Address(scope.address);
-        let buckets = self.limits.scan_buckets;
-        let bucket = self.auth.bucket(&scope, &counted, buckets).await?;
-        let places: Vec<String> = (0..self.limits.scans_per_bucket)
-            .map(|number| format!("{bucket}-{number}"))
-            .collect();
+        self.check_browser(browser)?;
         let random = self.auth.random();
         let (code, secret): (Secret, Secret) = (random_bytes(random), random_bytes(random));
-        for _ in 0..self.limits.rounds_max {
-            let now_ms = self.clock.now_unix_ms();
-            let filter = doc! { "_id": { "$in": &places } };
-            let known: Vec<Kept<ScanRecord>> = self.store.kept(OPERATOR_SCANS, filter).await?;
-            let at = |place: &String| known.iter().find(|scan| scan.record.id == *place);
-            let is_free =
-                |place: &&String| at(place).is_none_or(|scan| scan.record.until_ms <= now_ms);
-            let free: Vec<&String> = places.iter().filter(is_free).collect();
-            // Any of them, so that those who begin at the same moment seldom want the same.
-            let [draw] = random_bytes::<1>(random);
-            let place = free.get(usize::from(draw) % free.len().max(1));
-            let Some(&place) = place else {
-                return Err(AuthError::new(
-                    Reason::ResourceExhausted,
-                    "too many QR code sign-ins are pending from your network; sign in with a password, or wait two minutes",
-                ));
-            };
-            let scan = ScanRecord {
-                id: place.clone(),
-                code_hash: hash(&code),
-                secret_hash: hash(&secret),
-                browser: browser.to_owned(),
-                from: origin.from.clone(),
-                begun_at_ms: now_ms,
-                until_ms: now_ms + self.limits.scan_ms,
-                answer: None,
-            };
-            let mut changes = Changes::default();
-            match at(place) {
-                Some(old) => {
-                    changes.expect(OPERATOR_SCANS, old)?;
-                    changes.put(OPERATOR_SCANS, place, &scan)?;
-                }
-                None => changes.add(OPERATOR_SCANS, place, &scan)?,
-            }
-            if self.store.commit(changes).await? {
-                return Ok(Begun {
-                    code: text(place, &code),
-                    secret: text(place, &secret),
-                    until_ms: scan.until_ms,
-                });
-            }
-        }
-        busy()
+        let begun_at_ms = self.clock.now_unix_ms();
+        let until_ms = begun_at_ms + self.limits.scan_ms;
+        let scan = |id| ScanRecord {
+            id,
+            code_hash: hash(&code),
+            secret_hash: hash(&secret),
+            browser: browser.to_owned(),
+            from: origin.from.clone(),
+            begun_at_ms,
+            until_ms,
+            answer: None,
+        };
+        let slot = self
+            .fill_slot(origin, address, OPERATOR_SCANS, scan)
+            .await?;
+        Ok(Begun {
+            code: text(&slot, &code),
+            secret: text(&slot, &secret),
+            until_ms,
+        })
     }
 
     /// Whom a confirmation would let in.

@@ -9,6 +9,7 @@ use yunbase_protocol::proto;
 use yunbase_protocol::proto::operators_server::{Operators as OperatorsRpc, OperatorsServer};
 
 use super::access::{Access, Operator};
+use super::manage::EDITOR;
 use super::qr_login::Taken;
 use super::records::{OperatorRecord, OperatorSession};
 use super::{Operators, SignedIn};
@@ -99,12 +100,12 @@ fn full(method: &str) -> String {
 }
 
 /// Somebody who has not proved anything yet.
-fn stranger<T>(request: &Request<T>) -> Origin {
+pub(super) fn stranger<T>(request: &Request<T>) -> Origin {
     Access::User.origin(address_of(request), &yunbase_base::ids::request_id())
 }
 
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
-fn status_of(error: AuthError) -> Status {
+pub(super) fn status_of(error: AuthError) -> Status {
     let code = match error.reason {
         Reason::InvalidUsernameOrPassword | Reason::InvalidPassword => Code::Unauthenticated,
         reason => Code::from_i32(reason.number()),
@@ -113,6 +114,12 @@ fn status_of(error: AuthError) -> Status {
 }
 
 fn shown_roles(grants: &[Grant]) -> Vec<proto::Role> {
+    if grants.is_empty() {
+        return vec![proto::Role {
+            role: EDITOR.to_owned(),
+            env: String::new(),
+        }];
+    }
     let shown = |grant: &Grant| proto::Role {
         role: grant.role.as_str().to_owned(),
         env: grant.env.clone().unwrap_or_default(),
@@ -139,7 +146,7 @@ fn shown_session(session: OperatorSession) -> proto::OperatorSession {
     }
 }
 
-fn signed_in(signed_in: SignedIn) -> proto::SignInResponse {
+pub(super) fn signed_in(signed_in: SignedIn) -> proto::SignInResponse {
     proto::SignInResponse {
         roles: shown_roles(&signed_in.operator.grants),
         name: signed_in.operator.name,
@@ -157,9 +164,23 @@ fn let_in(outcome: AuthResult<SignedIn>) -> Result<Response<proto::SignInRespons
 
 #[allow(clippy::result_large_err)] // The error that tonic's services have.
 fn grants(roles: Vec<proto::Role>) -> Result<Vec<Grant>, Status> {
+    match &roles[..] {
+        [] => {
+            return Err(Status::invalid_argument(
+                "an operator must have at least one role",
+            ));
+        }
+        [only] if only.role == EDITOR && only.env.is_empty() => return Ok(Vec::new()),
+        _ => {}
+    }
     let grant = |role: proto::Role| {
+        if role.role == EDITOR {
+            return Err(Status::invalid_argument(
+                "the editor role takes no environment and no other role; name the operator in a form to give access to it",
+            ));
+        }
         let known = Role::of(&role.role).ok_or_else(|| {
-            Status::invalid_argument("the role must be `owner`, `developer` or `viewer`")
+            Status::invalid_argument("the role must be `owner`, `developer`, `viewer` or `editor`")
         })?;
         Ok(Grant {
             role: known,

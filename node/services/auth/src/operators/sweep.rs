@@ -13,6 +13,7 @@ use yunbase_consensus_types::GroupId;
 
 use super::Operators;
 use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS};
+use super::wechat_sign_in::WECHAT_SCANS;
 use crate::AuthResult;
 
 /// How often.
@@ -46,6 +47,7 @@ impl Operators {
         for (collection, filter) in [
             (OPERATOR_SESSIONS, doc! { "expires_at_ms": &ended }),
             (OPERATOR_SCANS, doc! { "until_ms": &ended }),
+            (WECHAT_SCANS, doc! { "until_ms": &ended }),
         ] {
             // Asked for first: a collection comes to be with its first document.
             let any: Vec<Kept<Document>> = self.store.kept(collection, filter.clone()).await?;

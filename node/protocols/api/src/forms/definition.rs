@@ -1,0 +1,360 @@
+//! A form as it is stored, and the checks of its definition and of the values that it accepts.
+
+use bson::{Bson, Document};
+use serde::{Deserialize, Serialize};
+use yunbase_base::call::is_system;
+use yunbase_proto as proto;
+
+const FIELDS_MAX: usize = 64;
+const CHOICES_MAX: usize = 100;
+const EDITORS_MAX: usize = 100;
+/// For titles, names, labels and choices.
+const NAME_CHARS_MAX: usize = 100;
+const TEXT_CHARS_MAX: usize = 100_000;
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Form {
+    /// `ENV/COLLECTION`.
+    #[serde(rename = "_id")]
+    pub(super) id: String,
+    pub(super) env: String,
+    pub(super) env_identity: String,
+    pub(super) collection: String,
+    title: String,
+    pub(super) fields: Vec<Field>,
+    pub(super) editors: Vec<Editor>,
+    pub(super) can_add: bool,
+    pub(super) can_remove: bool,
+}
+
+/// The time of creation keeps a later operator of the same name out.
+#[derive(PartialEq, Serialize, Deserialize)]
+pub(super) struct Editor {
+    pub(super) name: String,
+    pub(super) created_at_ms: i64,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Field {
+    pub(super) name: String,
+    label: String,
+    pub(super) kind: Kind,
+    required: bool,
+    choices: Vec<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Kind {
+    Text,
+    LongText,
+    Number,
+    Boolean,
+    Date,
+    Choice,
+    Image,
+}
+
+impl Kind {
+    const ALL: [Self; 7] = [
+        Self::Text,
+        Self::LongText,
+        Self::Number,
+        Self::Boolean,
+        Self::Date,
+        Self::Choice,
+        Self::Image,
+    ];
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Text => "text",
+            Self::LongText => "long_text",
+            Self::Number => "number",
+            Self::Boolean => "boolean",
+            Self::Date => "date",
+            Self::Choice => "choice",
+            Self::Image => "image",
+        }
+    }
+}
+
+fn short(what: &str, text: &str) -> Result<String, String> {
+    if text.chars().count() > NAME_CHARS_MAX || text.contains(char::is_control) {
+        return Err(format!(
+            "{what} must be one line of at most {NAME_CHARS_MAX} characters"
+        ));
+    }
+    Ok(text.to_owned())
+}
+
+impl Form {
+    /// The form without its editors, whose names the caller resolves.
+    pub(super) fn checked(given: &proto::Form, env_identity: String) -> Result<Self, String> {
+        if given.collection.is_empty() || is_system(&given.collection) {
+            return Err("a form needs the name of one of the app's collections".to_owned());
+        }
+        if !(1..=FIELDS_MAX).contains(&given.fields.len()) {
+            return Err(format!(
+                "the form has {} fields; give it 1 to {FIELDS_MAX}",
+                given.fields.len()
+            ));
+        }
+        if given.editors.len() > EDITORS_MAX {
+            return Err(format!(
+                "the form has {} editors; name at most {EDITORS_MAX}",
+                given.editors.len()
+            ));
+        }
+        let mut fields: Vec<Field> = Vec::new();
+        for field in &given.fields {
+            if fields.iter().any(|other| other.name == field.name) {
+                return Err(format!("field `{}` appears twice; remove one", field.name));
+            }
+            fields.push(Field::checked(field)?);
+        }
+        Ok(Self {
+            id: format!("{}/{}", given.env, given.collection),
+            env: given.env.clone(),
+            env_identity,
+            collection: given.collection.clone(),
+            title: short("the title", &given.title)?,
+            fields,
+            editors: Vec::new(),
+            can_add: given.can_add,
+            can_remove: given.can_remove,
+        })
+    }
+
+    pub(super) fn shown(&self) -> proto::Form {
+        let field = |field: &Field| proto::FormField {
+            name: field.name.clone(),
+            label: field.label.clone(),
+            kind: field.kind.name().to_owned(),
+            required: field.required,
+            choices: field.choices.clone(),
+        };
+        proto::Form {
+            env: self.env.clone(),
+            collection: self.collection.clone(),
+            title: self.title.clone(),
+            fields: self.fields.iter().map(field).collect(),
+            editors: self
+                .editors
+                .iter()
+                .map(|editor| editor.name.clone())
+                .collect(),
+            can_add: self.can_add,
+            can_remove: self.can_remove,
+        }
+    }
+
+    pub(super) fn field(&self, name: &str) -> Result<&Field, String> {
+        let found = self.fields.iter().find(|field| field.name == name);
+        found.ok_or_else(|| format!("the form has no field `{name:.100}`; reload the page"))
+    }
+
+    /// Checks the changes to a document. `images` names the fields that get a new picture.
+    pub(super) fn check_values(
+        &self,
+        values: &Document,
+        images: &[&str],
+        is_new: bool,
+    ) -> Result<(), String> {
+        for (name, value) in values {
+            self.field(name)?.check(value)?;
+        }
+        for (at, name) in images.iter().enumerate() {
+            if self.field(name)?.kind != Kind::Image
+                || values.contains_key(name)
+                || images[..at].contains(name)
+            {
+                return Err(format!(
+                    "field `{name}` cannot take this picture; send one picture, and no value, for a field of kind `image`"
+                ));
+            }
+        }
+        let is_absent = |field: &&Field| {
+            !values.contains_key(&field.name) && !images.contains(&field.name.as_str())
+        };
+        match is_new {
+            true => self
+                .fields
+                .iter()
+                .filter(is_absent)
+                .try_for_each(|field| field.check(&Bson::Null)),
+            false => Ok(()),
+        }
+    }
+}
+
+impl Field {
+    fn checked(given: &proto::FormField) -> Result<Self, String> {
+        let name = short("the name of a field", &given.name)?;
+        if ["", "_id", "_openid"].contains(&name.as_str())
+            || name.contains('.')
+            || name.starts_with('$')
+        {
+            return Err(format!(
+                "a form cannot have the field `{name}`; use a top-level field other than `_id` and `_openid`"
+            ));
+        }
+        let kind = Kind::ALL
+            .into_iter()
+            .find(|kind| kind.name() == given.kind)
+            .ok_or_else(|| {
+                format!(
+                    "field `{name}` has the unknown kind `{:.32}`; use one of {}",
+                    given.kind,
+                    Kind::ALL.map(Kind::name).join(", ")
+                )
+            })?;
+        let allowed = if kind == Kind::Choice {
+            1..=CHOICES_MAX
+        } else {
+            0..=0
+        };
+        if !allowed.contains(&given.choices.len()) || given.choices.iter().any(String::is_empty) {
+            return Err(format!(
+                "field `{name}` has {} choices; a field of kind `choice` needs 1 to {CHOICES_MAX} that are not empty, and other kinds take none",
+                given.choices.len()
+            ));
+        }
+        Ok(Self {
+            label: short("a label", &given.label)?,
+            choices: given
+                .choices
+                .iter()
+                .map(|choice| short("a choice", choice))
+                .collect::<Result<_, _>>()?,
+            required: given.required,
+            name,
+            kind,
+        })
+    }
+
+    fn check(&self, value: &Bson) -> Result<(), String> {
+        let label = if self.label.is_empty() {
+            &self.name
+        } else {
+            &self.label
+        };
+        let is_empty =
+            *value == Bson::Null || value.as_str().is_some_and(|text| text.trim().is_empty());
+        if is_empty && self.required {
+            return Err(format!("`{label}` is required; fill it in"));
+        }
+        let expected = match (self.kind, value) {
+            (_, Bson::Null)
+            | (Kind::Number, Bson::Int32(_) | Bson::Int64(_))
+            | (Kind::Boolean, Bson::Boolean(_))
+            | (Kind::Date, Bson::DateTime(_)) => return Ok(()),
+            (Kind::Number, Bson::Double(number)) if number.is_finite() => return Ok(()),
+            (Kind::Text | Kind::LongText, Bson::String(text))
+                if text.chars().count() <= TEXT_CHARS_MAX =>
+            {
+                return Ok(());
+            }
+            (Kind::Choice, Bson::String(text)) if self.choices.contains(text) => return Ok(()),
+            (Kind::Text | Kind::LongText, _) => {
+                format!("a text of at most {TEXT_CHARS_MAX} characters")
+            }
+            (Kind::Number, _) => "a finite number".to_owned(),
+            (Kind::Boolean, _) => "true or false".to_owned(),
+            (Kind::Date, _) => "a date".to_owned(),
+            (Kind::Choice, _) => format!("one of: {}", self.choices.join(", ")),
+            // A file id would let an editor read any picture of the environment.
+            (Kind::Image, _) => "an uploaded picture".to_owned(),
+        };
+        Err(format!("`{label}` must be {expected}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bson::doc;
+
+    use super::*;
+
+    fn form(fields: &[(&str, &str)]) -> Result<Form, String> {
+        let field = |(name, kind): &(&str, &str)| proto::FormField {
+            name: (*name).to_owned(),
+            kind: (*kind).to_owned(),
+            required: *name == "name",
+            choices: if *name == "state" {
+                vec!["on".to_owned()]
+            } else {
+                Vec::new()
+            },
+            ..proto::FormField::default()
+        };
+        let given = proto::Form {
+            collection: "goods".to_owned(),
+            fields: fields.iter().map(field).collect(),
+            ..proto::Form::default()
+        };
+        Form::checked(&given, String::new())
+    }
+
+    #[test]
+    fn a_form_has_only_plain_fields_of_known_kinds() {
+        for name in ["", "_id", "_openid", "a.b", "$set", "a\0"] {
+            assert!(form(&[(name, "text")]).is_err(), "{name}");
+        }
+        for fields in [
+            &[][..],
+            &[("a", "json")],
+            &[("a", "choice")],
+            &[("state", "text")],
+            &[("a", "text"), ("a", "date")],
+        ] {
+            assert!(form(fields).is_err(), "{fields:?}");
+        }
+    }
+
+    #[test]
+    fn values_must_fit_their_fields() {
+        let form = form(&[
+            ("name", "text"),
+            ("price", "number"),
+            ("state", "choice"),
+            ("photo", "image"),
+        ])
+        .unwrap();
+        assert_eq!(
+            form.check_values(
+                &doc! { "name": "茶", "price": 1.5, "state": "on" },
+                &["photo"],
+                true
+            ),
+            Ok(())
+        );
+        assert_eq!(
+            form.check_values(&doc! { "price": null, "photo": null }, &[], false),
+            Ok(())
+        );
+        assert!(
+            form.check_values(&doc! { "price": 1 }, &[], true)
+                .unwrap_err()
+                .contains("required")
+        );
+        for values in [
+            doc! { "name": " " },
+            doc! { "name": null },
+            doc! { "cost": 1 },
+            doc! { "price": "1" },
+            doc! { "price": f64::NAN },
+            doc! { "price": { "$inc": 1 } },
+            doc! { "state": "off" },
+            doc! { "photo": "cloud://a.a/private.png" },
+        ] {
+            assert!(form.check_values(&values, &[], false).is_err(), "{values}");
+        }
+        for images in [&["name"][..], &["photo", "photo"], &["other"]] {
+            assert!(
+                form.check_values(&doc! {}, images, false).is_err(),
+                "{images:?}"
+            );
+        }
+    }
+}
