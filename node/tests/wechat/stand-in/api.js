@@ -1,7 +1,8 @@
 'use strict';
 // The stand-in's server APIs. As at WeChat, an error is HTTP 200 with `{errcode, errmsg}`.
 //
-// A login code is the openid itself. Openids start with `o`, and the user `o-unsubscribed` has agreed to no message.
+// A code of `issueLoginCode` is valid once, as at WeChat; for short tests, an openid also serves as its own login code.
+// Openids start with `o`, and the user `o-unsubscribed` has agreed to no message.
 // Text and images that contain `risky` fail the security checks.
 
 const { randomBytes } = require('node:crypto');
@@ -13,6 +14,7 @@ const { randomBytes } = require('node:crypto');
 /** The start of a JPEG file. It is not valid UTF-8, so it shows whether bytes are preserved. */
 const JPEG = Buffer.from([0xff, 0xd8, 0xff, 0xe0, 0x00, 0x10]);
 const IMAGE_BYTES_MAX = 1 << 20;
+const SCENE = /^[\w!#$&'()*+,/:;=?@.~-]{1,32}$/;
 /** The only image that the stand-in recognizes by its URL. It downloads nothing. */
 const IMAGE_URL = 'https://media.test/a%20b.jpg?sign=1&t=2';
 
@@ -53,7 +55,7 @@ const ENDPOINTS = {
   },
   'POST /wxa/media_check_async': ({ media_url }) => (media_url ? ok({ trace_id: 't' }) : error(47001, 'data format error')),
   'POST /wxa/getwxacodeunlimit': ({ scene, page }) => {
-    if (!scene || scene.length > 32) return error(40169, 'invalid length for scene');
+    if (typeof scene !== 'string' || !SCENE.test(scene)) return error(40169, 'invalid length for scene, or the data is not json string');
     return page?.startsWith('/') ? error(41030, 'invalid page') : image(scene);
   },
   'POST /wxa/getwxacode': codeOfPath,
@@ -99,6 +101,8 @@ class Api {
   #tokens = new Map();
   /** @type {Map<string, {openid: string, data: object}>} */
   #openData = new Map();
+  /** @type {Map<string, {openid: string, isUsed: boolean}>} */
+  #loginCodes = new Map();
   /** Errors that replace the next responses of a path, in order. @type {Record<string, number[]>} */
   failures = {};
 
@@ -110,6 +114,16 @@ class Api {
   /** Invalidates all access tokens, as `force_refresh` does. */
   revokeTokens() {
     this.#tokens.clear();
+  }
+
+  /**
+   * Returns what `wx.login` gives this user.
+   * @param {string} openid
+   */
+  issueLoginCode(openid) {
+    const code = randomBytes(16).toString('hex');
+    this.#loginCodes.set(code, { openid, isUsed: false });
+    return code;
   }
 
   /**
@@ -142,9 +156,7 @@ class Api {
     const argument = await argumentOf(request, kind);
     if (!argument) return error(47001, 'data format error');
     const key = `${kind} ${path}`;
-    if (key === 'GET /sns/jscode2session') {
-      return this.#refusal(query) ?? (isOpenid(query.js_code) ? { openid: query.js_code, session_key: 'k' } : error(40029, 'invalid code'));
-    }
+    if (key === 'GET /sns/jscode2session') return this.#refusal(query) ?? this.#session(query.js_code);
     if (key === 'POST /cgi-bin/stable_token') return this.#refusal(argument) ?? this.#token(argument);
     const [appid] = [...this.#tokens].find(([, token]) => token === query.access_token) ?? [];
     if (!appid) return error(40001, 'invalid credential, access_token is invalid or not latest');
@@ -156,6 +168,15 @@ class Api {
   #refusal({ appid, secret }) {
     if (!Object.hasOwn(this.apps, appid)) return error(40013, 'invalid appid');
     return this.apps[appid] === secret ? undefined : error(40125, 'invalid appsecret');
+  }
+
+  /** @param {string} code */
+  #session(code) {
+    const issued = this.#loginCodes.get(code);
+    if (!issued) return isOpenid(code) ? { openid: code, session_key: 'k' } : error(40029, 'invalid code');
+    if (issued.isUsed) return error(40163, 'code been used');
+    issued.isUsed = true;
+    return { openid: issued.openid, session_key: 'k' };
   }
 
   /** @param {Record<string, string>} argument */

@@ -1,0 +1,255 @@
+'use strict';
+// An editor changes the fields of a form, and can do nothing else.
+
+const assert = require('node:assert/strict');
+const { before, test } = require('node:test');
+const { cli, createCollection, createEnv, deploy, env, launch, newName, until, urls } = require('../mini-program/client-harness');
+const { addOperator, nextUrl, post } = require('./operators');
+
+const PNG = 'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==';
+const FIELDS = ['name:text', 'price:number', 'state:choice', 'photo:image'].flatMap((field) => ['--field', field])
+  .concat('--required', 'name', '--choice', 'state=draft', '--choice', 'state=listed');
+const DENIED = { code: 'permission_denied' };
+const INVALID = { code: 'invalid_argument' };
+const GOODS = [{ _id: 'a', name: 'Green tea', price: 12, cost: 'secret' }, { _id: 'b', name: 'Cups (.*)', state: 'draft', _openid: 'ann' }];
+let editor;
+
+/** A new collection with `GOODS` and a form, and the calls of that form. */
+async function createForm(flags = ['--can-add', '--can-remove'], { operator = editor, inEnv = env } = {}) {
+  const collection = await createCollection(inEnv);
+  await cli('db', 'insert', collection, JSON.stringify(GOODS), '--env', inEnv);
+  const set = (...more) => cli('form', 'set', collection, ...FIELDS, ...more, '--env', inEnv);
+  await set('--editor', operator.name, ...flags);
+  const use = (method, request, as = operator) => as.call(`Forms/${method}`, { env: inEnv, collection, ...request });
+  return {
+    collection,
+    set,
+    use,
+    ids: async (request, as) => (await use('ListFormRows', request, as)).rows.map((row) => row._id),
+    save: async (previous, values, images) => (await use('SaveFormRow', { previous, values, images })).row,
+    stored: async (_id) => (await cli('db', 'find', collection, JSON.stringify({ _id }), '--env', inEnv))[0],
+  };
+}
+
+before(async () => {
+  await createEnv();
+  editor = await addOperator('editor');
+});
+
+test('an editor lists and searches only the fields of the form', async () => {
+  const { collection, ids, use } = await createForm();
+  const { forms } = await editor.call('Forms/ListForms');
+  assert.deepEqual(forms.map((form) => [form.env, form.collection, form.editors]), [[env, collection, []]]);
+  assert.deepEqual((await cli('form', 'list'))[0].editors, [editor.name]);
+  assert.deepEqual(await use('ListFormRows'), {
+    rows: [{ _id: 'b', name: 'Cups (.*)', state: 'draft' }, { _id: 'a', name: 'Green tea', price: { $numberInt: '12' } }],
+    total: 2,
+  });
+  assert.deepEqual(await ids({ offset: 1, limit: 1 }), ['a']);
+  for (const [search, found] of [['GREEN', ['a']], ['draft', ['b']], ['.*', ['b']], ['(', ['b']], ['^G', []], ['\\', []], ['secret', []], ['ann', []]]) {
+    assert.deepEqual(await ids({ search }), found, search);
+  }
+  await assert.rejects(ids({ limit: 101 }), INVALID);
+  await assert.rejects(ids({ collection: await createCollection() }), DENIED);
+});
+
+test('an editor adds, changes and removes rows, and the audit log says so', async () => {
+  const { collection, save, stored, use } = await createForm();
+  const added = await save(undefined, { name: 'Pot', state: 'listed', price: null });
+  assert.deepEqual(await stored(added._id), { _id: added._id, name: 'Pot', state: 'listed' });
+  assert.deepEqual(await save({ _id: 'a', name: 'Green tea', price: 12 }, { name: 'Black tea', price: null }), { _id: 'a', name: 'Black tea' });
+  assert.deepEqual(await stored('a'), { _id: 'a', name: 'Black tea', cost: 'secret' });
+  await use('RemoveFormRow', { row: added });
+  assert.equal(await stored(added._id), undefined);
+  await assert.rejects(use('RemoveFormRow', { row: added }), { code: 'not_found' });
+  await assert.rejects(save(added, { name: 'Lid' }), { code: 'not_found' });
+  await cli('form', 'remove', collection);
+  await assert.rejects(use('ListFormRows'), DENIED);
+
+  const entries = (await cli('audit', '--env', env, '--limit', '1000')).filter(({ action, target }) => action.startsWith('form.') && target.startsWith(collection));
+  assert.deepEqual(entries.map(({ action, target, detail, by }) => [action, target, detail, by.includes(editor.name)]).sort(), [
+    ['form.add_row', `${collection}/${added._id}`, 'name, state, price', true],
+    ['form.change_row', `${collection}/a`, 'name, price', true],
+    ['form.remove', collection, '', false],
+    ['form.remove_row', `${collection}/${added._id}`, '', true],
+    ['form.set', collection, `editors: ${editor.name}`, false],
+  ]);
+});
+
+test('changes of one field conflict, and changes of different fields do not', async () => {
+  const { save, stored } = await createForm();
+  const opened = { _id: 'a', name: 'Green tea', price: 12 };
+  const outcomes = await Promise.allSettled([13, 14, 15].map((price) => save(opened, { price })));
+  assert.deepEqual(outcomes.map(({ reason }) => reason?.code ?? 'saved').sort(), ['aborted', 'aborted', 'saved']);
+  await assert.rejects(save(opened, { price: 20, state: 'draft' }), { code: 'aborted' });
+  await save(opened, { name: 'Tea' });
+  assert.deepEqual(await stored('a'), { _id: 'a', name: 'Tea', price: 13 + outcomes.findIndex(({ value }) => value), cost: 'secret' });
+});
+
+test('values outside the form are refused, and a row is never a query', async () => {
+  const { collection, save, use } = await createForm();
+  const row = { _id: 'a', name: 'Green tea', price: 12 };
+  for (const values of [
+    {}, { cost: 'x' }, { _id: 'c' }, { _openid: 'ann' }, { 'name.x': 'x' }, { $set: { cost: 'x' } }, { name: null }, { name: ' ' }, { name: 1 },
+    { price: '1' }, { price: { $numberDouble: 'NaN' } }, { state: 'sold' }, { photo: `cloud://${env}/private.png` },
+  ]) await assert.rejects(save(row, values), INVALID, JSON.stringify(values));
+  await assert.rejects(save(undefined, { price: 1 }), INVALID);
+  await assert.rejects(save({ ...row, price: { $gt: 0 } }, { price: 1 }), { code: 'aborted' });
+  for (const _id of [{ $ne: null }, { $regularExpression: { pattern: '.', options: '' } }]) {
+    await assert.rejects(use('RemoveFormRow', { row: { _id } }), { code: 'not_found' });
+  }
+  // A guess at a hidden field must not change the outcome.
+  await save({ ...row, cost: 'a wrong guess' }, { price: 12 });
+  assert.deepEqual(await cli('db', 'find', collection, '--sort', '{"_id": 1}'), GOODS);
+});
+
+test('a form without --can-add and --can-remove only changes rows', async () => {
+  const { ids, save, use } = await createForm([]);
+  await assert.rejects(save(undefined, { name: 'Pot' }), DENIED);
+  await assert.rejects(save({ _id: 'c' }, { name: 'Pot' }), { code: 'not_found' });
+  await assert.rejects(use('RemoveFormRow', { row: { _id: 'a' } }), DENIED);
+  await save({ _id: 'a' }, { state: 'listed' });
+  assert.deepEqual(await ids(), ['b', 'a']);
+});
+
+test('writes obey the schema and fire triggers, whatever the rules', async () => {
+  const { collection, save } = await createForm();
+  await cli('rules', 'set', collection, 'adminonly');
+  await cli('db', 'collection', 'validator', collection, '{"properties": {"price": {"minimum": 0}}}');
+  await deploy({ changed: '(event) => console.log(JSON.stringify(event))' }, { triggers: [{ name: 'goods', type: 'change', collection }] });
+  await assert.rejects(save(undefined, { name: 'Pot', price: -1 }), /price/);
+  await save(undefined, { name: 'Kettle', price: 1 });
+  await until(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'changed')), /Kettle/));
+});
+
+test('a picture is stored as a file that users can read, and stays when it is replaced', async () => {
+  const { collection, save, use } = await createForm();
+  const photo = (content) => [{ field: 'photo', content }];
+  const files = async () => (await cli('storage', 'usage'))[0].files;
+  const row = await save({ _id: 'a' }, {}, photo(PNG));
+  assert.match(row.photo, new RegExp(`^cloud://[^/]+/forms/${collection}/\\w+\\.png$`));
+  assert.deepEqual(await use('ReadFormImage', { row, field: 'photo' }), { field: 'photo', content: PNG, contentType: 'image/png' });
+  const { fileList: [{ tempFileURL }] } = await launch().cloud.getTempFileURL({ fileList: [row.photo] });
+  assert.equal(Buffer.from(await (await fetch(tempFileURL)).arrayBuffer()).toString('base64'), PNG);
+
+  // The stored document decides which file is read, not the request.
+  await assert.rejects(use('ReadFormImage', { row: { _id: 'b', photo: row.photo }, field: 'photo' }), { code: 'not_found' });
+  await assert.rejects(save(row, {}, photo(btoa('<svg xmlns="http://www.w3.org/2000/svg"/>'))), INVALID);
+  await assert.rejects(save(row, {}, photo(Buffer.concat([Buffer.from(PNG, 'base64'), Buffer.alloc(5 << 20)]).toString('base64'))), INVALID);
+  await assert.rejects(save(row, {}, [{ field: 'name', content: PNG }]), INVALID);
+  await assert.rejects(save({ _id: 'a' }, {}, photo(PNG)), { code: 'aborted' });
+  assert.equal(await files(), 1);
+  assert.notEqual((await save(row, {}, photo(PNG))).photo, row.photo);
+  assert.equal(await files(), 2);
+});
+
+test('access ends with the place in the form, and does not pass to a later operator of that name', async () => {
+  const first = await addOperator('editor');
+  const { ids, set } = await createForm([], { operator: first });
+  const isRefused = async (operator) => {
+    for (const url of urls) await assert.rejects(ids({}, operator), DENIED, url);
+    assert.deepEqual((await operator.call('Forms/ListForms')).forms, []);
+  };
+  await ids();
+  await set();
+  await isRefused(first);
+  await set('--editor', first.name);
+  await cli('operator', 'remove', first.name);
+  await until(() => assert.rejects(ids(), { code: 'unauthenticated' }));
+  await isRefused(await addOperator('editor', first.name));
+
+  const viewer = await addOperator(`viewer@${env}`);
+  await isRefused(viewer);
+  await set('--editor', viewer.name);
+  assert.deepEqual(await ids({}, viewer), ['b', 'a']);
+  assert.deepEqual(await ids({}, await addOperator(`developer@${env}`)), ['b', 'a']);
+});
+
+test("a form follows its collection's name, but not its environment's", async () => {
+  const inEnv = newName();
+  await createEnv(inEnv);
+  const { collection, ids } = await createForm([], { inEnv });
+  const create = () => cli('db', 'collection', 'create', collection, '--env', inEnv);
+  await cli('db', 'collection', 'rename', collection, 'renamed', '--env', inEnv);
+  await assert.rejects(ids({ collection: 'renamed' }), DENIED);
+  await create();
+  assert.deepEqual(await ids(), []);
+
+  await cli('env', 'delete', inEnv, '--yes');
+  await until(() => assert.rejects(ids(), DENIED));
+  assert.deepEqual((await editor.call('Forms/ListForms', { env: inEnv })).forms, []);
+  await cli('env', 'restore', inEnv);
+  await until(async () => assert.deepEqual(await ids(), []));
+  await cli('env', 'delete', inEnv, '--yes');
+  await cli('env', 'purge', inEnv, '--yes');
+  await until(() => createEnv(inEnv));
+  await create();
+  for (const url of urls) await assert.rejects(ids(), DENIED, url);
+});
+
+test("the endpoints of the SDKs refuse an editor's token", async () => {
+  const { collection } = await createForm();
+  const documents = `/v1/database/instances/(default)/databases/(default)/collections/${collection}/documents?env=${env}`;
+  const attempts = (headers) => Promise.all([
+    ...[
+      { action: 'database.getDocument', collectionName: collection },
+      { action: 'database.insertDocument', collectionName: collection, data: ['{"name": "Pot"}'] },
+      { action: 'storage.getUploadMetadata', path: 'forms/a.png' },
+    ].map(async (body) => (await post('/admin', { envName: env, ...body }, headers)).body.code),
+    fetch(`${nextUrl()}${documents}`, { headers }).then((response) => response.json()).then(({ code }) => code),
+    post(documents, { data: [{ name: 'Pot' }] }, headers).then(({ body }) => body.code),
+  ]);
+  assert.deepEqual(await attempts((await addOperator(`developer@${env}`)).headers), Array(5).fill(undefined));
+  for (const code of await attempts(editor.headers)) assert.match(code, /PERMISSION_DENIED|EXCEED_AUTHORITY/);
+});
+
+/** The error code of a method, also if it streams its response or reports a failure in it. */
+async function codeOf(operator, method, request, streams) {
+  if (!streams) return operator.call(method, request).then(({ failure }) => failure?.code.toLowerCase(), (error) => error.code);
+  const message = Buffer.from(JSON.stringify(request));
+  const head = Buffer.alloc(5);
+  head.writeUInt32BE(message.length, 1);
+  const response = await fetch(`${nextUrl()}/yunbase.v1.${method}`, {
+    method: 'POST', body: Buffer.concat([head, message]), headers: { 'content-type': 'application/connect+json', ...operator.headers },
+    signal: AbortSignal.timeout(20000),
+  });
+  return JSON.parse(Buffer.from(await response.arrayBuffer()).subarray(5)).error?.code;
+}
+
+test('every other method of the API refuses an editor', async () => {
+  const open = {
+    Forms: ['ListForms', 'ListFormRows', 'SaveFormRow', 'RemoveFormRow', 'ReadFormImage'],
+    Operators: [
+      'SignIn', 'Refresh', 'FirstRun', 'AddFirstOperator', 'BeginScan', 'DescribeScan', 'ConfirmScan', 'TakeScan', 'SignOut', 'WhoAmI',
+      'SetOperatorPassword', 'ListOperatorSessions', 'RevokeOperatorSessions',
+    ],
+    WechatSignIn: ['GetWechatSignInOffer', 'GetWechatSignIn', 'BeginWechatScan', 'BeginWechatLink', 'TakeWechatScan', 'UnlinkWechat'],
+  };
+  const operator = await addOperator('editor');
+  const { collection } = await createForm(undefined, { operator });
+  // Requests that would otherwise fail before the permission is checked, or end the session.
+  const members = {
+    'Audit/NoteMovement': { movement: 'EXPORT' },
+    'Data/Execute': { find: { collection } },
+    'Forms/SetForm': { form: { env, collection } },
+    'Operators/RevokeOperatorSessions': { session: 'absent' },
+  };
+  const { paths, components } = await (await fetch(`${nextUrl()}/openapi.json`)).json();
+  const methods = Object.keys(paths).map((path) => path.replace('/yunbase.v1.', ''));
+  assert.ok(methods.length > 150);
+  const admitted = {};
+  for (const method of methods.filter((one) => one !== 'Operators/SignOut')) {
+    const operation = paths[`/yunbase.v1.${method}`].post;
+    const [{ schema }] = Object.values(operation.requestBody.content);
+    const { properties = {} } = components.schemas[schema.$ref.split('/').pop()];
+    const request = Object.fromEntries(Object.entries({ env, collection }).filter(([name]) => properties[name]?.type === 'string'));
+    const code = await codeOf(operator, method, { ...request, ...members[method] }, operation['x-stream']);
+    if (code !== 'permission_denied') admitted[method] = code;
+  }
+  for (const method of ['Operators/SetOperatorPassword', 'Operators/ListOperatorSessions', 'Operators/RevokeOperatorSessions', 'WechatSignIn/UnlinkWechat']) {
+    await assert.rejects(operator.call(method, { name: editor.name }), DENIED, method);
+  }
+  admitted['Operators/SignOut'] = await operator.call('Operators/SignOut');
+  const expected = Object.entries(open).flatMap(([service, names]) => names.map((name) => `${service}/${name}`));
+  assert.deepEqual(Object.keys(admitted).sort(), expected.sort(), JSON.stringify(admitted, (_, code) => code ?? 'ok'));
+});
