@@ -8,6 +8,7 @@ export interface StandIn {
   url: string;
   /** `failures` are error codes that replace the next responses of a path. */
   api: { failures: Record<string, number[]> };
+  requests: { path: string; body: Buffer }[];
   pay: {
     credentials: Record<Credential, string>;
     requestPayment: (payment: unknown) => object;

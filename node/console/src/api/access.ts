@@ -60,3 +60,6 @@ export function permits(roles: readonly Role[], action: Action, env: string): bo
     return holds && rolesFor(action).includes(role);
   });
 }
+
+/** An editor has no permissions, and uses only the forms that name them. */
+export const isEditor = (roles: readonly Role[]): boolean => roles.some(({ role }) => role === 'editor');

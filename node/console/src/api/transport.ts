@@ -52,7 +52,10 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Traces/GetTrace',
   'Upgrades/GetUpgradeStatus',
   'Upstreams/GetAiUsage',
+  'Visits/GetLastVisits',
   'Wechat/VerifyAppSecret',
+  'WechatSignIn/GetWechatSignIn',
+  'WechatSignIn/GetWechatSignInOffer',
 ]);
 
 /** Whether a method changes nothing, and so may be sent again freely. */

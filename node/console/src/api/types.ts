@@ -1,5 +1,13 @@
 // Written by `npm run api-types` from openapi.json. Do not edit.
 
+export interface ActiveUsers {
+  /** Such as `2026-12-30`. */
+  day: string;
+  active: number;
+  /** Those of `active` who were created on that day. */
+  created: number;
+}
+
 export interface AddAliasRequest {
   env?: string | undefined;
   alias?: string | undefined;
@@ -301,6 +309,17 @@ export interface BeginScanResponse {
   secret: string;
   /** Milliseconds since 1970. */
   untilMs: number;
+}
+
+export interface BeginWechatLinkRequest {
+  browser?: string | undefined;
+  /** The operator's password. */
+  password?: string | undefined;
+}
+
+export interface BeginWechatScanRequest {
+  /** The phone shows it. At most 200 characters. */
+  browser?: string | undefined;
 }
 
 export interface CallAsUserRequest {
@@ -1177,6 +1196,83 @@ export interface FirstRunResponse {
   waiting: boolean;
 }
 
+export interface Form {
+  env: string;
+  collection: string;
+  /** Empty = the collection's name. */
+  title: string;
+  /** 1 to 64. */
+  fields: FormField[];
+  /** The names of the operators who may use it, besides those who may write the environment's data. Hidden from editors. */
+  editors: string[];
+  canAdd: boolean;
+  canRemove: boolean;
+}
+
+export interface FormField {
+  /** A top-level field other than `_id` and `_openid`. */
+  name: string;
+  /** Empty = the name. */
+  label: string;
+  /** `text`, `long_text`, `number`, `boolean`, `date`, `choice` or `image`. */
+  kind: string;
+  required: boolean;
+  /** The texts that a `choice` allows. */
+  choices: string[];
+}
+
+export interface FormFieldInput {
+  /** A top-level field other than `_id` and `_openid`. */
+  name?: string | undefined;
+  /** Empty = the name. */
+  label?: string | undefined;
+  /** `text`, `long_text`, `number`, `boolean`, `date`, `choice` or `image`. */
+  kind?: string | undefined;
+  required?: boolean | undefined;
+  /** The texts that a `choice` allows. */
+  choices?: string[] | undefined;
+}
+
+export interface FormImage {
+  field: string;
+  /** JPEG, PNG, GIF or WebP, of at most 5 MiB. */
+  content: string;
+  /** Set by the cluster. */
+  contentType: string;
+}
+
+export interface FormImageInput {
+  field?: string | undefined;
+  /** JPEG, PNG, GIF or WebP, of at most 5 MiB. */
+  content?: string | undefined;
+  /** Set by the cluster. */
+  contentType?: string | undefined;
+}
+
+export interface FormInput {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** Empty = the collection's name. */
+  title?: string | undefined;
+  /** 1 to 64. */
+  fields?: FormFieldInput[] | undefined;
+  /** The names of the operators who may use it, besides those who may write the environment's data. Hidden from editors. */
+  editors?: string[] | undefined;
+  canAdd?: boolean | undefined;
+  canRemove?: boolean | undefined;
+}
+
+export type FormResponse = Record<string, never>;
+
+export interface FormRowRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** A document with the row's `_id`. */
+  row?: BsonDocument | undefined;
+  /** For `ReadFormImage`. */
+  field?: string | undefined;
+}
+
 export interface Found {
   documents: BsonDocument[];
   next: string;
@@ -1388,6 +1484,16 @@ export interface GetFileResponse {
   content: string;
 }
 
+export interface GetLastVisitsRequest {
+  env?: string | undefined;
+  /** At most 1,000. */
+  uids?: string[] | undefined;
+}
+
+export interface GetLastVisitsResponse {
+  visits: LastVisit[];
+}
+
 export interface GetLastingLinksRequest {
   env?: string | undefined;
   /** At most 1,000. */
@@ -1497,6 +1603,11 @@ export interface Key {
   expiresAtMs: number;
 }
 
+export interface LastVisit {
+  uid: string;
+  atMs: number;
+}
+
 export interface LinkFileRequest {
   env?: string | undefined;
   path?: string | undefined;
@@ -1509,6 +1620,16 @@ export interface LinkFileResponse {
   pathAndQuery: string;
   /** Seconds since 1970. */
   untilS: number;
+}
+
+export interface ListActiveUsersRequest {
+  env?: string | undefined;
+  /** Including today; at most 400. 0 = 30. */
+  days?: number | undefined;
+}
+
+export interface ListActiveUsersResponse {
+  days: ActiveUsers[];
 }
 
 export interface ListAiProvidersRequest {
@@ -1643,6 +1764,31 @@ export interface ListFinishedPayNoticesResponse {
   notices: FinishedPayNotice[];
   /** Whether another page follows. */
   more: boolean;
+}
+
+export interface ListFormRowsRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** Keeps the documents that have this text in a `text`, `long_text` or `choice` field, in upper or lower case. */
+  search?: string | undefined;
+  offset?: number | undefined;
+  /** At most 100. 0 = 50. */
+  limit?: number | undefined;
+}
+
+export interface ListFormRowsResponse {
+  /** Large documents make a page shorter than its limit. */
+  rows: BsonDocument[];
+  total: number;
+}
+
+export interface ListFormsRequest {
+  /** Empty = all environments. */
+  env?: string | undefined;
+}
+
+export interface ListFormsResponse {
+  forms: Form[];
 }
 
 export interface ListFunctionsRequest {
@@ -2318,6 +2464,11 @@ export interface RemoveCodeSenderRequest {
   channel?: string | undefined;
 }
 
+export interface RemoveFormRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+}
+
 export interface RemoveNodeRequest {
   node?: number | undefined;
   /** Only check whether the removal is possible. */
@@ -2727,6 +2878,21 @@ export interface RunScriptResponse {
   ids: string[];
 }
 
+export interface SaveFormRowRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** The row as `ListFormRows` returned it. Empty adds a document. */
+  previous?: BsonDocument | undefined;
+  /** The fields to change. `null` removes a field, and is the only value that an `image` takes here. */
+  values?: BsonDocument | undefined;
+  /** New pictures, which are stored as files under `forms/`. */
+  images?: FormImageInput[] | undefined;
+}
+
+export interface SaveFormRowResponse {
+  row?: BsonDocument | undefined;
+}
+
 export interface Series {
   /**
    * Rates, per second: `requests` from apps and `errors` among them, document `reads` and `writes`, `function_calls`,
@@ -2848,6 +3014,12 @@ export interface SetDrillIntervalRequest {
 
 export type SetDrillIntervalResponse = Record<string, never>;
 
+export interface SetFormRequest {
+  form?: FormInput | undefined;
+  /** Only checks the form. */
+  dryRun?: boolean | undefined;
+}
+
 export interface SetGroupCountRequest {
   count?: number | undefined;
   /** Only checks the request. */
@@ -2953,6 +3125,13 @@ export interface SetWechatRequest {
 }
 
 export type SetWechatResponse = Record<string, never>;
+
+export interface SetWechatSignInRequest {
+  /** Absent turns the feature off. Links are kept, and count again with the same Mini Program. */
+  app?: WechatSignInAppInput | undefined;
+  /** Only checks the settings. */
+  dryRun?: boolean | undefined;
+}
 
 export interface SignInRequest {
   name?: string | undefined;
@@ -3237,6 +3416,17 @@ export interface TakeScanResponse {
 /** * `REFUSED`: The sign-in was refused, or the operator who confirmed it is no longer signed in. */
 export type TakeScanResponseState = 'STATE_UNSPECIFIED' | 'WAITING' | 'REFUSED' | 'SIGNED_IN';
 
+export interface TakeWechatScanRequest {
+  secret?: string | undefined;
+}
+
+export interface TakeWechatScanResponse {
+  /** `waiting`, `signed_in`, `linked`, or a refusal: `wrong_number`, `not_linked`, `linked_to_another` or `revoked`. */
+  state: string;
+  /** Returned once, with `signed_in`. */
+  signedIn?: SignInResponse | undefined;
+}
+
 export interface TestAlertReceiverRequest {
   name?: string | undefined;
 }
@@ -3342,6 +3532,11 @@ export interface TryRulesResponse {
   /** A one-sentence explanation. */
   reason: string;
   parts: RulePart[];
+}
+
+export interface UnlinkWechatRequest {
+  /** Empty = the caller. */
+  name?: string | undefined;
 }
 
 export interface Update {
@@ -3476,6 +3671,59 @@ export interface WechatApp {
   baseUrl: string;
   /** When the secret was last set. */
   updatedAtMs: number;
+}
+
+export interface WechatLink {
+  operator: string;
+  openid: string;
+  linkedAtMs: number;
+}
+
+export interface WechatScan {
+  /** The Mini Program code. */
+  image: string;
+  contentType: string;
+  /** Four digits to show beside it, which the operator types on the phone. */
+  number: string;
+  /** For `TakeWechatScan`; never shown. */
+  secret: string;
+  untilMs: number;
+}
+
+export interface WechatSignInApp {
+  /** The environment that has the AppSecret. */
+  env: string;
+  appid: string;
+  /** The page that a code opens, such as `pages/index/index`. Empty = the home page. */
+  page: string;
+  /** `release`, `trial` or `develop`. Empty = `release`. */
+  version: string;
+}
+
+export interface WechatSignInAppInput {
+  /** The environment that has the AppSecret. */
+  env?: string | undefined;
+  appid?: string | undefined;
+  /** The page that a code opens, such as `pages/index/index`. Empty = the home page. */
+  page?: string | undefined;
+  /** `release`, `trial` or `develop`. Empty = `release`. */
+  version?: string | undefined;
+}
+
+export interface WechatSignInOffer {
+  enabled: boolean;
+}
+
+export type WechatSignInRequest = Record<string, never>;
+
+export type WechatSignInResponse = Record<string, never>;
+
+export interface WechatSignInState {
+  /** Absent while the feature is off. */
+  app?: WechatSignInApp | undefined;
+  /** Why scans fail at present, if they do. */
+  problem: string;
+  links: WechatLink[];
 }
 
 export type WhoAmIRequest = Record<string, never>;
@@ -3647,6 +3895,20 @@ export interface Methods {
   'Doctor/Diagnose': { request: DiagnoseRequest; answer: DiagnoseResponse };
   /** Returns the links that `getTempFileURL` gives when the rules let every user read files. */
   'FileLinks/GetLastingLinks': { request: GetLastingLinksRequest; answer: GetLastingLinksResponse };
+  /** Creates or replaces the form of a collection. Needs the permission to set rules. */
+  'Forms/SetForm': { request: SetFormRequest; answer: Form };
+  /** Returns the forms that the caller may use. */
+  'Forms/ListForms': { request: ListFormsRequest; answer: ListFormsResponse };
+  /** Removes a form. The documents stay. */
+  'Forms/RemoveForm': { request: RemoveFormRequest; answer: FormResponse };
+  /** Returns a page of documents by descending `_id`, each with only `_id` and the form's fields. */
+  'Forms/ListFormRows': { request: ListFormRowsRequest; answer: ListFormRowsResponse };
+  /** Adds or changes a document. Fails with `ABORTED` if a field that it changes no longer has its previous value. */
+  'Forms/SaveFormRow': { request: SaveFormRowRequest; answer: SaveFormRowResponse };
+  /** Removes a document. */
+  'Forms/RemoveFormRow': { request: FormRowRequest; answer: FormResponse };
+  /** Returns the picture that a field of a document refers to. */
+  'Forms/ReadFormImage': { request: FormRowRequest; answer: FormImage };
   /** Atomically makes new versions of several functions live. Returns when they are ready on every node that can run them. */
   'Functions/Deploy': { request: DeployFunctionsRequest; answer: DeployFunctionsResponse };
   'Functions/List': { request: ListFunctionsRequest; answer: ListFunctionsResponse };
@@ -3853,6 +4115,10 @@ export interface Methods {
   'Upstreams/RemoveAiProvider': { request: RemoveUpstreamRequest; answer: RemoveUpstreamResponse };
   /** Returns the tokens used, by day and model, and by the heaviest users of today. */
   'Upstreams/GetAiUsage': { request: GetAiUsageRequest; answer: GetAiUsageResponse };
+  /** Returns the last visit of each given user who has one. */
+  'Visits/GetLastVisits': { request: GetLastVisitsRequest; answer: GetLastVisitsResponse };
+  /** Returns the number of users on each of the last days, oldest first. Days are those of China Standard Time (UTC+8). */
+  'Visits/ListActiveUsers': { request: ListActiveUsersRequest; answer: ListActiveUsersResponse };
   /** Asks WeChat whether it accepts an AppSecret. Stores nothing, and answers within about three seconds. */
   'Wechat/VerifyAppSecret': { request: VerifyAppSecretRequest; answer: VerifyAppSecretResponse };
   /** Stores the WeChat Pay API v3 credentials of a merchant, encrypted. Replaces any previous ones of that merchant. */
@@ -3873,6 +4139,20 @@ export interface Methods {
   'Wechat/RetryPayNotice': { request: RetryPayNoticeRequest; answer: RetryPayNoticeResponse };
   /** Stops delivering a notice. */
   'Wechat/DiscardPayNotice': { request: DiscardPayNoticeRequest; answer: DiscardPayNoticeResponse };
+  /** Tells a sign-in page whether to offer the scan. */
+  'WechatSignIn/GetWechatSignInOffer': { request: WechatSignInRequest; answer: WechatSignInOffer };
+  /** Returns the Mini Program, and the caller's own link. Owners get all links. */
+  'WechatSignIn/GetWechatSignIn': { request: WechatSignInRequest; answer: WechatSignInState };
+  /** Chooses the Mini Program, after WeChat has drawn a test code for it. Needs the owner role. */
+  'WechatSignIn/SetWechatSignIn': { request: SetWechatSignInRequest; answer: WechatSignInResponse };
+  /** Starts a scan that signs this browser in. */
+  'WechatSignIn/BeginWechatScan': { request: BeginWechatScanRequest; answer: WechatScan };
+  /** Starts a scan that links a WeChat account to the calling operator, in place of any other. */
+  'WechatSignIn/BeginWechatLink': { request: BeginWechatLinkRequest; answer: WechatScan };
+  /** Returns the state of a scan at once. Call it about once a second. It fails with `NOT_FOUND` after the scan has expired. */
+  'WechatSignIn/TakeWechatScan': { request: TakeWechatScanRequest; answer: TakeWechatScanResponse };
+  /** Removes a link. Only owners may remove those of other operators. */
+  'WechatSignIn/UnlinkWechat': { request: UnlinkWechatRequest; answer: WechatSignInResponse };
 }
 
 /** Methods that answer with any number of messages. */

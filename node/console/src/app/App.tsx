@@ -1,6 +1,7 @@
 import { QueryClientProvider } from '@tanstack/react-query';
 import { lazy, Suspense, useEffect } from 'react';
 import { I18nProvider } from 'react-aria-components/I18nProvider';
+import { isEditor } from '@/api/access';
 import { queryClient } from '@/api/hooks';
 import { useSession } from '@/api/session';
 import { loadPageWords } from '@/i18n';
@@ -13,6 +14,7 @@ import { Shell } from './Shell';
 const SignIn = lazy(() => import('@/pages/enter/SignIn'));
 const ConfirmScan = lazy(() => import('@/pages/enter/ConfirmScan'));
 const Setup = lazy(() => import('@/pages/enter/Setup'));
+const Forms = lazy(() => loadPageWords().then(() => import('@/pages/forms')));
 // For whoever writes pages, and for tests of components; the console that is compiled into the binary has none.
 const Gallery =
   import.meta.env.MODE === 'production' ? undefined : lazy(() => loadPageWords().then(() => import('@/pages/gallery')));
@@ -28,7 +30,7 @@ export function App() {
     <I18nProvider locale={language(usePreferences()) === 'zh' ? 'zh-CN' : 'en-GB'}>
       <QueryClientProvider client={queryClient}>
         <Suspense>
-          <Screen isSignedIn={name !== undefined} />
+          <Screen />
         </Suspense>
         <Notices />
       </QueryClientProvider>
@@ -36,11 +38,14 @@ export function App() {
   );
 }
 
-function Screen({ isSignedIn }: { isSignedIn: boolean }) {
+function Screen() {
+  const session = useSession();
+  const hasOnlyForms = isEditor(session?.roles ?? []);
   const { env, page } = usePlace();
-  if (!env && page === 'setup') return <Setup />;
+  if (!env && page === 'setup' && !hasOnlyForms) return <Setup />;
   if (Gallery && !env && page === 'gallery') return <Gallery />;
-  if (!isSignedIn) return <SignIn />;
+  if (!session) return <SignIn />;
   if (!env && page === 'scan') return <ConfirmScan />;
+  if (hasOnlyForms || (!env && page === 'forms')) return <Forms />;
   return <Shell />;
 }

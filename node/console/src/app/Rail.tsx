@@ -1,4 +1,17 @@
-import { ChevronsUpDown, CircleHelp, Clock, Languages, LogOut, Moon, Plus, Search, Sun, SunMoon, UserRound } from 'lucide-react';
+import {
+  ChevronsUpDown,
+  CircleHelp,
+  ClipboardList,
+  Clock,
+  Languages,
+  LogOut,
+  Moon,
+  Plus,
+  Search,
+  Sun,
+  SunMoon,
+  UserRound,
+} from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
 import { nodes } from '@/api/nodes';
@@ -173,6 +186,7 @@ function OperatorMenu({ onHelp }: { onHelp: () => void }) {
           { id: 'help', icon: CircleHelp, label: t('shortcuts'), detail: '?', onAction: onHelp },
         ],
         [
+          { id: 'forms', icon: ClipboardList, label: t('forms'), onAction: () => go(['forms'], { env: '' }) },
           { id: 'account', icon: UserRound, label: t('account'), onAction: () => go(['access', 'you']) },
           { id: 'out', icon: LogOut, label: t('signOut'), onAction: () => void signOut() },
         ],

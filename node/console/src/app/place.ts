@@ -25,7 +25,7 @@ function decodeSegment(segment: string): string {
 
 export function parsePlace(pathname: string): Place {
   const segments = pathname.slice(BASE.length).split('/').filter(Boolean).map(decodeSegment);
-  // `/console/scan` and `/console/setup` stand alone; an environment always comes with a page.
+  // `/console/forms`, `/console/scan` and `/console/setup` stand alone; an environment always comes with a page.
   const [first = '', second, ...rest] = segments;
   return second === undefined ? { env: '', page: first, rest: [] } : { env: first, page: second, rest };
 }

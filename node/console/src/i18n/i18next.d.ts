@@ -18,6 +18,7 @@ declare module 'i18next' {
       doctor: typeof import('./en/doctor.json');
       enter: typeof import('./en/enter.json');
       files: typeof import('./en/files.json');
+      forms: typeof import('./en/forms.json');
       functions: typeof import('./en/functions.json');
       goLive: typeof import('./en/goLive.json');
       home: typeof import('./en/home.json');
@@ -35,6 +36,7 @@ declare module 'i18next' {
       ui: typeof import('./en/ui.json');
       users: typeof import('./en/users.json');
       wechat: typeof import('./en/wechat.json');
+      wechatSignIn: typeof import('./en/wechatSignIn.json');
     };
   }
 }

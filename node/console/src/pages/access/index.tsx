@@ -9,9 +9,10 @@ import { AuditLog } from './audit/AuditLog';
 import { Keys } from './keys/Keys';
 import { Operators } from './operators/Operators';
 import { RoleMatrix } from './roles/RoleMatrix';
+import { WechatSettings } from './wechat/WechatSettings';
 import { You } from './you/You';
 
-const TABS = ['operators', 'keys', 'roles', 'audit', 'you'] as const;
+const TABS = ['operators', 'keys', 'roles', 'wechat', 'audit', 'you'] as const;
 type Tab = (typeof TABS)[number];
 
 /** Who may do what to the cluster, with what, and what was done. */
@@ -27,6 +28,7 @@ export default function AccessPage() {
     operators: () => <Operators openName={name} />,
     keys: () => <Keys />,
     roles: () => <RoleMatrix />,
+    wechat: () => <WechatSettings />,
     audit: () => <AuditLog openId={name} />,
     you: () => <You />,
   };

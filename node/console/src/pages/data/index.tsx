@@ -4,7 +4,7 @@
 // |---|---|
 // | `collections` | the list, the frame around a collection, create, rename, drop, restore |
 // | `documents` | the grid, filters, editing, import and export |
-// | `indexes`, `aggregation`, `rules`, `watch` | the other tabs |
+// | `indexes`, `aggregation`, `rules`, `watch`, `form` | the other tabs |
 // | `script` | the script box |
 // | `explain` | how a query is carried out |
 import { lazy, Suspense } from 'react';

@@ -9,28 +9,8 @@ import { CopyButton } from '@/ui/Copy';
 import { ErrorNote, Note } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { QrCode } from '@/ui/QrCode';
+import { browserName } from './browserName';
 import styles from './Frame.module.css';
-
-/** What this browser calls itself: "Chrome on macOS". */
-function browserName(): string {
-  const agent = navigator.userAgent;
-  const find = (names: [RegExp, string][]) => names.find(([pattern]) => pattern.test(agent))?.[1];
-  const browser = find([
-    [/MicroMessenger/, 'WeChat'],
-    [/Edg\//, 'Edge'],
-    [/Firefox\//, 'Firefox'],
-    [/Chrome\//, 'Chrome'],
-    [/Safari\//, 'Safari'],
-  ]);
-  const system = find([
-    [/Android/, 'Android'],
-    [/iPhone|iPad/, 'iOS'],
-    [/Mac OS/, 'macOS'],
-    [/Windows/, 'Windows'],
-    [/Linux/, 'Linux'],
-  ]);
-  return [browser ?? 'Browser', system].filter(Boolean).join(' · ');
-}
 
 /** Shows a QR code and signs in as soon as a phone that is signed in has confirmed it. */
 export function ScanCode() {

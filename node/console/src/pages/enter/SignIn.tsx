@@ -1,23 +1,29 @@
-import { KeyRound, QrCode as QrIcon } from 'lucide-react';
-import { type FormEvent, useState } from 'react';
+import { KeyRound, MessageCircle, QrCode as QrIcon } from 'lucide-react';
+import { type FormEvent, lazy, Suspense, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { isError } from '@/api/error';
 import { signIn, whyEnded } from '@/api/session';
 import { go } from '@/app/place';
+import { loadPageWords } from '@/i18n';
 import { Button } from '@/ui/Button';
 import { TextField } from '@/ui/fields';
 import { ErrorNote, Note } from '@/ui/notes';
+import { Skeleton } from '@/ui/Progress';
 import { Frame } from './Frame';
 import styles from './Frame.module.css';
 import { isLoopback } from './miniProgram';
 import { ScanCode } from './ScanCode';
 import { useFirstRun } from './useFirstRun';
+import { useWechatOffer } from './useWechatOffer';
+
+const WechatSignIn = lazy(() => loadPageWords().then(() => import('./WechatSignIn')));
 
 /** Shown in the place of any page while nobody is signed in; the page is there again afterwards. */
 export default function SignIn() {
   const { t } = useTranslation('enter');
-  const [way, setWay] = useState<'password' | 'scan'>('password');
+  const [way, setWay] = useState<'password' | 'scan' | 'wechat'>('password');
   const isFirstRun = useFirstRun();
+  const offersWechat = useWechatOffer();
 
   return (
     <Frame title={t('signIn')}>
@@ -33,8 +39,19 @@ export default function SignIn() {
         </Note>
       )}
       {whyEnded() === 'expired' && <Note>{t('expired')}</Note>}
-      {way === 'password' ? <PasswordForm /> : <ScanCode />}
+      {way === 'password' && <PasswordForm />}
+      {way === 'scan' && <ScanCode />}
+      {way === 'wechat' && (
+        <Suspense fallback={<Skeleton lines={6} />}>
+          <WechatSignIn />
+        </Suspense>
+      )}
       <div className={styles.or}>{t('or')}</div>
+      {offersWechat && way !== 'wechat' && (
+        <Button icon={MessageCircle} onPress={() => setWay('wechat')}>
+          {t('byWechat')}
+        </Button>
+      )}
       {way === 'password' ? (
         <Button icon={QrIcon} onPress={() => setWay('scan')}>
           {t('byScan')}

@@ -6,6 +6,7 @@ import { Badge } from '@/ui/Badge';
 import { RelativeTime } from '@/ui/figures';
 import type { Column } from '@/ui/grid/columns';
 import { Text } from '@/ui/Text';
+import { useLastVisit } from './useLastVisit';
 import styles from './users.module.css';
 import { ORIGINS } from './useUserList';
 
@@ -31,6 +32,7 @@ export function useColumns(): Column<EndUser>[] {
       },
       { id: 'from', title: t('from.label'), width: 140, render: ({ createdFrom }) => <OriginName from={createdFrom} /> },
       { id: 'made', title: t('made.label'), width: 140, render: ({ createdAtMs }) => <RelativeTime ms={createdAtMs} /> },
+      { id: 'visit', title: t('lastVisit'), width: 140, render: ({ uid }) => <LastVisit uid={uid} /> },
       { id: 'openid', title: t('openid'), width: 240, render: ({ openid }) => <Text code>{openid}</Text> },
       { id: 'customId', title: t('customId'), width: 160, render: ({ customId }) => <Text code>{customId}</Text> },
       { id: 'unionid', title: t('unionid'), width: 240, isHidden: true, render: ({ unionid }) => <Text code>{unionid}</Text> },
@@ -55,6 +57,11 @@ function Who({ user: { uid, username, name } }: { user: EndUser }) {
       )}
     </>
   );
+}
+
+function LastVisit({ uid }: { uid: string }) {
+  const ms = useLastVisit(uid);
+  return ms ? <RelativeTime ms={ms} /> : null;
 }
 
 /** How a user came to be, in words as far as this page knows them. */

@@ -1,5 +1,5 @@
 import { UserPlus } from 'lucide-react';
-import { useState } from 'react';
+import { lazy, Suspense, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { useAccess } from '@/app/access';
 import { Page } from '@/app/Page';
@@ -7,13 +7,16 @@ import { go, usePlace } from '@/app/place';
 import { useShortcut } from '@/app/shortcuts';
 import { Button } from '@/ui/Button';
 import { CopyAs } from '@/ui/Copy';
+import { Skeleton } from '@/ui/Progress';
 import { Tabs } from '@/ui/Tabs';
 import { CreateUser } from './CreateUser';
 import { SignInMethods } from './signIn/SignInMethods';
 import { UserList } from './UserList';
 
-/** The segment after `users` is the id of a user, or this. */
-const SIGN_IN = 'sign-in';
+const Activity = lazy(() => import('./Activity'));
+
+/** The segment after `users` is the id of a user, or one of these. */
+const SEGMENTS = { activity: 'activity', signIn: 'sign-in' };
 
 /** The end users of an environment, and the ways in which they sign in. */
 export default function UsersPage() {
@@ -25,14 +28,14 @@ export default function UsersPage() {
   const { whyNot } = useAccess();
   const [isCreating, setCreating] = useState(false);
   const [made, setMade] = useState(0);
-  const tab = segment === SIGN_IN ? 'signIn' : 'users';
+  const tab = segment === SEGMENTS.signIn ? 'signIn' : segment === SEGMENTS.activity ? 'activity' : 'users';
   const create = () => {
     if (!whyNot('user.change')) setCreating(true);
   };
   useShortcut('n', t('create'), create);
 
   return (
-    // Fills the window with either tab, so that the tabs stay where they are.
+    // Fills the window with every tab, so that the tabs stay where they are.
     <Page
       title={t('title')}
       fills
@@ -50,12 +53,19 @@ export default function UsersPage() {
         fills={tab === 'users'}
         tabs={[
           { id: 'users', label: t('tabs.users') },
+          { id: 'activity', label: t('tabs.activity') },
           { id: 'signIn', label: t('tabs.signIn') },
         ]}
         selected={tab}
-        onChange={(id) => go(id === 'signIn' ? ['users', SIGN_IN] : ['users'])}
+        onChange={(id) => go(id === 'users' ? ['users'] : ['users', SEGMENTS[id]])}
       >
-        {tab === 'signIn' ? <SignInMethods /> : <UserList key={made} openId={segment} onCreate={create} />}
+        {tab === 'users' && <UserList key={made} openId={segment} onCreate={create} />}
+        {tab === 'activity' && (
+          <Suspense fallback={<Skeleton lines={6} />}>
+            <Activity />
+          </Suspense>
+        )}
+        {tab === 'signIn' && <SignInMethods />}
       </Tabs>
       {isCreating && (
         <CreateUser

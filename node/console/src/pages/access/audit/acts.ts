@@ -5,7 +5,21 @@ import type { AuditEntry } from '@/api/types';
 
 /** Acts in the log of the cluster. */
 export const CLUSTER_ACTS = {
-  operator: ['add', 'role', 'password', 'remove', 'sign_in', 'sign_out', 'session_end', 'scan_confirm', 'scan_refuse', 'refused'],
+  operator: [
+    'add',
+    'role',
+    'password',
+    'remove',
+    'sign_in',
+    'sign_out',
+    'session_end',
+    'scan_confirm',
+    'scan_refuse',
+    'refused',
+    'wechat_set',
+    'wechat_link',
+    'wechat_unlink',
+  ],
   key: ['create', 'delete'],
   env: ['create', 'delete', 'restore', 'purge', 'move'],
   cluster: [
@@ -44,6 +58,7 @@ export const ENVIRONMENT_ACTS = {
   rules: ['set'],
   policy: ['update'],
   data: ['import', 'export', 'update_many', 'write_result', 'remove_many', 'delete'],
+  form: ['set', 'remove', 'add_row', 'change_row', 'remove_row'],
   function: ['deploy', 'configure', 'rollback', 'delete'],
   site: ['deploy', 'rollback', 'delete'],
   wechat: [

@@ -10,7 +10,10 @@ export function placeOf({ action, target }: Pick<AuditEntry, 'action' | 'target'
   switch (kind) {
     case 'user':
       return USER_ID.test(target) ? ['users', target] : undefined;
+    case 'form':
+      return act === 'set' ? ['data', target, 'form'] : undefined;
     case 'operator':
+      if (act === 'wechat_set') return ['access', 'wechat'];
       return act === 'refused' ? undefined : ['access', 'operators', target];
     case 'collection':
     case 'rules':

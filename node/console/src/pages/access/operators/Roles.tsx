@@ -1,5 +1,6 @@
 import { Plus, X } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
+import { isEditor } from '@/api/access';
 import { useCall } from '@/api/hooks';
 import type { Role } from '@/api/types';
 import { Badge } from '@/ui/Badge';
@@ -41,7 +42,15 @@ export function RolesEditor({ value, onChange }: RolesEditorProps) {
   const environments = (data?.environments ?? []).map(({ name }) => ({ id: name, label: name }));
   const change = (at: number, changes: Partial<Role>) =>
     onChange(value.map((role, index) => (index === at ? { ...role, ...changes } : role)));
-  const hasOwner = isOwner(value);
+  const choose = (at: number, role: RoleName) => {
+    if (role === 'editor') onChange([{ role, env: '' }]);
+    else change(at, role === 'owner' ? { role, env: '' } : { role });
+  };
+  const whyNoMore = () => {
+    if (isOwner(value)) return t('operators.ownerHasAll');
+    if (isEditor(value)) return t('operators.editorHasOne');
+    return value.length >= GRANTS_MAX ? t('operators.rolesFull') : undefined;
+  };
   return (
     <fieldset className={styles.roles}>
       <legend>{t('operators.roles')}</legend>
@@ -52,16 +61,16 @@ export function RolesEditor({ value, onChange }: RolesEditorProps) {
             hideLabel
             label={t('operators.role')}
             value={role as RoleName}
-            onChange={(next) => change(at, next === 'owner' ? { role: next, env: '' } : { role: next })}
+            onChange={(next) => choose(at, next)}
             options={ROLES.map((id) => ({ id, label: t(`shell:roles.${id}`) }))}
           />
           <Select
             hideLabel
             label={t('operators.where')}
             value={env}
-            isDisabled={role === 'owner'}
+            isDisabled={role === 'owner' || role === 'editor'}
             onChange={(next) => change(at, { env: next })}
-            options={[{ id: '', label: t('operators.everywhere') }, ...environments]}
+            options={[{ id: '', label: t(role === 'editor' ? 'operators.ownForms' : 'operators.everywhere') }, ...environments]}
           />
           <IconButton
             small
@@ -76,7 +85,7 @@ export function RolesEditor({ value, onChange }: RolesEditorProps) {
       <Button
         small
         icon={Plus}
-        whyNot={hasOwner ? t('operators.ownerHasAll') : value.length >= GRANTS_MAX ? t('operators.rolesFull') : undefined}
+        whyNot={whyNoMore()}
         onPress={() => onChange([...value, { role: 'viewer', env: environments[0]?.id ?? '' }])}
       >
         {t('operators.addRole')}

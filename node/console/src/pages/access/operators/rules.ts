@@ -1,7 +1,7 @@
 // What the cluster asks of operators (`node/services/auth/src/operators`), to say it while one types.
 import type { Operator, Role } from '@/api/types';
 
-export const ROLES = ['owner', 'developer', 'viewer'] as const;
+export const ROLES = ['owner', 'developer', 'viewer', 'editor'] as const;
 export type RoleName = (typeof ROLES)[number];
 
 export const NAME_CHARS_MAX = 32;

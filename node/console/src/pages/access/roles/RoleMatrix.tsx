@@ -17,7 +17,8 @@ export function RoleMatrix() {
   const own = useSession()?.roles ?? [];
   const columns: TableColumn<Action>[] = [
     { id: 'action', title: t('roles.may'), render: (action) => t(`may.${action}`) },
-    ...ROLES.map((role) => ({
+    // An editor may do none of these.
+    ...ROLES.filter((role) => role !== 'editor').map((role) => ({
       id: role,
       title: t(`shell:roles.${role}`),
       render: (action: Action) => <Answer isYes={rolesFor(action).includes(role)} />,

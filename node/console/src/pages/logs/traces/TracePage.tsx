@@ -6,6 +6,7 @@ import { useAccess } from '@/app/access';
 import { Link } from '@/app/Link';
 import { Page, Section } from '@/app/Page';
 import { hasFailed } from '@/pages/functions/logs/calls';
+import { OriginName } from '@/pages/users/columns';
 import { IconButton } from '@/ui/Button';
 import { CopyAs } from '@/ui/Copy';
 import { Facts } from '@/ui/Facts';
@@ -75,7 +76,7 @@ function Content({ trace, requestId }: { trace: Trace; requestId: string }) {
           { label: t('time'), value: <DateTime ms={startedAtMs} /> },
           { label: t('caller'), value: first && <Caller span={first} /> },
           { label: 'OpenID', value: first?.openid && <Text code>{first.openid}</Text>, copy: first?.openid },
-          { label: t('loginType'), value: first?.loginType && <Text code>{first.loginType}</Text> },
+          { label: t('loginType'), value: first?.loginType && <OriginName from={first.loginType} /> },
           { label: t('node'), value: first?.node },
         ]}
       />

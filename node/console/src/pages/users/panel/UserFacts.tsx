@@ -6,12 +6,14 @@ import { DateTime } from '@/ui/figures';
 import { Text } from '@/ui/Text';
 import { OriginName } from '../columns';
 import { signedUpByCode } from '../rules';
+import { useLastVisit } from '../useLastVisit';
 
 const code = (text: string) => text && <Text code>{text}</Text>;
 
 /** Who it is. */
 export function UserFacts({ user }: { user: EndUser }) {
   const { t } = useTranslation('users');
+  const visitMs = useLastVisit(user.uid);
   // Documents know WeChat users by their openid, all others by their id.
   const owner = user.openid || user.uid;
   return (
@@ -23,6 +25,7 @@ export function UserFacts({ user }: { user: EndUser }) {
         { label: t('owner'), value: code(owner), copy: owner },
         { label: t('from.label'), value: <OriginName from={user.createdFrom} /> },
         { label: t('made.label'), value: <DateTime ms={user.createdAtMs} /> },
+        { label: t('lastVisit'), value: visitMs === 0 ? t('noVisit') : visitMs && <DateTime ms={visitMs} /> },
         { label: t('changed'), value: user.updatedAtMs > user.createdAtMs && <DateTime ms={user.updatedAtMs} /> },
       ]}
     />

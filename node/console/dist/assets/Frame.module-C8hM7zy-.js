@@ -1,1 +1,0 @@
-var e={frame:`_frame_jjjw4_1`,head:`_head_jjjw4_8`,brand:`_brand_jjjw4_20`,main:`_main_jjjw4_29`,wide:`_wide_jjjw4_30`,foot:`_foot_jjjw4_53`,form:`_form_jjjw4_59`,lead:`_lead_jjjw4_64`,hint:`_hint_jjjw4_69`,or:`_or_jjjw4_75`,scan:`_scan_jjjw4_90`,copy:`_copy_jjjw4_106`,facts:`_facts_jjjw4_114`,steps:`_steps_jjjw4_132`};export{e as t};

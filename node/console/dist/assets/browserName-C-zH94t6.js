@@ -1,0 +1,1 @@
+function e(){let e=navigator.userAgent,t=t=>t.find(([t])=>t.test(e))?.[1],n=t([[/MicroMessenger/,`WeChat`],[/Edg\//,`Edge`],[/Firefox\//,`Firefox`],[/Chrome\//,`Chrome`],[/Safari\//,`Safari`]]),r=t([[/Android/,`Android`],[/iPhone|iPad/,`iOS`],[/Mac OS/,`macOS`],[/Windows/,`Windows`],[/Linux/,`Linux`]]);return[n??`Browser`,r].filter(Boolean).join(` · `)}export{e as t};

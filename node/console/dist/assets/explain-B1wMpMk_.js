@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-p3B98Ue_.js";

@@ -1,0 +1,44 @@
+// Proposes the fields of a form from a collection's schema and from some of its documents.
+import type { FormField } from '@/api/types';
+import type { Kind } from '@/pages/forms/form';
+import { at, type Value } from '@/values/value';
+import { fieldsOf, valueAt } from '../documents/fields';
+import { FIELDS_MAX, isFieldName } from './definition';
+
+const LINE_CHARS_MAX = 80;
+const PICTURE = /^cloud:\/\/.*\.(jpe?g|png|gif|webp)$/i;
+
+/** By the names of types in schemas and in `Value`. */
+const KIND_OF_TYPE = new Map<string, Kind>([
+  ['string', 'text'],
+  ['date', 'date'],
+  ...['bool', 'boolean'].map((type) => [type, 'boolean'] as const),
+  ...['int', 'long', 'double', 'number', 'integer'].map((type) => [type, 'number'] as const),
+]);
+
+/** The strings of an array, or the one string. */
+const stringsOf = (value: Value | undefined): string[] =>
+  (value?.type === 'array' ? value.items : [value]).flatMap((item) => (item?.type === 'string' ? [item.text] : []));
+
+function kindOfTexts(texts: readonly string[]): Kind {
+  if (texts.some((text) => PICTURE.test(text))) return 'image';
+  return texts.some((text) => text.length > LINE_CHARS_MAX || text.includes('\n')) ? 'long_text' : 'text';
+}
+
+/** Leaves out what no kind can hold, such as arrays. */
+export function proposeFields(schema: Value | undefined, documents: readonly Value[]): FormField[] {
+  const properties = at(schema, 'properties');
+  const declared = new Map(properties?.type === 'object' ? properties.fields : []);
+  const sampled = new Map(fieldsOf(documents).map(({ path, types }) => [path, types]));
+  const required = stringsOf(at(schema, 'required'));
+  const propose = (name: string): FormField[] => {
+    const property = declared.get(name);
+    const choices = stringsOf(at(property, 'enum')).filter(Boolean);
+    const types = [...stringsOf(at(property, 'bsonType') ?? at(property, 'type')), ...(sampled.get(name) ?? [])];
+    const plain = choices.length ? 'choice' : KIND_OF_TYPE.get(types.find((type) => type !== 'null') ?? 'string');
+    const kind = plain === 'text' ? kindOfTexts(documents.flatMap((document) => stringsOf(valueAt(document, [name])))) : plain;
+    const [label = ''] = stringsOf(at(property, 'title'));
+    return kind ? [{ name, label, kind, required: required.includes(name), choices }] : [];
+  };
+  return [...new Set([...declared.keys(), ...sampled.keys()])].filter(isFieldName).flatMap(propose).slice(0, FIELDS_MAX);
+}
