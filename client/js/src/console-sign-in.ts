@@ -13,7 +13,7 @@ const TEXTS = {
     done: '已确认，请回到浏览器。',
     wrong_number: '数字不正确。请在浏览器中重新获取二维码。',
     not_linked: '此微信号尚未绑定。请先用密码登录控制台并绑定。',
-    linked_to_another: '此微信号已绑定其他操作员。',
+    linked_to_another: '此微信号已绑定其他管理员。',
     revoked: '浏览器已退出登录。',
     not_found: '二维码已过期。请在浏览器中重新获取。',
     already_exists: '二维码已被使用。请在浏览器中重新获取。',

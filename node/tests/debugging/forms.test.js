@@ -122,6 +122,20 @@ test('writes obey the schema and fire triggers, whatever the rules', async () =>
   await until(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'changed')), /Kettle/));
 });
 
+test('a refused write is the fault of the request, and reveals no other field', async () => {
+  const { collection, save } = await createForm();
+  await cli('db', 'index', 'create', collection, 'name', '--unique');
+  await until(() => assert.rejects(save({ _id: 'b', name: 'Cups (.*)' }, { name: 'Green tea' }), { code: 'already_exists' }));
+  await cli('db', 'insert', collection, '{"_id": "c", "name": "Pot", "margin": 98765}');
+  await cli('db', 'collection', 'validator', collection, '{"properties": {"margin": {"maximum": 5}, "price": {"minimum": 0}}}');
+  await assert.rejects(save({ _id: 'b' }, { price: -1 }), INVALID);
+  await assert.rejects(save({ _id: 'c' }, { price: 1 }), (error) => {
+    assert.equal(error.code, 'failed_precondition');
+    assert.doesNotMatch(error.message + JSON.stringify(error), /98765|margin/);
+    return true;
+  });
+});
+
 test('a picture is stored as a file that users can read, and stays when it is replaced', async () => {
   const { collection, save, use } = await createForm();
   const photo = (content) => [{ field: 'photo', content }];

@@ -2,10 +2,13 @@
 // `yunbase mcp` with the official client.
 
 const assert = require('node:assert/strict');
+const { execFileSync } = require('node:child_process');
+const fs = require('node:fs');
+const os = require('node:os');
 const { createRequire } = require('node:module');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { cli, createEnv, deploy, env } = require('../mini-program/client-harness');
+const { cli, createEnv, deploy, env, newName } = require('../mini-program/client-harness');
 
 const packages = createRequire(path.resolve(process.env.YUNBASE_DEBUGGING_DIR || __dirname, 'package.json'));
 const { Client } = packages('@modelcontextprotocol/sdk/client/index.js');
@@ -20,9 +23,10 @@ const WRITES = [
 ];
 
 async function connect(t, ...flags) {
+  const variables = typeof flags[0] === 'object' ? flags.shift() : {};
   const args = ['mcp', '--target', path.dirname(path.resolve(process.env.YUNBASE_DEV_JSON)), '--env', env, ...flags];
   const client = new Client({ name: 'test', version: '1' });
-  await client.connect(new StdioClientTransport({ command: process.env.YUNBASE_BIN || 'yunbase', args }));
+  await client.connect(new StdioClientTransport({ command: process.env.YUNBASE_BIN || 'yunbase', args, env: variables }));
   t.after(() => client.close());
   const called = new Set();
   const call = async (name, members, pattern, isError = false) => {
@@ -78,4 +82,23 @@ test('the manual is offered as resources', async (t) => {
   const { uri, title } = (await client.listResources()).resources.find(({ name }) => name === 'queries');
   assert.ok((await client.readResource({ uri })).contents[0].text.startsWith(`# ${title}\n`));
   await assert.rejects(client.readResource({ uri: 'yunbase://manual/../README' }), /no page/);
+});
+
+test('a server that began as an operator does not fall back to the key after a logout', async (t) => {
+  const name = newName();
+  const [{ password }] = await cli('operator', 'add', name, '--role', `viewer@${env}`);
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mcp-'));
+  t.after(() => fs.rmSync(folder, { recursive: true }));
+  const variables = { YUNBASE_CREDENTIALS: path.join(folder, 'credentials') };
+  const target = ['--target', path.dirname(path.resolve(process.env.YUNBASE_DEV_JSON))];
+  const run = (...args) => execFileSync(process.env.YUNBASE_BIN || 'yunbase', [...args, ...target], {
+    env: { ...process.env, ...variables }, input: password, stdio: 'pipe',
+  });
+  run('login', '--operator', name, '--password-file', '-');
+  const { call } = await connect(t, variables);
+  const query = { script: 'db.collection("notes").count()' };
+  await call('query', query, /may not perform/, true);
+  run('logout');
+  await call('query', query, /is not signed in/, true);
+  await cli('operator', 'remove', name);
 });

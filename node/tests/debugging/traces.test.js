@@ -47,7 +47,7 @@ test("a function's error leads to its caller, its stack and each call that it ma
   assert.deepEqual([call.caller_kind, call.openid, call.login_type, call.event], ['user', openid, 'WECHAT', '{"order":"订单"}']);
   assert.deepEqual([inner.parent_id, inner.result, count.parent_id], [call.call_id, '0', inner.call_id]);
   assert.ok(count.took_us > 0 && count.took_us < inner.took_us && inner.took_us < call.took_us);
-  assert.match(found.spans.at(-1).fix, /yunbase db collection create payments$/);
+  assert.match(found.spans.at(-1).fix, /yunbase db collection create payments --env \S+$/);
   const [output, stack] = found.calls[0].lines.slice(-2);
   assert.equal(output.text, 'charging');
   assert.match(stack.text, /^Error: no stock\n +at .*index\.js:7:13/);
@@ -77,7 +77,7 @@ test('failed requests of pages are listed on every node, with the rule and the f
     'yunbase deploy --only absent',
     'yunbase db collection create absent',
     `yunbase rules set ${shared} MODE`,
-  ]);
+  ].map((command) => `${command} --env ${env}`));
   const [denied] = (await trace(errors.at(-1).requestID)).spans;
   assert.deepEqual(JSON.parse(denied.rules), { mode: 'CUSTOM', rule: { read: 'doc.isPublic == true' } });
 
@@ -117,7 +117,7 @@ test('an administrator acts as a user under that user\'s rules, and the audit lo
   const run = (calls, ...flags) => cli('db', 'run', `db.collection("${notes}").${calls}`, ...flags);
   assert.deepEqual(await cli('fn', 'invoke', 'who', '--as', openid, '-d', '{"n": 1}'), [{ openid, n: 1 }]);
   await assert.rejects(cli('fn', 'invoke', 'inner', '--as', openid), /invoke\.inner/);
-  await assert.rejects(cli('fn', 'invoke', 'who', '--as', 'nobody'), /no user has .* `nobody`/);
+  await assert.rejects(cli('fn', 'invoke', 'who', '--as', 'nobody'), { code: 4, message: /no user has .* `nobody`/ });
   assert.deepEqual(await run('field({n: true}).get()', '--as', openid), [{ _id: 'mine', n: 1 }]);
   assert.deepEqual(await run('where({n: 1}).update({data: {n: 2}})', '--as', openid), [{ matched: 1, changed: 1, ids: [] }]);
 

@@ -67,7 +67,12 @@ impl EnvironmentArgs {
         self.of(self.target.resolve()?)
     }
 
-    /// Likewise, where what the command is about may name its environment itself.
+    /// The signed-in operator whom a command would run as, if no option names the credentials.
+    pub fn implied_operator(&self) -> Option<String> {
+        self.target.implied_operator()
+    }
+
+    /// Like [`Self::resolve`], where what the command is about may name its environment itself.
     pub fn resolve_for(&self, named: Option<&str>) -> Result<Environment, CliError> {
         let cluster = self.target.resolve()?;
         match named {

@@ -11,7 +11,7 @@ pub use audit::AuditCommand;
 pub use login::{LoginCommand, LogoutCommand, WhoAmICommand};
 pub use operator::OperatorCommand;
 
-pub(super) use login::stored;
+pub(crate) use login::{last_operator, stored};
 pub(super) use note::note;
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use yunbase_client::auth::Credentials;
 
 use crate::exit::Exit;
 use crate::failure::CliError;
-use crate::operators::stored;
+use crate::operators::{last_operator, stored};
 
 /// The default folder of a development cluster.
 const DEV_DIRECTORY: &str = ".yunbase";
@@ -64,6 +64,15 @@ impl TargetArgs {
             credentials: token.or(target.credentials),
             ..target
         })
+    }
+
+    /// The signed-in operator whom a command would run as, if no option names the credentials.
+    pub(crate) fn implied_operator(&self) -> Option<String> {
+        let secret_key = secret_key().ok()?;
+        if self.operator.is_some() || (self.secret_id.is_some() && secret_key.is_some()) {
+            return None;
+        }
+        last_operator(&self.resolve_with(secret_key).ok()?)
     }
 
     /// The folder of the development cluster, if the target is one.

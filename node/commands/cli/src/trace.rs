@@ -45,6 +45,12 @@ impl TraceCommand {
         };
         let trace = fetch(&target, id).await?;
         if trace.spans.is_empty() && trace.calls.is_empty() {
+            if !trace.silent_nodes.is_empty() {
+                let message = format!(
+                    "the nodes that responded have no trace of request `{id}`; retry when all nodes are reachable"
+                );
+                return Err(CliError::new(Exit::Unavailable, message));
+            }
             let message = format!(
                 "environment `{}` has no trace of request `{id}`; only function calls and failed requests have one, for up to a day",
                 target.env
@@ -52,8 +58,8 @@ impl TraceCommand {
             return Err(CliError::new(Exit::NotFound, message));
         }
         match self.output.format() {
-            Format::Table => line(text(&trace)),
-            Format::Json | Format::Jsonl => self.output.value(&trace_json(&trace))?,
+            Format::Table => line(text(&trace, &target.env)),
+            Format::Json | Format::Jsonl => self.output.value(&trace_json(&trace, &target.env))?,
         }
         Ok(())
     }
@@ -73,7 +79,7 @@ impl TraceCommand {
                 "started": shown(span.started_at_ms), "request_id": span.request_id, "action": span.action,
                 "target": span.target, "caller": caller(span), "code": span.code,
             }),
-            Format::Json | Format::Jsonl => span_json(span),
+            Format::Json | Format::Jsonl => span_json(span, &target.env),
         };
         self.output
             .printed(Printed::Rows(listed.spans.iter().map(row).collect()))
@@ -113,14 +119,14 @@ fn caller(span: &Span) -> String {
 }
 
 /// The fix as a command. An app chose the target, so only a plain name is put into a command that may be pasted.
-fn fix(span: &Span) -> Option<String> {
+fn fix(span: &Span, env: &str) -> Option<String> {
     let is_plain = span.target.starts_with(char::is_alphanumeric)
         && span
             .target
             .chars()
             .all(|c| c.is_alphanumeric() || "_-".contains(c));
     let name = if is_plain { &span.target } else { "NAME" };
-    Some(match span.fix.as_str() {
+    let fix = match span.fix.as_str() {
         "create_collection" => {
             format!("create the collection: yunbase db collection create {name}")
         }
@@ -140,11 +146,12 @@ fn fix(span: &Span) -> Option<String> {
             "raise the quota that the message names: yunbase policy set SETTING=VALUE".to_owned()
         }
         _ => return None,
-    })
+    };
+    Some(format!("{fix} --env {env}"))
 }
 
 /// Each span with its details, indented below the function call that made it.
-pub(crate) fn text(trace: &Trace) -> String {
+pub(crate) fn text(trace: &Trace, env: &str) -> String {
     let (mut lines, mut depths) = (Vec::new(), HashMap::<&str, usize>::new());
     let mut calls: Vec<&FunctionLogEntry> = trace.calls.iter().collect();
     for span in &trace.spans {
@@ -195,7 +202,7 @@ pub(crate) fn text(trace: &Trace) -> String {
         detail("result", &span.result);
         detail("message", &span.message);
         detail("rules", &span.rules);
-        detail("fix", &fix(span).unwrap_or_default());
+        detail("fix", &fix(span, env).unwrap_or_default());
     }
     // Their spans have expired.
     for call in calls {
@@ -218,13 +225,13 @@ pub(crate) fn text(trace: &Trace) -> String {
     lines.join("\n")
 }
 
-fn span_json(span: &Span) -> Value {
+fn span_json(span: &Span, env: &str) -> Value {
     let mut value = json!({
         "started": shown(span.started_at_ms), "request_id": span.request_id, "call_id": span.call_id, "parent_id": span.parent_id,
         "node": span.node, "took_us": span.took_us, "action": span.action, "target": span.target, "source": span.source,
         "caller_kind": span.caller_kind, "caller": span.caller, "openid": span.openid, "login_type": span.login_type,
         "code": span.code, "message": span.message, "event": span.event, "result": span.result, "rules": span.rules,
-        "fix": fix(span).unwrap_or_default(),
+        "fix": fix(span, env).unwrap_or_default(),
     });
     if let Value::Object(members) = &mut value {
         members.retain(|_, value| value != "");
@@ -232,7 +239,7 @@ fn span_json(span: &Span) -> Value {
     value
 }
 
-fn trace_json(trace: &Trace) -> Value {
+fn trace_json(trace: &Trace, env: &str) -> Value {
     let call = |call: &FunctionLogEntry| {
         let lines =
             (call.lines.iter()).map(|line| json!({ "level": line.level, "text": line.text }));
@@ -242,7 +249,7 @@ fn trace_json(trace: &Trace) -> Value {
         })
     };
     json!({
-        "spans": trace.spans.iter().map(span_json).collect::<Vec<_>>(),
+        "spans": trace.spans.iter().map(|span| span_json(span, env)).collect::<Vec<_>>(),
         "calls": trace.calls.iter().map(call).collect::<Vec<_>>(),
         "omitted": trace.omitted, "keeps_payloads": trace.keeps_payloads, "silent_nodes": trace.silent_nodes,
     })
@@ -260,12 +267,15 @@ mod tests {
             fix: "create_collection".into(),
             ..Span::default()
         };
-        let text = text(&Trace {
-            spans: vec![span],
-            ..Trace::default()
-        });
+        let text = text(
+            &Trace {
+                spans: vec![span],
+                ..Trace::default()
+            },
+            "shop",
+        );
         assert!(
-            text.ends_with("yunbase db collection create NAME"),
+            text.ends_with("yunbase db collection create NAME --env shop"),
             "{text}"
         );
         assert!(!text.contains('\u{1b}'), "{text}");

@@ -125,7 +125,7 @@ pub async fn call_as_user(
         .into_inner();
     match trace::fetch(target, &response.request_id).await {
         Ok(trace) if trace.spans.is_empty() => {}
-        Ok(trace) => eprintln!("{}", trace::text(&trace)),
+        Ok(trace) => eprintln!("{}", trace::text(&trace, &target.env)),
         Err(error) => print_note(format_args!("cannot show the trace: {}", error.message)),
     }
     match response.code.is_empty() {

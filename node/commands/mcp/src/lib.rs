@@ -7,7 +7,7 @@ mod tools;
 
 use std::process::Stdio;
 
-use clap::{ArgMatches, Args};
+use clap::{ArgMatches, Args, FromArgMatches as _};
 use rmcp::model::{
     CallToolRequestParams, CallToolResponse, CallToolResult, ContentBlock, Implementation,
     ListResourcesResult, ListToolsResult, PaginatedRequestParams, ReadResourceRequestParams,
@@ -58,9 +58,14 @@ pub fn run_command(matches: &ArgMatches) -> Exit {
         let value = matches.try_get_raw(id).ok()??.next()?;
         Some(format!("--{name}={}", value.to_string_lossy()))
     });
+    // Otherwise a later `logout` would fall back to the key of a development cluster, which may do more.
+    let command = McpCommand::from_arg_matches(matches).ok();
+    let operator = command.and_then(|command| command.target.implied_operator());
     let server = Server {
         allow_writes: matches.get_flag("allow_writes"),
-        options: inherited.collect(),
+        options: inherited
+            .chain(operator.map(|name| format!("--operator={name}")))
+            .collect(),
         commands: Semaphore::new(COMMANDS_MAX),
     };
     let failed =

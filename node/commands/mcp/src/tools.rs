@@ -89,7 +89,7 @@ pub(crate) const TOOLS: &[Tool] = &[
     reads(
         "list_collections",
         &["db", "collection", "list"],
-        "List the collections of the environment",
+        "List the collections of the environment. Those named _sys.* belong to the system and cannot be queried",
         &[],
     ),
     reads(

@@ -148,7 +148,7 @@ impl FormService {
                 Err(no_form(env, collection))
             }
             None => Err(Status::permission_denied(
-                "you are not an editor of this form; ask a developer to add you",
+                "you are not an editor of this form, or it no longer exists; ask a developer",
             )),
         }
     }

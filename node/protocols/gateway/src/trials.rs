@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use tonic::{Request, Response, Status};
-use yunbase_auth::Auth;
 use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_auth::operators::access::Access;
 use yunbase_auth::operators::gate::Gate;
+use yunbase_auth::{Auth, Reason};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
@@ -92,7 +92,11 @@ impl Service {
         let scope = self.scope(trial)?;
         let user = self.auth.begin_impersonation(&scope, name).await;
         let user = user.map_err(|error| {
-            Failure::new(error.reason.action_code(), error.message, Retry::Never)
+            let code = match error.reason {
+                Reason::UserNotFound => ErrorCode::DocumentNotFound.as_str(),
+                reason => reason.action_code(),
+            };
+            Failure::new(code, error.message, Retry::Never)
         })?;
         let act = Act::new("user.impersonate", &user.uid).with(purpose);
         self.authenticator
@@ -137,21 +141,21 @@ impl Service {
         let (action, is_change) = describe(&statement.action);
         (response.action, response.is_change) = (action.to_owned(), is_change);
         response.collection.clone_from(&statement.collection);
+        let verb = if request.dry_run && is_change {
+            "count"
+        } else {
+            action
+        };
         let (caller, access) = match request.user.as_str() {
             "" => (trial.admitted.caller.clone(), trial.admitted.access.clone()),
             name => {
-                let verb = if request.dry_run && is_change {
-                    "count"
-                } else {
-                    action
-                };
                 let purpose = format!("{verb} {}", statement.collection);
                 (self.impersonate(trial, name, purpose).await?, Access::User)
             }
         };
         let trace = Trace {
             env: trial.env.clone(),
-            action: format!("database.{action}"),
+            action: format!("database.{verb}"),
             target: statement.collection.clone(),
             identified: Some(caller.clone()),
             ..Trace::default()
@@ -236,7 +240,12 @@ async fn preview(runner: &Runner<'_>, statement: &Statement) -> Result<Outcome, 
     let matched = match &statement.action {
         Action::Add(documents) => documents.len() as u64,
         Action::Set(_) => 1,
-        _ => runner.count(statement).await?,
+        _ => runner.count(statement).await.map_err(|mut failure| {
+            if failure.code == ErrorCode::DatabasePermissionDenied {
+                failure.message = format!("cannot count the documents that the change would touch: {}; `yunbase db run --yes` runs it without counting", failure.message);
+            }
+            failure
+        })?,
     };
     Ok(Outcome {
         matched,
@@ -249,7 +258,7 @@ impl Execute for ReadOnly {
         if call.op.is_read() && !call.op.has_output() {
             return self.0.execute(call);
         }
-        let message = "a dry run cannot run a pipeline that writes; remove its last stage to see the documents, or run it with `yunbase db run --yes`";
+        let message = "a dry run cannot run a pipeline that writes; remove its last stage to see the documents";
         Box::pin(std::future::ready(Err(Failure::new(
             ErrorCode::InvalidParam,
             message,

@@ -239,6 +239,12 @@ pub(crate) fn stored(
     Ok(Some(Credentials::ApiKey(renewing?.access_token)))
 }
 
+/// The operator who has signed in last at this target.
+pub(crate) fn last_operator(target: &Target) -> Option<String> {
+    let file = CredentialsFile::of_user().ok()?;
+    Some(file.find(&target.endpoints, None).ok()??.operator)
+}
+
 fn is_stale(login: &Login) -> bool {
     let now_ms = SystemTime::now()
         .duration_since(UNIX_EPOCH)

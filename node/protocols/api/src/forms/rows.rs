@@ -6,15 +6,16 @@ use bson::{Bson, Document, RawDocumentBuf, doc};
 use bytes::Bytes;
 use tonic::Status;
 use yunbase_base::audit::record::{Act, Origin};
-use yunbase_base::call::{Call, Caller, ReadLevel};
+use yunbase_base::call::{Call, Caller, Failure, ReadLevel};
 use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::document_id;
 use yunbase_base::system_store::{raw, unexpected};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_net::status::status_of;
 use yunbase_proto as proto;
 
-use super::definition::{Form, Kind};
+use super::definition::{Field, Form, Kind};
 use super::{FormService, failed};
 
 const PAGE_DEFAULT: u32 = 50;
@@ -96,7 +97,32 @@ impl Rows<'_> {
             .execute
             .execute(call)
             .await
-            .map_err(|failure| status_of(failure, &self.origin.request_id))
+            .map_err(|failure| self.refusal(failure))
+    }
+
+    /// A document's errors can quote any of its values, so only those about a field of the form are passed on.
+    fn refusal(&self, failure: Failure) -> Status {
+        let is_shown = |field: &Field| {
+            failure
+                .message
+                .starts_with(&format!("field '{}' ", field.name))
+        };
+        match failure.known_code() {
+            Some(ErrorCode::DatabaseDuplicateWrite) => Status::already_exists(
+                "another row already has a value that must be unique; enter a different one",
+            ),
+            Some(ErrorCode::DatabaseRequestFailed)
+                if failure.message.contains("according to the schema") =>
+            {
+                match self.form.fields.iter().any(is_shown) {
+                    true => Status::invalid_argument(failure.message),
+                    false => Status::failed_precondition(
+                        "the row violates the collection's schema outside this form's fields; ask a developer to correct it",
+                    ),
+                }
+            }
+            _ => status_of(failure, &self.origin.request_id),
+        }
     }
 
     fn collection(&self) -> String {

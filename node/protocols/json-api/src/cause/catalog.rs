@@ -105,9 +105,11 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("scan_expired", "the QR code is unknown or has expired; display a new code in the browser"),
     ("scans_limit", "too many QR code sign-ins are pending from your network; sign in with a password, or wait two minutes"),
     // Forms.
-    ("form_forbidden", "you are not an editor of this form; ask a developer to add you"),
+    ("form_forbidden", "you are not an editor of this form, or it no longer exists; ask a developer"),
     ("form_value_required", "`{label}` is required; fill it in"),
     ("form_field_missing", "the form has no field `{field}`; reload the page"),
+    ("form_value_taken", "another row already has a value that must be unique; enter a different one"),
+    ("form_row_invalid", "the row violates the collection's schema outside this form's fields; ask a developer to correct it"),
     ("form_row_missing", "the row no longer exists; reload the list"),
     ("form_row_changed", "someone else has changed these fields since you opened the row; reload it and repeat your change"),
     ("form_image_invalid", "a picture must be a JPEG, PNG, GIF or WebP file of at most {limit} MiB"),

@@ -257,10 +257,14 @@ impl Operators {
         if scan.record.state != State::SignedIn {
             return Ok((scan.record.state, None));
         }
-        let (Some((link, operator)), Some(_)) = (
-            self.valid_link(&scan.record.link).await?,
-            self.wechat_settings().await?,
-        ) else {
+        let app = self
+            .wechat_settings()
+            .await?
+            .map(|settings| format!("{}/", settings.appid));
+        let link = self.valid_link(&scan.record.link).await?;
+        let Some((link, operator)) =
+            link.filter(|_| app.is_some_and(|app| scan.record.link.starts_with(&app)))
+        else {
             return Ok((State::Revoked, None));
         };
         let name = operator.record.name.clone();

@@ -45,12 +45,10 @@ impl WechatSignIn for Rpc {
         &self,
         _: Request<proto::WechatSignInRequest>,
     ) -> Reply<proto::WechatSignInOffer> {
-        let enabled = self
-            .operators
-            .wechat_settings()
-            .await
-            .map_err(status_of)?
-            .is_some();
+        let settings = self.operators.wechat_settings().await.map_err(status_of)?;
+        let map = &self.operators.auth.map;
+        let enabled = settings
+            .is_some_and(|settings| map.env_identity(&settings.env) == settings.env_identity);
         Ok(Response::new(proto::WechatSignInOffer { enabled }))
     }
 
