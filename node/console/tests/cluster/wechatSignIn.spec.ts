@@ -28,7 +28,7 @@ const codes = () => wechat.requests.filter(({ path }) => path === '/wxa/getwxaco
 
 /** Answers the code on the page as the phone of `openid` does. */
 async function scan(page: Page, openid: string, typed = (digits: string) => digits): Promise<void> {
-  await expect(page.getByRole('img', { name: '小程序码' })).toBeVisible();
+  await expect(page.getByRole('img', { name: '小程序码' })).toHaveJSProperty('naturalWidth', 1);
   const number = typed(await page.getByRole('strong').innerText());
   const { scene } = JSON.parse(String(codes().at(-1)?.body)) as { scene: string };
   const answer = await page.request.post('/auth/v1/console/confirm', { data: { scene, code: openid, number } });

@@ -11,8 +11,12 @@ const { randomBytes } = require('node:crypto');
 /** @typedef {import('../stand-in').Reply} Reply */
 /** @typedef {(argument: any, call: {appid: string, query: Record<string, string>}) => object | Buffer} Endpoint */
 
-/** The start of a JPEG file. It is not valid UTF-8, so it shows whether bytes are preserved. */
-const JPEG = Buffer.from([0xff, 0xd8, 0xff, 0xe0, 0x00, 0x10]);
+/** A JPEG file of one grey pixel; decoders ignore what follows it. It is not valid UTF-8, so it shows whether bytes are preserved. */
+const JPEG = Buffer.from(
+  '/9j/2wBDAAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQH/'
+  + 'wAALCAABAAEBAREA/8QAFAABAAAAAAAAAAAAAAAAAAAAAP/EABQQAQAAAAAAAAAAAAAAAAAAAAD/2gAIAQEAAD8AP//Z',
+  'base64',
+);
 const IMAGE_BYTES_MAX = 1 << 20;
 const SCENE = /^[\w!#$&'()*+,/:;=?@.~-]{1,32}$/;
 /** The only image that the stand-in recognizes by its URL. It downloads nothing. */
