@@ -122,6 +122,13 @@ test('writes obey the schema and fire triggers, whatever the rules', async () =>
   await until(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'changed')), /Kettle/));
 });
 
+test('a search takes all punctuation literally', async () => {
+  const { ids, save } = await createForm();
+  const search = '!"#$%&\'()*+,-./:;<=>?@[\\]^_`{|}~ 茶';
+  const row = await save(undefined, { name: `a${search}b` });
+  assert.deepEqual(await ids({ search }), [row._id]);
+});
+
 test('a refused write is the fault of the request, and reveals no other field', async () => {
   const { collection, save } = await createForm();
   await cli('db', 'index', 'create', collection, 'name', '--unique');

@@ -12,6 +12,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::document_id;
 use yunbase_base::system_store::{raw, unexpected};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+use yunbase_docdb_core::value::check_document;
 use yunbase_net::status::status_of;
 use yunbase_proto as proto;
 
@@ -21,7 +22,6 @@ use super::{FormService, failed};
 const PAGE_DEFAULT: u32 = 50;
 const PAGE_MAX: u32 = 100;
 const SEARCH_CHARS_MAX: usize = 100;
-const DEPTH_MAX: usize = 100;
 
 /// A form, opened by a caller who may use it.
 pub(super) struct Rows<'a> {
@@ -39,35 +39,13 @@ fn decode(name: &str, bytes: &[u8]) -> Result<Document, Status> {
     if bytes.is_empty() {
         return Ok(Document::new());
     }
-    let malformed = || {
-        Status::invalid_argument(format!(
-            "`{name}` must be a BSON document of at most {DEPTH_MAX} levels"
-        ))
+    let malformed = |why: &dyn std::fmt::Display| {
+        Status::invalid_argument(format!("`{name}` is not a valid document: {why}"))
     };
-    let document = bson::RawDocument::from_bytes(bytes).map_err(|_| malformed())?;
-    // The conversion recurses.
-    if !is_shallow(bson::RawBsonRef::Document(document), DEPTH_MAX) {
-        return Err(malformed());
-    }
-    Document::try_from(document).map_err(|_| malformed())
-}
-
-fn is_shallow(value: bson::RawBsonRef<'_>, levels: usize) -> bool {
-    let document = match value {
-        bson::RawBsonRef::Document(document) => document,
-        bson::RawBsonRef::JavaScriptCodeWithScope(code) => code.scope,
-        bson::RawBsonRef::Array(array) => {
-            return levels > 0
-                && array
-                    .into_iter()
-                    .all(|item| item.is_ok_and(|item| is_shallow(item, levels - 1)));
-        }
-        _ => return true,
-    };
-    levels > 0
-        && document
-            .iter()
-            .all(|member| member.is_ok_and(|(_, value)| is_shallow(value, levels - 1)))
+    let document = bson::RawDocument::from_bytes(bytes).map_err(|error| malformed(&error))?;
+    // Bounds the depth, because the conversion recurses.
+    check_document(document).map_err(|error| malformed(&error.message))?;
+    Document::try_from(document).map_err(|error| malformed(&error))
 }
 
 /// The filter for one row. `$eq` keeps a value from being read as an operator or a pattern.
@@ -223,14 +201,7 @@ impl Rows<'_> {
                 "a search must be one line of at most {SEARCH_CHARS_MAX} characters"
             )));
         }
-        let escape = |c: char| {
-            "\\.+*?()|[]{}^$"
-                .contains(c)
-                .then_some('\\')
-                .into_iter()
-                .chain([c])
-        };
-        let pattern: String = text.chars().flat_map(escape).collect();
+        let pattern = regex_syntax::escape(text);
         let texts = self
             .form
             .fields
