@@ -47,12 +47,18 @@ pub mod cluster {
     pub use crate::directory;
     pub use yunbase_base::cluster::{map, placement, records, refresh, store};
     pub use yunbase_cluster::{
-        balancer, digest, divergence, encryption, files_left, inspect, monitor, placement_service,
+        balancer, digest, divergence, encryption, files_left, monitor, placement_service,
         reconcile, removal, standing, upgrade,
     };
 
     pub mod changes {
         pub use yunbase_base::system_store::{Changes, Kept};
+    }
+
+    pub mod inspect {
+        pub use yunbase_cluster::inspect::{
+            Inspect, Statements, assemble, best_views, own_views_of_leaders,
+        };
     }
 
     pub mod founding {

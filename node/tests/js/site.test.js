@@ -215,7 +215,8 @@ test("collection deletes another environment's deleted site and spares the kept 
 });
 
 test('the site stays up without a quorum', async () => {
+  const before = await request('/');
   for (const { pid } of cluster.nodes().slice(1)) process.kill(pid, 'SIGKILL');
   const { status, text } = await request('/');
-  assert.deepEqual([status, text], [200, FILES['index.html']]);
+  assert.deepEqual([status, text], [200, before.text]);
 });

@@ -23,7 +23,7 @@ use yunbase_protocol::proto::{DiagnoseRequest, DiagnoseResponse, Finding};
 use yunbase_wechat::Wechat;
 
 use yunbase_backup_service::LocalCluster;
-use yunbase_cluster::inspect::assemble;
+use yunbase_cluster::inspect::settled_status;
 use yunbase_cluster::node_report::{Issue, reports_of};
 use yunbase_cluster::peer::PeerCalls;
 
@@ -69,7 +69,7 @@ impl DoctorService {
 
     async fn findings(&self, access: &Access) -> Result<Vec<Finding>, Failure> {
         let map = self.map.get();
-        let status = assemble(&map, &self.peers.inspect_all().await);
+        let status = settled_status(&map, || self.peers.inspect_all()).await;
         let mut findings = Vec::new();
         if access.allows(Action::ClusterView, Place::Cluster) || !status.healthy {
             findings.extend(cluster::of_status(&status));

@@ -1,7 +1,9 @@
 //! A node's status report, and the cluster status that is assembled from the reports of all nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
+use tokio::time::{Instant, sleep};
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_net::peer_proto::{
     AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica,
@@ -12,6 +14,10 @@ use yunbase_protocol::proto::{
 };
 
 use super::files_left::files_left;
+
+/// How long a status request waits for an election to end.
+const ELECTION_WAIT: Duration = Duration::from_secs(2);
+const ELECTION_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Provides this node's own state.
 pub trait Inspect: Send + Sync + 'static {
@@ -49,6 +55,25 @@ fn best_reports(statements: &Statements) -> BTreeMap<u32, (u64, &Replica)> {
         }
     }
     best
+}
+
+/// The cluster status, after waiting up to two seconds for groups that have a quorum to elect a leader.
+///
+/// A group has no leader for a moment during every planned transfer of leadership. Requests wait for the new leader, so
+/// reporting that moment as an outage would be a false alarm.
+pub async fn settled_status<F>(map: &ClusterMap, inspect_all: impl Fn() -> F) -> StatusResponse
+where
+    F: Future<Output = Statements>,
+{
+    let deadline = Instant::now() + ELECTION_WAIT;
+    loop {
+        let status = assemble(map, &inspect_all().await);
+        let is_electing = !status.healthy && status.groups.iter().all(has_quorum);
+        if !is_electing || Instant::now() >= deadline {
+            return status;
+        }
+        sleep(ELECTION_POLL_INTERVAL).await;
+    }
 }
 
 /// Merges the reports of all nodes (`None` = unreachable).
@@ -218,6 +243,11 @@ fn group_status(
     }
 }
 
+fn has_quorum(group: &GroupStatus) -> bool {
+    let voters = || group.replicas.iter().filter(|replica| replica.voter);
+    voters().filter(|replica| replica.reachable).count() * 2 > voters().count()
+}
+
 fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
     let down: Vec<String> = nodes
         .iter()
@@ -226,14 +256,7 @@ fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
         .collect();
     let without_quorum: Vec<String> = groups
         .iter()
-        .filter(|group| {
-            let voters: Vec<_> = group
-                .replicas
-                .iter()
-                .filter(|replica| replica.voter)
-                .collect();
-            voters.iter().filter(|replica| replica.reachable).count() * 2 <= voters.len()
-        })
+        .filter(|group| !has_quorum(group))
         .map(|group| group.id.to_string())
         .collect();
     let leaderless = groups.iter().filter(|group| group.leader == 0).count();
@@ -416,5 +439,41 @@ mod tests {
         leaving.environments.insert("a".into(), GroupId(1));
         let sentence = assemble(&leaving, &all).sentence;
         assert!(sentence.ends_with("files may still need it"), "{sentence}");
+    }
+
+    /// The sentence and the time taken, if the nodes report `before` for `duration` and then that node 2 leads.
+    async fn settle(before: [Option<u64>; 3], duration: Duration) -> (String, Duration) {
+        let started = Instant::now();
+        let inspect_all = || async {
+            let leaders = match started.elapsed() < duration {
+                true => before,
+                false => [Some(2); 3],
+            };
+            let statements = leaders.map(|leader| leader.map(statement));
+            (1..).zip(statements).collect()
+        };
+        let status = settled_status(&map(), inspect_all).await;
+        (status.sentence, started.elapsed())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_transfer_of_leadership_is_not_reported_as_an_outage() {
+        let transfer = Duration::from_millis(200);
+        let (sentence, elapsed) = settle([Some(0); 3], transfer).await;
+        assert!(sentence.starts_with("healthy"), "{sentence}");
+        assert_eq!(elapsed, transfer);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_election_delays_the_status_and_the_delay_is_bounded() {
+        for (before, expected, delay) in [
+            ([Some(0); 3], "electing", ELECTION_WAIT),
+            ([Some(0), None, None], "unavailable", Duration::ZERO),
+            ([Some(1), Some(1), None], "degraded", Duration::ZERO),
+        ] {
+            let (sentence, elapsed) = settle(before, Duration::MAX).await;
+            assert!(sentence.starts_with(expected), "{sentence}");
+            assert_eq!(elapsed, delay, "{sentence}");
+        }
     }
 }

@@ -31,7 +31,7 @@ use yunbase_protocol::proto::{
 
 use super::digest::ReplicaState;
 use super::founding;
-use super::inspect::{assemble, best_views};
+use super::inspect::{best_views, settled_status};
 use super::removal::{self, Removal, RemovalError};
 use crate::peer::PeerCalls;
 
@@ -190,8 +190,7 @@ impl Cluster for ClusterService {
         let access = self
             .admit_to_see(&request, "Status", Action::ClusterView)
             .await?;
-        let statements = self.peers.inspect_all().await;
-        let mut status = assemble(&self.map.get(), &statements);
+        let mut status = settled_status(&self.map.get(), || self.peers.inspect_all()).await;
         for group in &mut status.groups {
             group.environments.retain(|env| sees(&access, env));
         }

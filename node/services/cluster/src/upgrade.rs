@@ -18,7 +18,7 @@ use yunbase_net::status::status_of;
 use yunbase_protocol::proto::upgrades_server::{Upgrades, UpgradesServer};
 use yunbase_protocol::proto::{self, NodeUpgrade, ReplicaStatus, StatusResponse, UpgradeStatus};
 
-use super::inspect::assemble;
+use super::inspect::settled_status;
 use super::node_report::reports_of;
 use crate::peer::PeerCalls;
 
@@ -84,7 +84,7 @@ impl UpgradeService {
         self.authenticator.catch_up().await;
         let map = self.map.get();
         let reports = reports_of(&self.store, map.nodes.keys()).await?;
-        let status = assemble(&map, &self.peers.inspect_all().await);
+        let status = settled_status(&map, || self.peers.inspect_all()).await;
         let nodes = status.nodes.iter().map(|node| NodeUpgrade {
             id: node.id,
             version: node.version.clone(),
