@@ -30,6 +30,8 @@ pub enum Kind {
     JobFailing,
     /// The value is the last restorable moment.
     BackupOld,
+    /// The value is the time in the future that a backup has.
+    BackupAhead,
     /// The value is the time of the drill.
     DrillFailed,
     /// The value is the number of notices.

@@ -99,6 +99,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
                 "Nothing after {time} is known to be restorable. Run `yunbase backup schedule show`."
             ),
         ),
+        Kind::BackupAhead => (
+            format!("A backup of environment {env} is dated in the future"),
+            format!(
+                "It is dated {time}, so the clock of a node is or was wrong. Synchronize the clocks; the schedule takes a new backup."
+            ),
+        ),
         Kind::DrillFailed => (
             format!("The restore drill of environment {env} failed"),
             format!(
@@ -180,6 +186,12 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         Kind::BackupOld => (
             format!("环境 {env} 未按时备份"),
             format!("无法确认 {time} 之后的数据能够恢复。请运行 `yunbase backup schedule show`。"),
+        ),
+        Kind::BackupAhead => (
+            format!("环境 {env} 有备份的时间晚于当前时间"),
+            format!(
+                "该备份的时间为 {time}，说明节点的时钟有误或曾经有误。请同步时钟；备份计划会重新备份。"
+            ),
         ),
         Kind::DrillFailed => (
             format!("环境 {env} 的恢复演练失败"),
