@@ -76,6 +76,13 @@ isolate_network() {
 # Makes clippy the compiler of the workspace's crates in development builds, which saves checking everything a second time.
 lint_while_compiling() { RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) && export RUSTC_WORKSPACE_WRAPPER; }
 
+# Sets the compiler and the profile of deploy/test, so that another build can share its crates. Fails if clippy is missing.
+use_test_flags() {
+  # A CI run compiles each crate once, so incremental state and line tables would only cost time.
+  [[ ! ${CI:-} ]] || export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
+  lint_while_compiling
+}
+
 # Runs cargo with this clone's target folder and the cached RocksDB. Release builds always link the static library:
 # conda-forge's has no hardware CRC32, and a binary that links it runs only on this machine.
 compile() (
@@ -89,12 +96,12 @@ compile() (
   cd "$root" && exec "${cargo_prefix[@]}" cargo "$@"
 )
 
-# Builds programs that serve requests. The dev profile at level 1 shares its dependencies with the tests.
-build() {
-  local optimized=(--config profile.dev.opt-level=1)
-  [[ $profile != release ]] || optimized=(--release)
-  compile build --locked "${optimized[@]}" "$@"
-}
+# Builds programs that serve requests.
+build() { compile build --locked --release "$@"; }
+
+# build_for_tests <option that selects targets ...>: builds them as deploy/test does. Naming one small test makes cargo enable
+# the features that tests use; without them it would compile the workspace a second time.
+build_for_tests() { compile build --locked --workspace --test released_api "$@"; }
 
 # Links built programs into `$CARGO_TARGET_DIR/bin`, where a build with other settings does not replace them.
 # `$cache/bin` points to the folder that was built last.
@@ -105,7 +112,7 @@ link_programs() {
   ln -sfn "$CARGO_TARGET_DIR/bin" "$cache/bin"
 }
 
-# Builds and links the programs of the named packages.
+# Builds and links the release programs of the named packages.
 install_programs() { build "${@/#/--package=}" --bins && link_programs "$@"; }
 
 # Sets `yunbase` to the binary that is shipped. It takes much longer to build than that of `build_yunbase`.
@@ -113,7 +120,13 @@ build_shipped() { yunbase=$("$root/deploy/lib/build-shipped"); }
 
 build_yunbase() {
   say "building yunbase"
-  install_programs yunbase
+  if [[ $profile == release ]]; then
+    install_programs yunbase
+  else
+    use_test_flags || true
+    build_for_tests --bin yunbase
+    link_programs yunbase
+  fi
   # shellcheck disable=SC2034 # For the calling script.
   yunbase=$CARGO_TARGET_DIR/bin/yunbase
 }

@@ -51,6 +51,7 @@ export default defineConfig(({ mode }) => ({
   preview: { headers: { 'content-security-policy': policy } },
   resolve: { alias: { '@': src } },
   build: {
+    outDir: process.env.YUNBASE_CONSOLE_OUT ?? 'dist',
     // Phones open the confirmation of a scan in whatever browser their scanner has.
     target: ['chrome107', 'safari16', 'firefox110'],
     // One file: a page must not lack its style because the node that served it has died.
