@@ -1,13 +1,11 @@
 //! Lets an administrator act as an end user. The user gets a short session that has no tokens, because every layer checks a user's
 //! session.
 
-use bson::doc;
 use yunbase_base::call::{EndUser, LoginType, login_type_of};
 use yunbase_base::collections::SESSIONS;
 
-use crate::admin::Named;
-use crate::error::{AuthError, AuthResult, Reason};
-use crate::records::{SessionRecord, UserRecord};
+use crate::error::{AuthError, AuthResult};
+use crate::records::SessionRecord;
 use crate::store::Scope;
 use crate::{Auth, random};
 
@@ -15,10 +13,10 @@ use crate::{Auth, random};
 const LIFE_MS: i64 = 20 * 60_000;
 
 impl Auth {
-    /// Begins a session as the user with the id, user name, address or openid `name`.
+    /// Begins a session as the user whom [`Self::resolve_user`] finds for `name`.
     #[doc(hidden)]
     pub async fn begin_impersonation(&self, scope: &Scope, name: &str) -> AuthResult<EndUser> {
-        let user = self.user_by_any(scope, name).await?;
+        let user = self.resolve_user(scope, name).await?;
         if user.disabled {
             let message =
                 format!("user `{name:.64}` is disabled; enable the user, or choose another");
@@ -60,24 +58,5 @@ impl Auth {
     #[doc(hidden)]
     pub async fn end_impersonation(&self, scope: &Scope, user: &EndUser) -> AuthResult<()> {
         self.end_session(scope, &user.session).await.map(drop)
-    }
-
-    /// Users choose their own names, so a name that equals another user's id or openid comes last.
-    async fn user_by_any(&self, scope: &Scope, name: &str) -> AuthResult<UserRecord> {
-        let is_missing = |found: &AuthResult<UserRecord>| matches!(found, Err(error) if error.reason == Reason::UserNotFound);
-        let mut found = self.named(scope, Named::Uid(name)).await;
-        if is_missing(&found) {
-            found = self.first_user(scope, doc! { "openid": name }).await;
-        }
-        if is_missing(&found) {
-            found = self.named(scope, Named::Username(name)).await;
-        }
-        if is_missing(&found) {
-            let message = format!(
-                "no user has the id, openid, name or address `{name:.64}`; see `yunbase user list`"
-            );
-            return Err(AuthError::new(Reason::UserNotFound, message));
-        }
-        found
     }
 }

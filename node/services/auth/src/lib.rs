@@ -14,7 +14,7 @@
 //! | `visits` | last visits and active users by day |
 //! | `publishable` | keys for web pages |
 //! | `rest`, `web_actions` | `/auth/v1`, `/auth/v2`, and the login actions of js-sdk 1 |
-//! | `admin`, `service` | user administration and its gRPC service |
+//! | `admin`, `resolve`, `service` | user administration and its gRPC service |
 
 mod access_token;
 pub mod admin;
@@ -34,6 +34,7 @@ mod passwords;
 pub mod publishable;
 mod random;
 pub mod records;
+mod resolve;
 pub mod rest;
 pub mod service;
 mod sessions;
@@ -73,6 +74,7 @@ pub use wechat::PhoneNumbers;
 
 pub(crate) use passwords::Passwords;
 pub(crate) use random::bytes as random_bytes;
+use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Execute, KeyDirectory as _};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
@@ -87,6 +89,7 @@ use wechat::WechatClient;
 /// Login of all environments, as one node carries it out.
 pub struct Auth {
     store: AuthStore,
+    audit: audit::Audit,
     map: SharedMap,
     clock: Arc<dyn Clock>,
     random: Arc<dyn Random>,
@@ -114,6 +117,7 @@ impl Auth {
         limits: AuthLimits,
     ) -> Result<Self, rustls::Error> {
         Ok(Self {
+            audit: audit::Audit::new(execute.clone(), clock.clone()),
             store: AuthStore::new(execute),
             secret_box: SecretBox::of_cluster(map.clone()),
             development_sign_in: false,
@@ -171,6 +175,16 @@ impl Auth {
     /// Where unguessable values come from.
     pub(crate) fn random(&self) -> &dyn Random {
         &*self.random
+    }
+
+    /// Adds a change that the user `uid` has made to the audit log. The entry outlasts the user, so it has no client address.
+    async fn audit_own(&self, scope: &Scope, uid: &str, act: Act) {
+        let origin = Origin {
+            by: format!("user:{uid}"),
+            from: String::new(),
+            request_id: scope.request_id.clone(),
+        };
+        self.audit.record(&scope.env, &origin, act, audit::OK).await;
     }
 
     /// Makes what login of a new environment needs, so that its first sign-in finds it everywhere.

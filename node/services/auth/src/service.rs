@@ -82,17 +82,40 @@ impl AuthService {
             .await;
         outcome.map_err(status_of)
     }
+
+    /// The user whom a request names by `uid`, or else by any id in `username`.
+    async fn user(&self, scope: &Scope, uid: &str, username: &str) -> AuthResult<UserRecord> {
+        match Named::of(uid, username)? {
+            Named::Username(id) => self.auth.resolve_user(scope, id).await,
+            by_uid @ Named::Uid(_) => self.auth.named(scope, by_uid).await,
+        }
+    }
+
+    /// The user on whom `action` is about to be done, and its audit entry. Entries outlast users, so they hold only the uid,
+    /// and nothing of a name that found nobody.
+    async fn subject(
+        &self,
+        admitted: &Admitted,
+        action: &'static str,
+        (uid, username): (&str, &str),
+    ) -> Result<(UserRecord, Act), Status> {
+        match self.user(&admitted.scope, uid, username).await {
+            Ok(user) => {
+                let act = Act::new(action, &user.uid);
+                Ok((user, act))
+            }
+            Err(error) => {
+                self.audited(admitted, Act::new(action, ""), Err(error))
+                    .await
+            }
+        }
+    }
 }
 
 /// Who was let in.
 struct Admitted {
     scope: Scope,
     origin: Origin,
-}
-
-/// What the log says of a user: the id where there is one, else the name.
-fn target(uid: &str, username: &str) -> String {
-    if uid.is_empty() { username } else { uid }.to_owned()
 }
 
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
@@ -162,13 +185,9 @@ impl AuthRpc for AuthService {
                 .await
                 .map_err(status_of)?
         } else {
-            let named = Named::Username(&asked.username);
-            match self.auth.named(&scope, named).await {
-                Ok(user) => (vec![user], false),
-                // A list of nobody is an answer too.
-                Err(error) if error.reason == Reason::UserNotFound => (Vec::new(), false),
-                Err(error) => return Err(status_of(error)),
-            }
+            let found = self.auth.users_known_as(&scope, &asked.username).await;
+            let found = found.map_err(status_of)?.into_iter();
+            (found.map(|(user, _)| user).collect(), false)
         };
         let named = self.auth.name_by_contact(&scope, &mut users);
         named.await.map_err(status_of)?;
@@ -188,7 +207,6 @@ impl AuthRpc for AuthService {
             .await?;
         let scope = &admitted.scope;
         let asked = request.into_inner();
-        let act = Act::new("user.create", &asked.username);
         let new = NewUser {
             username: asked.username,
             password: Some(asked.password).filter(|password| !password.is_empty()),
@@ -198,6 +216,8 @@ impl AuthRpc for AuthService {
             },
         };
         let outcome = self.auth.create_user(scope, new).await;
+        let uid = outcome.as_ref().map_or("", |user| user.uid.as_str());
+        let act = Act::new("user.create", uid);
         let user = self.audited(&admitted, act, outcome).await?;
         Ok(Response::new(proto::CreateUserResponse {
             user: Some(shown(user)),
@@ -214,20 +234,15 @@ impl AuthRpc for AuthService {
             .await?;
         let scope = &admitted.scope;
         let asked = request.into_inner();
-        let work = async {
-            let named = Named::of(&asked.uid, &asked.username)?;
-            let user = self.auth.named(scope, named).await?;
-            self.auth
-                .set_disabled(scope, &user.uid, asked.disabled)
-                .await
-        };
         let action = if asked.disabled {
             "user.disable"
         } else {
             "user.enable"
         };
-        let act = Act::new(action, target(&asked.uid, &asked.username));
-        let user = self.audited(&admitted, act, work.await).await?;
+        let named = (&*asked.uid, &*asked.username);
+        let (user, act) = self.subject(&admitted, action, named).await?;
+        let outcome = self.auth.set_disabled(scope, &user.uid, asked.disabled);
+        let user = self.audited(&admitted, act, outcome.await).await?;
         Ok(Response::new(proto::SetUserDisabledResponse {
             user: Some(shown(user)),
         }))
@@ -243,15 +258,11 @@ impl AuthRpc for AuthService {
             .await?;
         let scope = &admitted.scope;
         let asked = request.into_inner();
-        let work = async {
-            let named = Named::of(&asked.uid, &asked.username)?;
-            let user = self.auth.named(scope, named).await?;
-            self.auth.delete_user(scope, &user.uid).await?;
-            Ok(user.uid)
-        };
-        let act = Act::new("user.delete", target(&asked.uid, &asked.username));
-        let uid = self.audited(&admitted, act, work.await).await?;
-        Ok(Response::new(proto::DeleteUserResponse { uid }))
+        let named = (&*asked.uid, &*asked.username);
+        let (user, act) = self.subject(&admitted, "user.delete", named).await?;
+        let outcome = self.auth.delete_user(scope, &user.uid).await;
+        self.audited(&admitted, act, outcome).await?;
+        Ok(Response::new(proto::DeleteUserResponse { uid: user.uid }))
     }
 
     async fn reset_password(
@@ -264,17 +275,18 @@ impl AuthRpc for AuthService {
             .await?;
         let scope = &admitted.scope;
         let asked = request.into_inner();
-        let work = async {
-            let named = Named::of(&asked.uid, &asked.username)?;
-            let user = self.auth.named(scope, named).await?;
-            self.auth
-                .reset_password(scope, &user, &asked.password)
-                .await?;
-            Ok(user.uid)
-        };
-        let act = Act::new("user.reset_password", target(&asked.uid, &asked.username));
-        let uid = self.audited(&admitted, act, work.await).await?;
-        Ok(Response::new(proto::ResetPasswordResponse { uid }))
+        let named = (&*asked.uid, &*asked.username);
+        let (user, act) = self
+            .subject(&admitted, "user.reset_password", named)
+            .await?;
+        let outcome = self
+            .auth
+            .reset_password(scope, &user, &asked.password)
+            .await;
+        self.audited(&admitted, act, outcome).await?;
+        Ok(Response::new(proto::ResetPasswordResponse {
+            uid: user.uid,
+        }))
     }
 
     async fn list_sessions(
@@ -287,8 +299,7 @@ impl AuthRpc for AuthService {
             .await?;
         let asked = request.into_inner();
         let work = async {
-            let named = Named::of(&asked.uid, &asked.username)?;
-            let user = self.auth.named(&scope, named).await?;
+            let user = self.user(&scope, &asked.uid, &asked.username).await?;
             let sessions = self.auth.sessions(&scope, &user.uid).await?;
             Ok((user.uid, sessions))
         };
@@ -309,14 +320,13 @@ impl AuthRpc for AuthService {
             .await?;
         let scope = &admitted.scope;
         let asked = request.into_inner();
-        let work = async {
-            let named = Named::of(&asked.uid, &asked.username)?;
-            let user = self.auth.named(scope, named).await?;
-            let one = Some(asked.session.as_str()).filter(|id| !id.is_empty());
-            self.auth.revoke_sessions(scope, &user.uid, one).await
-        };
-        let act = Act::new("user.revoke_sessions", target(&asked.uid, &asked.username));
-        let revoked = self.audited(&admitted, act, work.await).await?;
+        let named = (&*asked.uid, &*asked.username);
+        let (user, act) = self
+            .subject(&admitted, "user.revoke_sessions", named)
+            .await?;
+        let one = Some(asked.session.as_str()).filter(|id| !id.is_empty());
+        let outcome = self.auth.revoke_sessions(scope, &user.uid, one).await;
+        let revoked = self.audited(&admitted, act, outcome).await?;
         Ok(Response::new(proto::RevokeSessionsResponse { revoked }))
     }
 

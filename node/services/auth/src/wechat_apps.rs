@@ -111,6 +111,12 @@ impl Auth {
         Ok(())
     }
 
+    /// The appids of all Mini Programs. It needs none of their secrets.
+    pub(crate) async fn appids(&self, scope: &Scope) -> AuthResult<Vec<String>> {
+        let stored = self.stored_apps(scope).await?.into_iter();
+        Ok(stored.map(|app| app.appid).collect())
+    }
+
     async fn stored_apps(&self, scope: &Scope) -> AuthResult<Vec<StoredApp>> {
         let search = Search {
             limit: PAGE_MAX,

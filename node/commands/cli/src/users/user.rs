@@ -58,8 +58,8 @@ enum Verb {
 
 #[derive(Debug, Args)]
 struct ListArgs {
-    /// List only the user with this username
-    #[arg(long)]
+    /// List only the users who have this id, username, address, openid, unionid or custom id
+    #[arg(long, value_name = "USER")]
     username: Option<String>,
     /// Continue after the user with this id
     #[arg(long, default_value = "")]
@@ -101,9 +101,9 @@ struct RevokeArgs {
 
 #[derive(Debug, Args)]
 struct Who {
-    /// Username, or user id with --id
+    /// User id, username, e-mail address, phone number, openid, unionid or custom id
     user: String,
-    /// Treat USER as a user id
+    /// Accept only a user id as USER
     #[arg(long)]
     id: bool,
 }

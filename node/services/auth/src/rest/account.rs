@@ -1,6 +1,7 @@
 //! Endpoints that let users read and change their own account.
 
 use serde_json::{Map, Value, json};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::EndUser;
 
 use super::codes;
@@ -235,6 +236,8 @@ pub(super) async fn delete(auth: &Auth, request: &Request) -> AuthResult<Value> 
     let identities = auth.identities(scope, &user.uid).await?;
     let gone = user_object(&user, &identities, &caller);
     auth.delete_user(scope, &user.uid).await?;
+    let act = Act::new("user.delete", &user.uid);
+    auth.audit_own(scope, &user.uid, act).await;
     Ok(gone)
 }
 

@@ -227,6 +227,12 @@ async fn what_is_dangerous_asks_for_the_password_again() {
     assert_eq!(gone.0, StatusCode::OK);
     let after = client.call("GET", "/v1/user/me", Some(own), "").await;
     refused(&after, 401, "unauthenticated", 16);
+    let uid = user["sub"].as_str().unwrap();
+    let entry = client.bed.documents(ENV, "_sys.audit").pop().unwrap();
+    assert_eq!(
+        ["action", "target", "by", "from"].map(|field| entry.get_str(field).unwrap()),
+        ["user.delete", uid, &*format!("user:{uid}"), ""]
+    );
 }
 
 #[tokio::test]
