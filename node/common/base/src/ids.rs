@@ -8,10 +8,29 @@ use rand::RngCore;
 /// The first 12 digits are the time in milliseconds, so that documents inserted together lie
 /// together in the store and an unsorted read returns them about in the order of insertion.
 pub fn document_id(now_unix_ms: i64) -> String {
-    let mut bytes = [0_u8; 16];
-    rand::rng().fill_bytes(&mut bytes[6..]);
-    bytes[..6].copy_from_slice(&now_unix_ms.max(0).to_be_bytes()[2..]);
-    hex::encode(bytes)
+    DocumentIds::default().next(now_unix_ms)
+}
+
+/// Generates the ids of one request or import. They ascend, so an unsorted read returns its documents in their order.
+#[derive(Debug, Default)]
+pub struct DocumentIds {
+    last: Option<u128>,
+}
+
+impl DocumentIds {
+    /// The next id, in the form of [`document_id`].
+    pub fn next(&mut self, now_unix_ms: i64) -> String {
+        const RANDOM_BITS: u32 = 80;
+        let time = u128::from(now_unix_ms.max(0).unsigned_abs()) << RANDOM_BITS;
+        let random = rand::random::<u128>() >> (u128::BITS - RANDOM_BITS);
+        let id = match self.last {
+            // A step of 60 random bits cannot be guessed, and takes about a million ids to reach the next millisecond.
+            Some(last) if last >= time => last + 1 + (random >> 20),
+            _ => time | random,
+        };
+        self.last = Some(id);
+        format!("{id:032x}")
+    }
 }
 
 /// A copy of `document` with `_id` moved to the front; `None` if it is there already, if there is no `_id`, or if the
@@ -56,7 +75,7 @@ fn is_plain(byte: u8) -> bool {
 mod tests {
     use bson::{RawDocumentBuf, rawdoc};
 
-    use super::{adopt_request_id, document_id, with_id_first};
+    use super::{DocumentIds, adopt_request_id, document_id, with_id_first};
 
     #[test]
     fn the_id_is_moved_to_the_front() {
@@ -87,6 +106,15 @@ mod tests {
         }
         assert!(early < late);
         assert_ne!(document_id(1_000), early);
+    }
+
+    #[test]
+    fn the_ids_of_one_request_ascend_even_if_the_clock_goes_back() {
+        let mut generator = DocumentIds::default();
+        let times = [5_000; 1000].into_iter().chain([4_000, 5_001, 9_000]);
+        let ids: Vec<String> = times.map(|now_ms| generator.next(now_ms)).collect();
+        assert!(ids.is_sorted_by(|earlier, later| earlier < later));
+        assert_eq!(ids[1002][..12], document_id(9_000)[..12]);
     }
 
     #[test]

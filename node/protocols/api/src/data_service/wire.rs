@@ -5,7 +5,7 @@ use bytes::Bytes;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::ids::{document_id, with_id_first};
+use yunbase_base::ids::{DocumentIds, document_id, with_id_first};
 use yunbase_docdb_core::op::{
     FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel,
 };
@@ -202,12 +202,9 @@ fn inserted(documents: Vec<Bytes>) -> Result<Vec<RawDocumentBuf>, Failure> {
         .into_iter()
         .map(|bytes| document("documents", bytes))
         .collect::<Result<_, _>>()?;
-    let now_unix_ms = now_ms();
-    let without_id = documents.iter().filter(|one| lacks_id(one));
-    let mut ids: Vec<String> = without_id.map(|_| document_id(now_unix_ms)).collect();
-    ids.sort_unstable_by(|left, right| right.cmp(left));
+    let (mut ids, now_unix_ms) = (DocumentIds::default(), now_ms());
     for document in &mut documents {
-        *document = with_id_from(std::mem::take(document), || ids.pop().unwrap_or_default());
+        *document = with_id_from(std::mem::take(document), || ids.next(now_unix_ms));
     }
     Ok(documents)
 }

@@ -17,8 +17,11 @@ pub(super) async fn insert(action: &Action<'_>) -> Result<Answer, Failure> {
     let collection = params.collection()?;
     let mut documents = params.documents("data")?;
     let given_id = given_id(params, documents.len())?;
+    let mut new_ids = ids::DocumentIds::default();
     for document in &mut documents {
-        *document = with_id(document, given_id.as_deref(), params.now_unix_ms)?;
+        *document = with_id(document, given_id.as_deref(), || {
+            new_ids.next(params.now_unix_ms)
+        })?;
     }
     let OpReply::Inserted { ids } = action
         .run(Op::Insert {
@@ -76,7 +79,7 @@ pub(super) fn given_id(
 pub(crate) fn with_id(
     document: &RawDocumentBuf,
     given: Option<&bson::RawDocument>,
-    now_unix_ms: i64,
+    new_id: impl FnOnce() -> String,
 ) -> Result<RawDocumentBuf, Failure> {
     let own = document.get("_id").map_err(|_| wrong_id())?;
     let given = given.and_then(|wrapped| wrapped.get("_id").ok().flatten());
@@ -86,7 +89,7 @@ pub(crate) fn with_id(
     let mut out = RawDocumentBuf::new();
     match own.or(given) {
         Some(id) => out.append(ID, id),
-        None => out.append(ID, ids::document_id(now_unix_ms)),
+        None => out.append(ID, new_id()),
     }
     for member in document {
         let (name, value) = member.map_err(|error| super::unreadable(&error))?;

@@ -94,7 +94,9 @@ pub(super) async fn insert(action: &Action<'_>) -> Result<Answer, Failure> {
         .document("data")?
         .ok_or_else(|| wrong("data", "a document"))?;
     let given = insert::given_id(params, 1)?;
-    let document = insert::with_id(&document, given.as_deref(), params.now_unix_ms)?;
+    let document = insert::with_id(&document, given.as_deref(), || {
+        ids::document_id(params.now_unix_ms)
+    })?;
     let op = Op::Insert {
         collection: params.collection()?,
         documents: vec![document],

@@ -143,9 +143,10 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
         }),
         "insert" => {
             let documents = fields.documents("documents", params)?;
+            let mut new_ids = ids::DocumentIds::default();
             let documents = documents
                 .iter()
-                .map(|document| with_id(document, None, params.now_unix_ms))
+                .map(|document| with_id(document, None, || new_ids.next(params.now_unix_ms)))
                 .collect::<Result<_, _>>()?;
             Command::Insert(Op::Insert {
                 collection,

@@ -373,6 +373,7 @@ impl Task {
             Ok::<(), read::Refusal>(())
         });
         let mut batch: Vec<read::Row> = Vec::new();
+        let mut new_ids = yunbase_base::ids::DocumentIds::default();
         while rows.recv_many(&mut batch, BATCH_DOCUMENTS).await > 0 {
             let now_ms = self.state.clock.now_unix_ms();
             let document_of = |row: read::Row| {
@@ -381,7 +382,7 @@ impl Task {
                     .and_then(|bytes| RawDocumentBuf::from_bytes(bytes.to_vec()).map_err(failed));
                 (
                     row.number,
-                    document.and_then(|document| with_id(&document, None, now_ms)),
+                    document.and_then(|document| with_id(&document, None, || new_ids.next(now_ms))),
                 )
             };
             let documents: Vec<_> = batch.drain(..).map(document_of).collect();
