@@ -33,6 +33,7 @@ pub mod secret_box;
 pub mod shared_barrier;
 pub mod signed_token;
 pub mod spill;
+pub mod state;
 pub mod system_store;
 pub mod threads;
 pub mod token_salt;

@@ -114,6 +114,7 @@ settings! {
     APPSECRET = "appsecret_access", Switch, "false";
     UNSIGNED_URLS = "unsigned_file_urls", Switch, "false";
     TRIGGERS = "triggers", Switch, "true";
+    OUTSIDE_CALLS = "outside_calls", Switch, "true";
     TRACES = "traces", Switch, "true";
     TRACE_PAYLOADS = "trace_payloads", Switch, "false";
     DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";

@@ -21,7 +21,7 @@ use yunbase_base::policy::names;
 pub use yunbase_proto::Span;
 use yunbase_proto::Trace;
 
-pub use self::peers::{SpansRequest, of_peers, serve_peers};
+pub use self::peers::{SpansRequest, forget_on_peers, of_peers, serve_peers};
 use self::ring::Rings;
 
 /// The action of a function call's span.
@@ -121,6 +121,29 @@ impl Traces {
         };
         for rings in [&self.failures, &self.others] {
             rings.lock().drop_before(created_ms);
+        }
+    }
+
+    /// Removes the spans of these users, and of the requests and calls that their calls made.
+    pub fn forget(&self, env: &str, uids: &[String]) {
+        let mut all = Vec::new();
+        for rings in [&self.failures, &self.others] {
+            rings.lock().copy_to(env, &mut all);
+        }
+        let is_own = |span: &Span| span.caller_kind == "user" && uids.contains(&span.caller);
+        let mut calls = HashSet::new();
+        for _ in 0..HOPS_MAX {
+            let next = all.extract_if(.., |span| is_own(span) || calls.contains(&span.parent_id));
+            let next: Vec<String> = next.map(|span| span.call_id.clone()).collect();
+            if next.is_empty() {
+                break;
+            }
+            calls.extend(next.into_iter().filter(|id| !id.is_empty()));
+        }
+        for rings in [&self.failures, &self.others] {
+            rings
+                .lock()
+                .remove(env, |span| is_own(span) || calls.contains(&span.parent_id));
         }
     }
 

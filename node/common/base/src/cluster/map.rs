@@ -346,6 +346,21 @@ impl SharedMap {
         self.policy(env).is_none_or(|policy| policy.allows(name))
     }
 
+    /// Refuses a call to `party`, such as a merchant or a sender, while the outside calls of `env` are paused.
+    pub fn check_outside_call(&self, env: &str, party: &str) -> Result<(), crate::call::Failure> {
+        use crate::policy::names::OUTSIDE_CALLS;
+        if self.allows(env, OUTSIDE_CALLS) {
+            return Ok(());
+        }
+        Err(crate::call::Failure::new(
+            crate::error_code::ErrorCode::PermissionDenied,
+            format!(
+                "calls to {party} are paused in environment `{env}`; resume them with `yunbase policy set {OUTSIDE_CALLS}=true --env {env}`"
+            ),
+            crate::call::Retry::Never,
+        ))
+    }
+
     /// An empty map that decrypts with `key`.
     pub fn with_master_key(key: Option<MasterKey>) -> Self {
         let map = Self::default();

@@ -13,8 +13,9 @@ use serde::Deserialize;
 use yunbase_docdb_core::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
 
 use super::{Scope, SystemStore, record, unexpected};
-use crate::call::Failure;
+use crate::call::{Failure, Retry};
 use crate::error_code::ErrorCode;
+use crate::state;
 
 /// How a collection's records end by themselves.
 const EXPIRY_INDEX: &str = "expiry";
@@ -160,6 +161,12 @@ impl SystemStore {
 
     /// Creates a collection unless it exists.
     pub(crate) async fn create(&self, scope: &Scope, collection: &str) -> Result<(), Failure> {
+        if cfg!(all(debug_assertions, not(test))) && state::lacks_row(&scope.env, collection) {
+            let message = format!(
+                "system collection `{collection}` has no row in the table of state; add one to `state/table.rs`"
+            );
+            return Err(Failure::new(ErrorCode::SysErr, message, Retry::Never));
+        }
         let op = Op::CreateCollection {
             collection: collection.to_owned(),
         };

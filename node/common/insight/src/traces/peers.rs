@@ -11,9 +11,9 @@ use yunbase_net::peers::PeerAuth;
 use yunbase_proto::Trace;
 
 pub use self::proto::SpansRequest;
-use self::proto::SpansResponse;
 use self::proto::spans_client::SpansClient;
 use self::proto::spans_server::{Spans, SpansServer};
+use self::proto::{ForgetRequest, ForgetResponse, SpansResponse};
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::{InsightPeers, Recorder};
 
@@ -44,6 +44,19 @@ pub async fn of_peers(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, T
     answers.await.into_iter().filter_map(decoded).collect()
 }
 
+/// Has the other nodes remove the spans of these users, and returns the nodes that have done so.
+pub async fn forget_on_peers(peers: &InsightPeers, env: &str, uids: &[String]) -> Vec<u64> {
+    let answers = peers.ask_by(|channel| {
+        let (env, uids) = (env.to_owned(), uids.to_vec());
+        async move {
+            SpansClient::new(channel)
+                .forget(ForgetRequest { env, uids })
+                .await
+        }
+    });
+    answers.await.into_iter().map(|(node, _)| node).collect()
+}
+
 /// Adds the service to `routes`, for the members of `map`.
 pub fn serve_peers(routes: Routes, recorder: Arc<Recorder>, map: SharedMap) -> Routes {
     routes.add_service(SpansServer::with_interceptor(
@@ -66,5 +79,14 @@ impl Spans for PeerService {
             .find(request.get_ref(), now_ms())
             .encode_to_vec();
         Ok(Response::new(SpansResponse { answer }))
+    }
+
+    async fn forget(
+        &self,
+        request: Request<ForgetRequest>,
+    ) -> Result<Response<ForgetResponse>, Status> {
+        let ForgetRequest { env, uids } = request.get_ref();
+        self.0.traces.forget(env, uids);
+        Ok(Response::new(ForgetResponse {}))
     }
 }

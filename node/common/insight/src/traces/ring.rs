@@ -110,6 +110,14 @@ impl Rings {
         });
     }
 
+    pub(super) fn remove(&mut self, env: &str, is_removed: impl Fn(&Span) -> bool) {
+        if let Some(ring) = self.rings.get_mut(env) {
+            ring.spans.retain(|span| !is_removed(span));
+            let bytes = ring.spans.iter().map(|span| bytes_of(span)).sum();
+            self.bytes -= std::mem::replace(&mut ring.bytes, bytes) - bytes;
+        }
+    }
+
     pub(super) fn copy_to(&self, env: &str, spans: &mut Vec<Arc<Span>>) {
         spans.extend(
             self.rings

@@ -121,3 +121,21 @@ fn a_long_payload_is_cut_between_characters() {
     );
     assert_eq!(payload(b"{}"), "{}");
 }
+
+#[test]
+fn forgetting_a_user_removes_her_calls_and_what_they_called() {
+    let traces = Traces::new(1);
+    let by = |uid: &str, span| Span {
+        caller_kind: "user".into(),
+        caller: uid.into(),
+        ..span
+    };
+    add(&traces, "demo", request("query", "inner", ""));
+    add(&traces, "demo", call("nested", "inner", "outer", ""));
+    add(&traces, "demo", by("ann", call("hers", "outer", "", "")));
+    add(&traces, "demo", by("ann", request("failed", "", "SYS_ERR")));
+    add(&traces, "demo", by("bob", request("his", "", "")));
+    traces.forget("demo", &["ann".to_owned()]);
+    let ids = ["query", "nested", "hers", "failed", "his"];
+    assert_eq!(found(&traces, "demo", &ids), ["his"]);
+}
