@@ -4,7 +4,7 @@
 // retention period is already over and the test behaves the same on any later date.
 //
 // The committed files were written by version 0.2.0 (commit 07189be8). They stand for data that users already have, so this
-// script refuses to overwrite them.
+// script refuses to overwrite them. The script of a later release calls `write` with what that release adds.
 
 const assert = require('node:assert/strict');
 const { generateKeyPairSync } = require('node:crypto');
@@ -16,7 +16,6 @@ const content = require('./content');
 const { archived, backup, bootstrap, cli, enterScratch, execute, rpc, start } = require('./operator');
 
 const { DELETED_ENV, ENV, FUTURE_ENV, KEY, PURGED_ENV, STAGES, USER, WECHAT } = content;
-const EXPECTED = path.join(__dirname, 'expected.json');
 const CENTURY = '36500d';
 
 /** Writes a temporary file and returns its path. @param {string} name @param {string | Buffer} bytes */
@@ -35,9 +34,9 @@ async function createCollection(env, collection, documents = [{ _id: collection 
 /** @type {(env: string, name: string, text: string) => Promise<any>} */
 const putFile = (env, name, text) => rpc('Storage/Put', { env, file: { path: name }, content: btoa(text) });
 
-/** @type {(name: string, text: string, config?: object) => Promise<any>} */
-const deploy = (name, text, config) =>
-  rpc('Functions/DeploySource', { env: ENV, name, force: true, config: { timeoutS: 30, ...config }, files: [{ path: 'index.js', text }] });
+/** @type {(name: string, text: string, config?: object, env?: string) => Promise<any>} */
+const deploy = (name, text, config, env = ENV) =>
+  rpc('Functions/DeploySource', { env, name, force: true, config: { timeoutS: 30, ...config }, files: [{ path: 'index.js', text }] });
 
 async function writeEnvironments() {
   for (const name of [FUTURE_ENV, DELETED_ENV, PURGED_ENV]) {
@@ -139,14 +138,26 @@ async function writeHistory(revokedKey) {
   return { full, earlier };
 }
 
-async function main() {
-  assert.ok(!fs.existsSync(EXPECTED), `${EXPECTED} already exists`);
+/**
+ * What a later release adds in each phase. The results are saved in expected.json.
+ * @typedef {object} Additions
+ * @property {Record<string, string>} [variables] For the node, while its clock is in the future.
+ * @property {() => Promise<object | void>} [expiring] Runs while the node's clock is in the future.
+ * @property {() => Promise<object | void>} [lasting] Runs before the first backup of ENV.
+ * @property {() => Promise<object | void>} [last] Runs when the schedule has stored all stages.
+ */
+
+/** @param {string} destination @param {Additions} additions */
+async function write(destination, { variables, expiring, lasting, last } = {}) {
+  const expected = path.join(destination, 'expected.json');
+  assert.ok(!fs.existsSync(expected), `${expected} already exists`);
   enterScratch();
   let server = await bootstrap(KEY);
   await writeEnvironments();
   await server.stop();
 
-  server = await start(futureClock());
+  server = await start({ ...futureClock(), ...variables });
+  const added = { ...await expiring?.() };
   const sessions = await writeExpiringRecords();
   await server.stop();
 
@@ -156,17 +167,18 @@ async function main() {
   const accounts = await writeAccounts();
   await writeSettings();
   await writeData();
+  Object.assign(added, await lasting?.());
   const moments = await writeHistory(accounts.revokedKey);
+  Object.assign(added, await last?.());
   // The last writes stay in the Raft log, and the schedule's locks stay in the repository.
   await server.kill();
 
   const backups = await backup('list', '--all');
-  for (const folder of ['data', 'repository']) pack(folder, path.join(__dirname, `${folder}.tar.gz`));
-  fs.writeFileSync(EXPECTED, `${JSON.stringify({ sessions, ...accounts, moments, backups }, null, 2)}\n`);
+  for (const folder of ['data', 'repository']) pack(folder, path.join(destination, `${folder}.tar.gz`));
+  fs.writeFileSync(expected, `${JSON.stringify({ sessions, ...accounts, moments, backups, ...added }, null, 2)}\n`);
 }
 
-main().catch((error) => {
-  console.error(error);
-  // Exiting also kills the node.
-  process.exit(1);
-});
+// An unhandled rejection ends the process, which also kills the node.
+if (require.main === module) write(__dirname);
+
+module.exports = { deploy, file, putFile, write };
