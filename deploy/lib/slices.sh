@@ -46,7 +46,7 @@ choose() {
   # Written before the run, so that items which hang are repeated too.
   mkdir -p "$slice_history"
   printf '%s\n' "${chosen[@]}" >"$pending"
-  say "$current_step: running ${#chosen[@]} of $#${omitted[*]:+ (${chosen[*]##*/})}"
+  [[ $whole ]] || say "$current_step: running ${#chosen[@]} of $#${chosen[*]:+: ${chosen[*]##*/}}"
 }
 
 # Records that the items which `choose` gave to the current step have passed. Uncommitted changes say nothing about the commit.
