@@ -57,6 +57,13 @@ async function delivered(outTradeNo, count = 1) {
   return calls;
 }
 
+/** Waits for the notice of a payment that is held for the operator. */
+async function heldNotice(outTradeNo) {
+  let held;
+  await soon(async () => assert.ok(held = (await listed('notices')).find((one) => one.abandoned && one.out_trade_no === outTradeNo)));
+  return held;
+}
+
 /** Pays an order, and returns its number and its notice, which is not sent yet. */
 async function payOrder(changes) {
   const outTradeNo = newNumber();
@@ -152,8 +159,20 @@ test('the event of a refund has the payer and no resultCode, also if it comes be
   await cloudPay('refund', { outTradeNo, outRefundNo, totalFee: 990, refundFee: 990, functionName: 'relay4' });
   assert.equal(await wechat.pay.send(wechat.pay.completeRefund(outRefundNo, 'CLOSED'), { certificate: true }), 204);
   await lookUp(outTradeNo);
+  await cli('notices', '--retry', (await heldNotice(outTradeNo)).id);
   const { event, context } = (await delivered(outTradeNo, 2)).find((one) => one.event.outRefundNo);
   assert.deepEqual([event.refundStatus, 'resultCode' in event, context.OPENID], ['REFUNDCLOSE', false, 'o-ann']);
+});
+
+test('an order that is refunded before its notice arrives is not delivered as a payment', async () => {
+  const { outTradeNo, notice } = await payOrder();
+  wechat.pay.refundOnPlatform(outTradeNo);
+  await lookUp(outTradeNo);
+  const { id, last_error: reason } = await heldNotice(outTradeNo);
+  assert.match(reason, /refunded/);
+  assert.equal(await wechat.pay.send(notice), 204);
+  await cli('notices', '--discard', id);
+  await delivered(outTradeNo, 0);
 });
 
 test('queryRefund finds the refunds of an order, ten at a time', async () => {

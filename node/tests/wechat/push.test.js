@@ -88,14 +88,30 @@ test("the function's result is the answer where WeChat expects one", async () =>
   assert.deepEqual(await push(event('wxa_media_check', { answer: { secret: 1 } })), [200, 'success']);
 });
 
+test('each of the three copies of an iOS refund query gets the answer', async () => {
+  const answer = { ErrCode: 0, IosRefundQueryResponse: { result_code: 1, result_info: 'used', evidence: 'log' } };
+  const query = event('xpay_subscribe_ios_refund_query_notify', { answer });
+  for (const node of [0, 1, 2]) await soon(async () => assert.deepEqual(await push(query, { node }), [200, answer]));
+  assert.equal((await received(query.mark)).length, 1);
+});
+
+test('goods count as delivered only if the function returns ErrCode 0', async () => {
+  const paid = event('xpay_goods_deliver_notify');
+  assert.deepEqual([await push(paid), await push({ ...paid, RetryTimes: 1 })], [[503, ''], [503, '']]);
+  await soon(async () => assert.ok((await received(paid.mark)).length > 1));
+  const [{ id, last_error: error }] = rows('auth', 'wechat', 'notices');
+  assert.match(error, /did not return \{ErrCode: 0\}/);
+  await cli('notices', '--discard', id);
+});
+
 test('a failed delivery is listed and repeated, and a virtual payment is acknowledged only afterwards', async () => {
-  const [paid, checked] = [event('xpay_coin_pay_notify'), event('wxa_media_check')];
+  const [paid, checked] = [event('xpay_coin_pay_notify', { answer: { ErrCode: 0 } }), event('wxa_media_check')];
   for (const { mark } of [paid, checked]) await db().collection('broken').add({ mark });
   assert.deepEqual([await push(paid), await push({ ...paid, RetryTimes: 1 }), await push(checked)], [[503, ''], [503, ''], [200, 'success']]);
   await soon(() => assert.deepEqual(rows('auth', 'wechat', 'notices').map(({ id }) => id.split('/')[0]), ['push', 'push']));
   for (const { mark } of [paid, checked]) await db().collection('broken').where({ mark }).remove();
   await soon(() => assert.deepEqual(rows('auth', 'wechat', 'notices'), []));
-  assert.deepEqual(await push({ ...paid, RetryTimes: 2 }), [200, 'success']);
+  assert.deepEqual(await push({ ...paid, RetryTimes: 2 }), [200, { ErrCode: 0 }]);
   for (const { mark } of [paid, checked]) assert.equal((await received(mark)).length, 1);
 });
 
@@ -110,6 +126,17 @@ test('what is not in safe mode, or not from WeChat, is refused and listed', asyn
   ]) assert.deepEqual(await send(), [401, ''], String(send));
   assert.deepEqual(await received(forged.mark), []);
   assert.match(rows('auth', 'wechat', 'notices', '--refused').find(({ id }) => id === `push/${APPID}`).reason, /select safe mode/);
+});
+
+test('the event of a virtual payment is refused and listed until it has a route', async () => {
+  await cli('push', 'set', APPID, '--route', 'text=receiver');
+  const refund = event('xpay_refund_notify', { answer: { ErrCode: 0 } });
+  assert.deepEqual(await push(refund), [503, '']);
+  await soon(() => assert.match(rows('auth', 'wechat', 'notices')[0].last_error, /--route xpay_refund_notify=FUNCTION/));
+  assert.equal(rows('auth', 'wechat', 'pay', 'status')[0].late_notices, 1);
+  await cli('push', 'set', APPID, '--route', 'xpay_refund_notify=receiver');
+  await soon(async () => assert.deepEqual(await push(refund), [200, { ErrCode: 0 }]));
+  assert.equal((await received(refund.mark)).length, 1);
 });
 
 test('routes change without the secrets, and a removed Mini Program is refused', async () => {

@@ -3,11 +3,12 @@
 //! A verified message is stored among the payment notices, and so is retried, listed and alerted on like them. Its first
 //! delivery starts at once, because WeChat takes the function's result as the answer to some messages.
 
+pub(crate) mod acceptance;
 pub(crate) mod apps;
+mod deliveries;
 mod envelope;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -15,21 +16,13 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use self::apps::PushApp;
 use self::envelope::Envelope;
-use crate::error::{Error, Result, excerpt};
-use crate::records::{NOTICES, Notice, PUSH_ID_PREFIX};
+use crate::error::{Error, Result};
+use crate::records::PUSH_ID_PREFIX;
 use crate::{Context, Wechat};
 
 /// The answer that makes WeChat stop repeating a message.
 const ACKNOWLEDGMENT: &str = "success";
 const CLOCK_SKEW_S_MAX: u64 = 300;
-/// The part of WeChat's time limit that is left for the response to travel.
-const RESPONSE_TIME: Duration = Duration::from_millis(500);
-/// When the leader takes over the first delivery, in case this node has failed.
-const TAKEOVER_MS: i64 = 10_000;
-/// WeChat takes an acknowledgment of these events as proof that the goods were delivered.
-const VIRTUAL_PAYMENT_PREFIX: &str = "xpay_";
-/// A function's result with one of these members is meant for WeChat.
-const ANSWER_MEMBERS: [&str; 3] = ["MsgType", "ErrCode", "result_code"];
 
 /// The query that WeChat adds to the URL.
 #[derive(Default, Deserialize)]
@@ -42,7 +35,7 @@ pub(crate) struct Signed {
     echostr: String,
 }
 
-type Message = Map<String, Value>;
+pub(crate) type Message = Map<String, Value>;
 
 fn text<'a>(message: &'a Message, member: &str) -> Option<&'a str> {
     message.get(member)?.as_str()
@@ -73,26 +66,6 @@ fn open(
     )
 }
 
-/// The same for all repetitions of a message. Events have no id, and several may share their sender and their second.
-fn notice_id(appid: &str, message: &Message) -> String {
-    if let Some(id) = message.get("MsgId") {
-        return format!(
-            "{PUSH_ID_PREFIX}{appid}/{}",
-            excerpt(id.to_string().trim_matches('"'))
-        );
-    }
-    let mut lasting = message.clone();
-    // Counts the repetitions of a virtual payment's event.
-    lasting.shift_remove("RetryTimes");
-    let digest = blake3::hash(Value::from(lasting).to_string().as_bytes()).to_hex();
-    format!("{PUSH_ID_PREFIX}{appid}/{}", &digest[..32])
-}
-
-/// Whether a function that returned `result` has accepted its message.
-pub(crate) fn is_acceptance(result: &Value) -> bool {
-    result.get("ErrCode").is_none_or(|code| code == 0)
-}
-
 /// The encrypted answer to `message`, if `result` is one.
 fn answer_of(
     envelope: &Envelope,
@@ -101,15 +74,10 @@ fn answer_of(
     result: Value,
     now_s: i64,
 ) -> Option<String> {
-    let Value::Object(mut answer) = result else {
-        return None;
+    let mut answer = match (acceptance::is_answer(&result), result) {
+        (true, Value::Object(answer)) => answer,
+        _ => return None,
     };
-    if !ANSWER_MEMBERS
-        .iter()
-        .any(|member| answer.contains_key(*member))
-    {
-        return None;
-    }
     if answer.contains_key("MsgType") {
         for (own, other) in [
             ("ToUserName", "FromUserName"),
@@ -191,62 +159,5 @@ impl Wechat {
         self.record_refusal(context, &refusal.0, "", refusal.1)
             .await?;
         Err(Error::Argument(refusal.1.to_owned()))
-    }
-
-    /// Returns the function's result, or null if there is none in time.
-    async fn deliver_push(
-        self: &Arc<Self>,
-        context: &Context,
-        app: &PushApp,
-        message: &Message,
-        permit: OwnedSemaphorePermit,
-    ) -> Result<Value> {
-        let kind = text(message, "Event")
-            .or_else(|| text(message, "MsgType"))
-            .unwrap_or_default();
-        let Some(function) = app.function_for(kind) else {
-            return Ok(Value::Null);
-        };
-        let mut event = message.clone();
-        // The function's identity is read from this member.
-        let sender = json!({ "appId": app.appid, "openId": text(message, "FromUserName") });
-        event.insert("userInfo".to_owned(), sender);
-        let now_ms = self.clock.now_unix_ms();
-        let notice = Notice {
-            id: notice_id(&app.appid, message),
-            mch_id: String::new(),
-            out_trade_no: excerpt(kind),
-            out_refund_no: String::new(),
-            amount: 0,
-            function: function.clone(),
-            event: Value::from(event).to_string(),
-            received_at_ms: now_ms,
-            attempts: 0,
-            due_ms: Some(now_ms + TAKEOVER_MS),
-            finished_at: None,
-            last_error: String::new(),
-        };
-        let (notices, mut result) = (self.collection(context, NOTICES), None);
-        if !notices.insert(&notice).await? {
-            let stored = notices.get::<Notice>(&notice.id).await?;
-            result = stored
-                .and_then(|stored| stored.finished_at)
-                .map(|_| Value::Null);
-        } else if !self.is_paused(&context.env) {
-            let (wechat, env) = (self.clone(), context.env.clone());
-            let attempt = tokio::spawn(async move {
-                let _permit = permit;
-                wechat.attempt(&env, &notice).await
-            });
-            let ended =
-                tokio::time::timeout_at((context.deadline - RESPONSE_TIME).into(), attempt).await;
-            result = ended.ok().and_then(|joined| joined.ok()?.ok()?);
-        }
-        match result {
-            None if kind.starts_with(VIRTUAL_PAYMENT_PREFIX) => Err(Error::Unavailable(format!(
-                "function `{function}` has not accepted the message yet"
-            ))),
-            result => Ok(result.unwrap_or_default()),
-        }
     }
 }

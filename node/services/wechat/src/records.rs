@@ -26,7 +26,7 @@ pub(crate) const PUSH_APPS: &str = "_sys.wechat_push";
 /// Begins the id of a [`Notice`] that holds a pushed message. Its `out_trade_no` is the kind of the message.
 pub(crate) const PUSH_ID_PREFIX: &str = "push/";
 
-/// The `due_ms` of an abandoned notice, in the year 9999. Every release lists, retries and keeps such a notice.
+/// The `due_ms` of an abandoned or held notice, in the year 9999. Every release lists, retries and keeps such a notice.
 pub(crate) const ABANDONED_MS: i64 = 253_370_764_800_000;
 
 /// An order can be paid for days, and a refund that needs the merchant's attention can take weeks.
@@ -154,6 +154,9 @@ pub(crate) struct RefundNumbers {
     refund_id: String,
     out_trade_no: String,
     transaction_id: String,
+    /// 0 in a record of release 0.3.0 or earlier.
+    #[serde(default)]
+    pub(crate) fen: i64,
     requested_at: bson::DateTime,
 }
 
@@ -168,6 +171,7 @@ impl RefundNumbers {
             refund_id: text("refund_id"),
             out_trade_no: text("out_trade_no"),
             transaction_id: text("transaction_id"),
+            fen: key.fen,
             requested_at: bson::DateTime::from_millis(now_ms),
         }
     }
@@ -198,6 +202,7 @@ pub(crate) struct Notice {
     pub(crate) out_refund_no: String,
     /// In fen.
     pub(crate) amount: i64,
+    /// Empty for a pushed message that waits for a route.
     pub(crate) function: String,
     /// The function's input, as JSON.
     pub(crate) event: String,
@@ -208,6 +213,12 @@ pub(crate) struct Notice {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) finished_at: Option<bson::DateTime>,
     pub(crate) last_error: String,
+    /// Whether the route of a pushed message is strict.
+    #[serde(default)]
+    pub(crate) is_strict: bool,
+    /// The function's answer to a pushed message, as JSON. Repetitions of the message get it too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) answer: Option<String>,
 }
 
 impl Notice {

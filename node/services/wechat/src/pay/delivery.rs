@@ -13,8 +13,9 @@ use yunbase_base::functions::limits::TIMEOUT_S_MAX;
 
 use super::undelivered::finish;
 use crate::error::{Result, excerpt};
+use crate::push::acceptance::{Acceptance, is_answer};
 use crate::records::{ABANDONED_MS, Notice};
-use crate::{Context, Wechat, push};
+use crate::{Context, Wechat};
 
 /// For one write of the records.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -29,16 +30,69 @@ const BACKOFF_MAX_MS: i64 = 3_600_000;
 const RETURNING_MS_MAX: i64 = 2 * 86_400_000;
 /// How long a function is called that fails or does not exist.
 const FAILING_MS_MAX: i64 = 30 * 86_400_000;
+/// The longest answer to a pushed message that is stored. WeChat's own limits are lower.
+const ANSWER_BYTES_MAX: usize = 64 << 10;
 
 impl Wechat {
     /// Calls the function of `notice` once, and records the outcome. Returns the function's result, unless it failed.
     pub(crate) async fn attempt(&self, env: &str, notice: &Notice) -> Result<Option<Value>> {
+        let context = || Context::of_node(env, Instant::now() + STORE_TIMEOUT);
+        let function = match notice.is_push() && notice.function.is_empty() {
+            true => self.late_route(&context(), notice).await?,
+            false => Some(notice.function.clone()),
+        };
+        let outcome = match &function {
+            Some(function) => self.call_function(env, function, notice).await,
+            None => Err(format!(
+                "the message has no route; run `yunbase auth wechat push set` with the present routes and `--route {}=FUNCTION`",
+                notice.out_trade_no
+            )),
+        };
+        let function = function.unwrap_or_default();
+        let (refusal, period_ms) = match &outcome {
+            Ok(result) => (refusal_in(env, notice, result), RETURNING_MS_MAX),
+            Err(failure) => (Some(failure.clone()), FAILING_MS_MAX),
+        };
+        let result = outcome.ok();
+        let now_ms = self.clock.now_unix_ms();
+        let mut filter = doc! { "_id": &notice.id };
+        let update = match refusal.as_deref().map(excerpt) {
+            None => {
+                let answer = result
+                    .as_ref()
+                    .filter(|result| notice.is_push() && is_answer(result));
+                let answer = answer
+                    .map(Value::to_string)
+                    .filter(|text| text.len() <= ANSWER_BYTES_MAX);
+                finish(now_ms, doc! { "function": function, "answer": answer })
+            }
+            Some(error) => {
+                filter.insert("attempts", i64::from(notice.attempts));
+                let mut due_ms = now_ms + backoff_ms(notice.attempts);
+                if due_ms > notice.received_at_ms + period_ms {
+                    let notice = &notice.id;
+                    tracing::error!(env, notice, function, error, "abandoned a payment notice");
+                    due_ms = ABANDONED_MS;
+                }
+                doc! { "$set": { "due_ms": due_ms, "function": function, "last_error": error }, "$inc": { "attempts": 1 } }
+            }
+        };
+        self.update_notice(&context(), filter, update).await?;
+        Ok(result)
+    }
+
+    async fn call_function(
+        &self,
+        env: &str,
+        function: &str,
+        notice: &Notice,
+    ) -> std::result::Result<Value, String> {
         // The function's `SOURCE` is derived from the prefix.
         let prefix = if notice.is_push() { "push-" } else { "pay-" };
         let digest = blake3::hash(notice.id.as_bytes()).to_hex();
         let call = FunctionCall {
             env: env.to_owned(),
-            function: notice.function.clone(),
+            function: function.to_owned(),
             qualifier: None,
             event: notice.event.clone().into(),
             source: Source::Call,
@@ -49,43 +103,31 @@ impl Wechat {
             once: true,
             deadline: Instant::now() + CALL_TIMEOUT,
         };
-        let outcome = self.functions.call(call).await;
-        let period_ms = if outcome.is_ok() {
-            RETURNING_MS_MAX
-        } else {
-            FAILING_MS_MAX
-        };
-        let outcome = outcome
-            .map(|answer| serde_json::from_slice::<Value>(&answer.result).unwrap_or_default());
-        let refusal = match &outcome {
-            Ok(result) if notice.is_push() => {
-                (!push::is_acceptance(result)).then(|| format!("the function returned {result}"))
-            }
-            Ok(result) if result["errcode"] == 0 => None,
-            Ok(result) => Some(format!(
-                "the function did not return {{errcode: 0}} but {result}"
-            )),
-            Err(failure) => Some(failure.to_string()),
-        };
-        let now_ms = self.clock.now_unix_ms();
-        let mut filter = doc! { "_id": &notice.id };
-        let update = match refusal.as_deref().map(excerpt) {
-            None => finish(now_ms),
-            Some(error) => {
-                filter.insert("attempts", i64::from(notice.attempts));
-                let mut due_ms = now_ms + backoff_ms(notice.attempts);
-                if due_ms > notice.received_at_ms + period_ms {
-                    let (function, notice) = (&notice.function, &notice.id);
-                    tracing::error!(env, notice, function, error, "abandoned a payment notice");
-                    due_ms = ABANDONED_MS;
-                }
-                doc! { "$set": { "due_ms": due_ms, "last_error": error }, "$inc": { "attempts": 1 } }
-            }
-        };
-        let context = Context::of_node(env, Instant::now() + STORE_TIMEOUT);
-        self.update_notice(&context, filter, update).await?;
-        Ok(outcome.ok())
+        match self.functions.call(call).await {
+            Ok(answer) => Ok(serde_json::from_slice(&answer.result).unwrap_or_default()),
+            Err(failure) => Err(failure.to_string()),
+        }
     }
+}
+
+/// Why `result` does not accept `notice`; `None` if it does.
+fn refusal_in(env: &str, notice: &Notice, result: &Value) -> Option<String> {
+    let refusal =
+        |member: &str| format!("the function did not return {{{member}: 0}} but {result}");
+    if !notice.is_push() {
+        return (result["errcode"] != 0).then(|| refusal("errcode"));
+    }
+    let acceptance = Acceptance::of(&notice.out_trade_no, notice.is_strict, result);
+    if acceptance == Acceptance::Assumed {
+        let (function, notice) = (&notice.function, &notice.id);
+        tracing::warn!(
+            env,
+            notice,
+            function,
+            "confirmed a virtual payment although its function returned no ErrCode; return ErrCode 0 after the delivery, and another code after a failure"
+        );
+    }
+    (acceptance == Acceptance::Refused).then(|| refusal("ErrCode"))
 }
 
 fn backoff_ms(earlier_attempts: u32) -> i64 {

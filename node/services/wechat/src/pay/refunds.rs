@@ -10,7 +10,7 @@ use super::arguments::Arguments;
 use super::client::Client;
 use super::results::{self, Refusal};
 use crate::error::Error;
-use crate::records::{Kind, REFUNDS, RefundNumbers};
+use crate::records::{Kind, OrderKey, REFUNDS, RefundNumbers};
 use crate::{Context, Wechat};
 
 /// WeChat Pay allows 50 refunds of an order. The rest is for requests with an unknown outcome.
@@ -73,6 +73,27 @@ impl Wechat {
             tracing::warn!(env = context.env, refund = id, %error, "failed to record the numbers of a refund");
         }
         Ok(reply.map(|refund| results::refund(&refund)))
+    }
+
+    /// The sum of the refunds of a payment that WeChat Pay has accepted from this environment.
+    pub(super) async fn refunded_fen(
+        &self,
+        context: &Context,
+        payment: &OrderKey,
+    ) -> crate::Result<i64> {
+        let filter = doc! { "out_trade_no": &payment.number, "mch_id": &payment.mch_id, "refund_id": { "$ne": "" } };
+        let refunds: Vec<RefundNumbers> = (self.collection(context, REFUNDS))
+            .find(
+                filter,
+                "requested_at",
+                ORDER_REFUNDS_MAX,
+                ReadLevel::Linearizable,
+            )
+            .await?;
+        Ok(refunds
+            .iter()
+            .map(|refund| refund.fen)
+            .fold(0, i64::saturating_add))
     }
 
     pub(super) async fn query_refund(

@@ -8,8 +8,13 @@ use serde_json::Value;
 
 use super::results;
 use crate::error::{Error, Result, excerpt};
-use crate::records::{Kind, LOOKUPS, NOTICES, Notice, ORDERS, Order, OrderKey, REFUSALS};
+use crate::records::{
+    ABANDONED_MS, Kind, LOOKUPS, NOTICES, Notice, ORDERS, Order, OrderKey, REFUSALS,
+};
 use crate::{Context, Wechat};
+
+/// The `last_error` of a held payment. Callbacks that test only `resultCode` would deliver the goods.
+const REFUNDED: &str = "held because the order was refunded before its payment was reported; deliver it with --retry if the customer should still get the order, or else --discard it";
 
 /// A payment, or the outcome of a refund.
 pub(super) struct Report {
@@ -130,6 +135,12 @@ impl Wechat {
                 (event, key.number.clone())
             }
         };
+        let is_held = matches!(key.kind, Kind::Payment)
+            && (state(resource) == "REFUND" || self.refunded_fen(context, key).await? >= key.fen);
+        if is_held {
+            let (env, notice) = (&context.env, &report.id);
+            tracing::warn!(env, notice, "held the payment notice of a refunded order");
+        }
         let now_ms = self.clock.now_unix_ms();
         Ok(Notice {
             id: report.id.clone(),
@@ -141,9 +152,11 @@ impl Wechat {
             function: order.function.clone(),
             received_at_ms: now_ms,
             attempts: 0,
-            due_ms: Some(now_ms),
+            due_ms: Some(if is_held { ABANDONED_MS } else { now_ms }),
             finished_at: None,
-            last_error: String::new(),
+            last_error: if is_held { REFUNDED } else { "" }.to_owned(),
+            is_strict: false,
+            answer: None,
         })
     }
 

@@ -82,7 +82,11 @@ impl Wechat {
             [NOTICES, REFUSALS, LOOKUPS].map(|name| self.collection(context, name));
         let now_ms = self.clock.now_unix_ms();
         let long_ago = doc! { "$lt": now_ms - LATE_MS };
-        let late = doc! { "due_ms": { "$lt": ABANDONED_MS }, "received_at_ms": &long_ago };
+        // Waiting does not help a message without a route.
+        let late = doc! {
+            "due_ms": { "$lt": ABANDONED_MS },
+            "$or": [{ "received_at_ms": &long_ago }, { "function": "" }],
+        };
         let since = bson::DateTime::from_millis(now_ms - RECENT_MS);
         let recent = doc! { "refused_at": { "$gt": since }, "_id": { "$ne": UNVERIFIED } };
         let failing = doc! { "failures": { "$gte": FAILURES_MIN } };

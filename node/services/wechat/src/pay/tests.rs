@@ -1,6 +1,7 @@
 //! Notices from their arrival to their delivery, over an in-memory database.
 
 mod lookups;
+mod push;
 mod refusals;
 
 use std::sync::Arc;
@@ -111,7 +112,7 @@ fn signed(key: &str, clock: &Fixture, body: &str) -> HeaderMap {
 struct Shop {
     database: Arc<Fixture>,
     function: Arc<Function>,
-    wechat: Wechat,
+    wechat: Arc<Wechat>,
     upstream: Arc<Mutex<Upstream>>,
     credentials: SetPayMerchantRequest,
 }
@@ -159,7 +160,7 @@ impl Shop {
             map: database.map(),
             public_url: Some("https://shop.test".into()),
         };
-        let wechat = Wechat::new(dependencies).unwrap();
+        let wechat = Arc::new(Wechat::new(dependencies).unwrap());
         let key = rsa::PrivateKey::new(&mut getrandom::SysRng, 2048).unwrap();
         let credentials = SetPayMerchantRequest {
             mch_id: "19".into(),

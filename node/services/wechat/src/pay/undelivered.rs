@@ -6,10 +6,10 @@ use crate::error::Result;
 use crate::records::NOTICES;
 use crate::{Context, Wechat};
 
-/// The update that ends the delivery of a notice. The record then expires.
-pub(super) fn finish(now_ms: i64) -> Document {
-    let now = bson::DateTime::from_millis(now_ms);
-    doc! { "$set": { "finished_at": now }, "$unset": { "due_ms": "" } }
+/// The update that ends the delivery of a notice and sets `fields`. The record then expires.
+pub(super) fn finish(now_ms: i64, mut fields: Document) -> Document {
+    fields.insert("finished_at", bson::DateTime::from_millis(now_ms));
+    doc! { "$set": fields, "$unset": { "due_ms": "" } }
 }
 
 /// The condition on `due_ms` that only undelivered notices meet.
@@ -47,7 +47,7 @@ impl Wechat {
 
     /// Ends the delivery of a notice. Returns whether it was undelivered.
     pub(crate) async fn discard_notice(&self, context: &Context, id: &str) -> Result<bool> {
-        let update = finish(self.clock.now_unix_ms());
+        let update = finish(self.clock.now_unix_ms(), doc! {});
         self.update_notice(context, doc! { "_id": id }, update)
             .await
     }

@@ -1,6 +1,6 @@
 //! The push settings of an environment's Mini Programs. The token and the key are stored encrypted, and never returned.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bson::doc;
 use serde::{Deserialize, Serialize};
@@ -28,14 +28,38 @@ pub(crate) struct PushApp {
     encrypted_aes_key: String,
     /// The function for each kind of message.
     pub(crate) routes: BTreeMap<String, String>,
+    /// The keys of `routes` whose function must return `ErrCode` for a virtual payment. Release 0.3.0 did not require that,
+    /// so its routes are not among them.
+    #[serde(default)]
+    strict_routes: BTreeSet<String>,
     pub(crate) updated_at_ms: i64,
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct Route<'a> {
+    pub(super) function: &'a str,
+    pub(super) is_strict: bool,
+}
+
 impl PushApp {
-    pub(super) fn function_for(&self, kind: &str) -> Option<&String> {
-        self.routes
-            .get(kind)
-            .or_else(|| self.routes.get(OTHER_KINDS))
+    pub(super) fn route_for(&self, kind: &str) -> Option<Route<'_>> {
+        let own = self.routes.get_key_value(kind);
+        let (key, function) = own.or_else(|| self.routes.get_key_value(OTHER_KINDS))?;
+        Some(Route {
+            function,
+            is_strict: self.strict_routes.contains(key),
+        })
+    }
+
+    /// Replaces the routes. One that is new or has another function is strict.
+    pub(crate) fn set_routes(&mut self, listed: Vec<PushRoute>) -> Result<()> {
+        let routes = routes_of(listed)?;
+        let strict = routes.iter().filter(|&(kind, function)| {
+            self.strict_routes.contains(kind) || self.routes.get(kind) != Some(function)
+        });
+        self.strict_routes = strict.map(|(kind, _)| kind.clone()).collect();
+        self.routes = routes;
+        Ok(())
     }
 }
 
@@ -94,7 +118,6 @@ impl Wechat {
             return refuse("message push needs feature level 2; finalize the upgrade first");
         }
         check_name("appid", &appid)?;
-        let routes = routes_of(routes)?;
         if !aes_key.is_empty() && decode_key(&aes_key).is_none() {
             return refuse(
                 "the EncodingAESKey must be the 43 letters and digits that WeChat shows",
@@ -119,7 +142,7 @@ impl Wechat {
                 .secrets
                 .encrypt(&context.env, &place(&appid, name), given)?),
         };
-        let record = PushApp {
+        let mut record = PushApp {
             encrypted_token: encrypted("token", &token, stored.map(|app| &app.encrypted_token))?,
             encrypted_aes_key: encrypted(
                 "aes_key",
@@ -127,9 +150,13 @@ impl Wechat {
                 stored.map(|app| &app.encrypted_aes_key),
             )?,
             appid,
-            routes,
+            routes: stored.map(|app| app.routes.clone()).unwrap_or_default(),
+            strict_routes: stored
+                .map(|app| app.strict_routes.clone())
+                .unwrap_or_default(),
             updated_at_ms: self.clock.now_unix_ms(),
         };
+        record.set_routes(routes)?;
         self.put(context, PUSH_APPS, &record.appid, &record).await
     }
 

@@ -148,3 +148,57 @@ async fn a_paused_environment_asks_wechat_pay_nothing() {
     assert_eq!((shop.stored_notices(), shop.requests()), (0, 0));
     assert!(shop.status().await.paused);
 }
+
+#[tokio::test]
+async fn a_payment_that_a_lookup_finds_refunded_waits_for_the_operator() {
+    let shop = Shop::new().await;
+    let mut refunded = paid();
+    refunded["trade_state"] = "REFUND".into();
+    shop.respond(200, refunded);
+    shop.look_up().await.unwrap();
+    let late_notice = shop.notice(&paid(), API_V3_KEY);
+    shop.send(ENV, &late_notice).await.unwrap();
+    let [held] = shop
+        .wechat
+        .earliest::<Notice>(ENV)
+        .await
+        .unwrap()
+        .try_into()
+        .unwrap();
+    assert_eq!(held.due_ms, Some(ABANDONED_MS));
+    assert!(held.last_error.contains("refunded"), "{}", held.last_error);
+    assert_eq!(shop.status().await.abandoned_notices, 1);
+    assert_eq!(shop.look_up().await, None);
+
+    assert!(
+        shop.wechat
+            .retry_notice(&context(ENV), &held.id)
+            .await
+            .unwrap()
+    );
+    assert_eq!(shop.attempt(r#"{"errcode":0}"#).await, None);
+}
+
+#[tokio::test]
+async fn a_late_notice_is_held_only_after_a_full_refund() {
+    for (refunds, held) in [(&[500][..], 0), (&[500, 490][..], 1)] {
+        let shop = Shop::new().await;
+        for fen in refunds {
+            let number = format!("r{fen}");
+            shop.respond(200, json!({ "out_trade_no": "n1", "refund_id": number }));
+            let request = json!({ "out_trade_no": "n1", "out_refund_no": number, "total_fee": 990, "refund_fee": fen });
+            let (context, request) = (context(ENV), request.to_string());
+            let refund = shop
+                .wechat
+                .pay_action(&context, "refund", b"", request.as_bytes());
+            refund.await.unwrap();
+        }
+        let notice = shop.notice(&paid(), API_V3_KEY);
+        shop.send(ENV, &notice).await.unwrap();
+        let status = shop.status().await;
+        assert_eq!(
+            (status.undelivered_notices, status.abandoned_notices),
+            (1, held)
+        );
+    }
+}

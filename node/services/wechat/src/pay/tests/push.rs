@@ -1,0 +1,147 @@
+//! The events of virtual payments, which are delivered as notices.
+
+use tokio::sync::Semaphore;
+use yunbase_proto::PushRoute;
+
+use super::*;
+use crate::push::apps::PushApp;
+use crate::records::PUSH_APPS;
+
+const DELIVER: &str = "xpay_goods_deliver_notify";
+const REFUND_QUERY: &str = "xpay_subscribe_ios_refund_query_notify";
+
+impl Shop {
+    /// Stores the settings as release 0.3.0 does.
+    async fn set_released_route(&self, kind: &str) {
+        let record = bson::doc! {
+            "_id": "wx1", "encrypted_token": "", "encrypted_aes_key": "", "routes": { kind: "paid" }, "updated_at_ms": 0_i64,
+        };
+        let context = context(ENV);
+        let stored = self.wechat.put(&context, PUSH_APPS, "wx1", &record);
+        stored.await.unwrap();
+    }
+
+    async fn push_app(&self) -> Option<PushApp> {
+        self.wechat.push_apps(&context(ENV)).await.unwrap().pop()
+    }
+
+    async fn set_routes(&self, kinds: &[&str]) {
+        if self.push_app().await.is_none() {
+            self.set_released_route("text").await;
+        }
+        let routes = kinds.iter().map(|&kind| PushRoute {
+            kind: kind.into(),
+            function: "paid".into(),
+        });
+        let mut app = self.push_app().await.unwrap();
+        app.set_routes(routes.collect()).unwrap();
+        let context = context(ENV);
+        let stored = self.wechat.put(&context, PUSH_APPS, "wx1", &app);
+        stored.await.unwrap();
+    }
+
+    /// Pushes the event about `order` to a function that returns `result`. `None` stands for status 503.
+    async fn push(&self, kind: &str, order: &str, result: &'static str) -> Option<Value> {
+        *self.function.result.lock() = result;
+        let message = json!({ "MsgType": "event", "Event": kind, "OutTradeNo": order });
+        let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
+        let (context, app) = (context(ENV), self.push_app().await.unwrap());
+        let message = message.as_object().unwrap();
+        let delivery = self.wechat.deliver_push(&context, &app, message, permit);
+        Box::pin(delivery).await.ok()
+    }
+}
+
+#[tokio::test]
+async fn a_virtual_payment_is_confirmed_only_by_err_code_zero() {
+    let shop = Shop::new().await;
+    shop.set_routes(&[DELIVER]).await;
+    for result in [
+        "null",
+        r#"{"errcode":-1}"#,
+        r#"{"errcode":0}"#,
+        r#"{"result_code":0}"#,
+        r#"{"ErrCode":"0"}"#,
+        THROW,
+    ] {
+        for _ in 0..2 {
+            assert_eq!(shop.push(DELIVER, result, result).await, None, "{result}");
+        }
+        assert_eq!(shop.attempt(result).await, Some(2000));
+        assert_eq!(shop.attempt(r#"{"ErrCode":0}"#).await, None);
+        let answer = shop.push(DELIVER, result, THROW).await;
+        assert_eq!(answer, Some(json!({ "ErrCode": 0 })));
+    }
+    let answer = shop.push(DELIVER, "refused", r#"{"ErrCode":-1}"#).await;
+    assert_eq!(answer, Some(json!({ "ErrCode": -1 })));
+    assert_eq!(shop.status().await.undelivered_notices, 1);
+}
+
+#[tokio::test]
+async fn a_released_route_accepts_an_empty_result_until_it_is_replaced() {
+    let shop = Shop::new().await;
+    shop.set_released_route(DELIVER).await;
+    assert_eq!(shop.push(DELIVER, "1", "null").await, Some(Value::Null));
+    assert_eq!(shop.push(DELIVER, "2", r#"{"errcode":-1}"#).await, None);
+
+    shop.set_routes(&[DELIVER, "*"]).await;
+    assert_eq!(shop.push(DELIVER, "3", "null").await, Some(Value::Null));
+    assert_eq!(shop.push("xpay_refund_notify", "4", "null").await, None);
+    assert_eq!(
+        shop.push("wxa_media_check", "5", "null").await,
+        Some(Value::Null)
+    );
+
+    shop.set_routes(&["*"]).await;
+    assert_eq!(shop.push(DELIVER, "6", "null").await, None);
+}
+
+#[tokio::test]
+async fn an_event_about_money_waits_for_a_route_and_is_late_at_once() {
+    let shop = Shop::new().await;
+    shop.set_routes(&["text"]).await;
+    assert_eq!(
+        shop.push("user_enter_tempsession", "", "null").await,
+        Some(Value::Null)
+    );
+    assert_eq!(shop.stored_notices(), 0);
+
+    assert_eq!(shop.push("xpay_refund_notify", "1", "null").await, None);
+    assert_eq!(shop.status().await.late_notices, 1);
+    let notice = shop.wechat.earliest::<Notice>(ENV).await.unwrap().remove(0);
+    assert!(
+        notice
+            .last_error
+            .contains("--route xpay_refund_notify=FUNCTION")
+    );
+    assert!(shop.function.calls.lock().is_empty());
+
+    shop.set_routes(&["xpay_refund_notify"]).await;
+    assert_eq!(shop.attempt("null").await, Some(2000));
+    assert_eq!(shop.attempt(r#"{"ErrCode":0}"#).await, None);
+    assert_eq!(shop.function.calls.lock()[1].function, "paid");
+    assert_eq!(shop.status().await, PayStatus::default());
+
+    let reminder = shop.push("trade_manage_remind_shipping", "2", "null").await;
+    assert_eq!(
+        (reminder, shop.status().await.late_notices),
+        (Some(Value::Null), 1)
+    );
+}
+
+#[tokio::test]
+async fn every_copy_of_a_refund_query_gets_the_answer_of_one_call() {
+    let shop = Shop::new().await;
+    shop.set_routes(&[REFUND_QUERY]).await;
+    let results = [
+        r#"{"ErrCode":0,"IosRefundQueryResponse":{"result_code":1,"evidence":"used"}}"#,
+        r#"{"result_code":1,"evidence":"used"}"#,
+    ];
+    for result in results {
+        let push = || Box::pin(shop.push(REFUND_QUERY, result, result));
+        let (first, concurrent) = tokio::join!(push(), push());
+        let expected = serde_json::from_str::<Value>(result).ok();
+        assert_eq!(vec![first, concurrent, push().await], vec![expected; 3]);
+    }
+    assert_eq!(shop.function.calls.lock().len(), results.len());
+}

@@ -1,0 +1,56 @@
+//! Decides whether a function's result accepts a pushed message, and whether it is an answer for WeChat.
+
+use serde_json::Value;
+
+/// WeChat takes an acknowledgment of these events as proof that the goods were delivered.
+const VIRTUAL_PAYMENT_PREFIX: &str = "xpay_";
+/// Its answer is a recommendation, with or without `ErrCode`.
+const REFUND_QUERY: &str = "xpay_subscribe_ios_refund_query_notify";
+const RECOMMENDATION_MEMBERS: [&str; 2] = ["IosRefundQueryResponse", "result_code"];
+/// WeChat withholds a shop's money if these are ignored.
+const TRADE_PREFIXES: [&str; 2] = ["trade_manage_remind_", "wxa_trade_controlled"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Acceptance {
+    Accepted,
+    /// The event of a virtual payment has no `ErrCode`, which only a route that is not strict allows.
+    Assumed,
+    Refused,
+}
+
+pub(super) fn is_virtual_payment(kind: &str) -> bool {
+    kind.starts_with(VIRTUAL_PAYMENT_PREFIX)
+}
+
+/// Whether a message without a route is stored until it has one.
+pub(super) fn needs_route(kind: &str) -> bool {
+    is_virtual_payment(kind) || TRADE_PREFIXES.iter().any(|start| kind.starts_with(start))
+}
+
+fn has_any(result: &Value, members: &[&str]) -> bool {
+    members.iter().any(|member| result.get(member).is_some())
+}
+
+/// Whether `result` is meant for WeChat.
+pub(crate) fn is_answer(result: &Value) -> bool {
+    has_any(result, &["MsgType", "ErrCode"]) || has_any(result, &RECOMMENDATION_MEMBERS)
+}
+
+impl Acceptance {
+    pub(crate) fn of(kind: &str, is_strict: bool, result: &Value) -> Self {
+        let suggests_success = result.is_null()
+            || result == "success"
+            || result["errcode"] == 0
+            || result["errCode"] == 0;
+        match result.get("ErrCode") {
+            Some(code) if code == 0 => Self::Accepted,
+            Some(_) => Self::Refused,
+            None if !is_virtual_payment(kind) => Self::Accepted,
+            None if kind == REFUND_QUERY && has_any(result, &RECOMMENDATION_MEMBERS) => {
+                Self::Accepted
+            }
+            None if suggests_success && !is_strict => Self::Assumed,
+            None => Self::Refused,
+        }
+    }
+}
