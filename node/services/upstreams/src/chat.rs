@@ -4,6 +4,7 @@
 
 mod events;
 mod request;
+mod tally;
 
 use std::sync::Arc;
 
@@ -19,8 +20,8 @@ use yunbase_net::connections::Slot;
 use yunbase_proxy::{Upstream, headers, relay};
 
 use self::request::Prepared;
+use self::tally::Tally;
 use crate::records::{PROVIDERS, Provider, seconds};
-use crate::usage::Tokens;
 use crate::{Upstreams, not_found, scope_of};
 
 /// Of an answer that is not streamed, which is parsed as a whole. The longest that models write is about 0.5 MiB.
@@ -97,7 +98,7 @@ impl Upstreams {
             charge.is_free = true;
             return Err(source.refusal(status, &answer));
         }
-        charge.observe(&answer, "message");
+        charge.tally.observe(&answer, "message");
         if is_streamed {
             return Err(upstream.failed("does not stream its answers; use generateText"));
         }
@@ -196,9 +197,7 @@ struct Charge {
     meter: Option<TokenMeter>,
     /// The provider has refused the request, or was not reached.
     is_free: bool,
-    reported: Option<Tokens>,
-    prompt_estimate: u32,
-    generated_bytes: usize,
+    tally: Tally,
 }
 
 impl Charge {
@@ -219,9 +218,7 @@ impl Charge {
             },
             meter: Some(meter),
             is_free: false,
-            reported: None,
-            prompt_estimate: prepared.prompt_estimate,
-            generated_bytes: 0,
+            tally: Tally::new(prepared.prompt_estimate),
         }
     }
 
@@ -229,39 +226,11 @@ impl Charge {
     fn is_current(&self) -> bool {
         self.upstreams.map.env_identity(&self.scope.env) == self.env_identity
     }
-
-    /// Takes in an answer or an event, whose choices have their text in `member`.
-    fn observe(&mut self, answer: &Value, member: &str) {
-        fn text_bytes(value: &Value) -> usize {
-            match value {
-                Value::String(text) => text.len(),
-                Value::Array(items) => items.iter().map(text_bytes).sum(),
-                Value::Object(members) => members.values().map(text_bytes).sum(),
-                _ => 0,
-            }
-        }
-        for choice in answer["choices"].as_array().into_iter().flatten() {
-            let parts = ["content", "reasoning_content", "tool_calls"];
-            self.generated_bytes += parts
-                .map(|part| text_bytes(&choice[member][part]))
-                .iter()
-                .sum::<usize>();
-        }
-        let count = |name| u32::try_from(answer["usage"][name].as_u64()?).ok();
-        if let (Some(prompt @ 1..), Some(completion)) =
-            (count("prompt_tokens"), count("completion_tokens"))
-        {
-            self.reported = Some(Tokens { prompt, completion });
-        }
-    }
 }
 
 impl Drop for Charge {
     fn drop(&mut self) {
-        let tokens = self.reported.unwrap_or(Tokens {
-            prompt: self.prompt_estimate,
-            completion: estimate(self.generated_bytes),
-        });
+        let tokens = self.tally.tokens();
         if let Some(meter) = self.meter.take() {
             meter(if self.is_free { 0 } else { tokens.total() });
         }

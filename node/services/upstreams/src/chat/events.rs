@@ -121,7 +121,7 @@ impl<B: axum::body::HttpBody<Data = Bytes> + Unpin> Events<B> {
             return Ok(true);
         }
         let event: Value = serde_json::from_slice(data).unwrap_or_default();
-        self.charge.observe(&event, "delta");
+        self.charge.tally.observe(&event, "delta");
         match event["choices"].as_array() {
             Some(choices) if event["error"].is_null() => {
                 let has_reason = |choice: &Value| {
