@@ -140,7 +140,7 @@ test('the plan and doctor name the collections whose documents pages cannot read
   for (const name of ['goods', 'news', 'logs']) await yunbase.ok('db', 'insert', name, '{"title": "imported"}');
   await yunbase.ok('db', 'insert', 'todos', '{"_openid": "ann"}');
   const notes = ({ stderr }, about = '') => stderr.split('\n').filter((line) => line.includes(`${about}pages cannot read`));
-  const note = /^[^\n]* in `goods`, `news`, because [^\n]*"goods": \{"rules": "ADMINWRITE"\} to `collections` in yunbase\.json[^\n]*$/;
+  const note = /^[^\n]* in `goods`, `news`, because [^\n]*"goods": \{"rules": "ADMINONLY"\} to `collections` in yunbase\.json[^\n]*$/;
   assert.match(notes(await yunbase.ok('deploy', folder, '--dry-run')).join('\n'), note);
   const after = await yunbase.run('doctor');
   assert.match(notes(after, `${yunbase.env}: `).join('\n'), note);

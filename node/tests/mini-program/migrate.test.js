@@ -183,6 +183,50 @@ test('existing data is kept unless --overwrite is given, and a rejected row fail
   assert.deepEqual(stored(), [[{ _id: 'a', n: 2 }], 'second']);
 });
 
+test('the suggested rules show users their own documents and no others', async (t) => {
+  const project = folder({
+    'app.json': '{"pages": ["index"]}',
+    'app.js': "wx.cloud.init({ env: 'demo' });\nApp({});",
+    'index.wxml': '<view/>',
+    'index.js': `const db = wx.cloud.database();
+      Page({ use(me, to, from) {
+        db.collection('orders').where({ buyer: me }).get();
+        db.collection('mail').add({ data: { from, to } });
+        db.collection('mail').where({ to: me }).get();
+      } });`,
+    'cloudfunctions/buy/index.js': `exports.main = async ({ phone }) => {
+      await db.collection('orders').add({ data: { buyer: cloud.getWXContext().OPENID, phone } });
+      await db.collection('sessions').add({ data: { token: 1 } });
+      return cloud.cloudPay.unifiedOrder({ functionName: 'paid' });
+    };`,
+    'cloudfunctions/paid/index.js': 'exports.main = () => ({ errcode: 0 });',
+  });
+  const report = json('migrate', project, '--url', url, '--env', 'rules');
+  const declared = JSON.parse(contents(project)['yunbase.json']);
+  assert.deepEqual(declared.policy, { 'invoke.buy': "auth.loginType == 'WECHAT'", 'invoke.paid': false });
+  assert.deepEqual(declared.collections.sessions, { rules: 'ADMINONLY' });
+  Object.assign(declared.collections, JSON.parse(`{${report.without_rules.map(({ add }) => add)}}`));
+  writeFileSync(path.join(project, 'yunbase.json'), JSON.stringify({ ...declared, aliases: [] }));
+  writeFileSync(path.join(project, 'cloudfunctions/buy/index.js'), 'exports.main = () => process.env.WX_OPENID;');
+  const env = [...target, '--env', 'rules'];
+  yunbase('env', 'create', 'rules', ...target);
+  yunbase('deploy', project, ...env);
+
+  const [ann, bob] = await Promise.all([0, 1].map(async () => {
+    const phone = new Phone(project).launch();
+    t.after(() => phone.close());
+    const { cloud } = phone.wx;
+    return { cloud, db: cloud.database(), openid: (await cloud.callFunction({ name: 'buy' })).result };
+  }));
+  await assert.rejects(ann.cloud.callFunction({ name: 'paid' }), /invoke\.paid/);
+  yunbase('db', 'insert', 'orders', JSON.stringify({ buyer: bob.openid }), ...env);
+  await ann.db.collection('mail').add({ data: { from: ann.openid, to: bob.openid } });
+  for (const [name, filter] of [['orders', { buyer: bob.openid }], ['mail', { to: bob.openid }]]) {
+    assert.equal((await bob.db.collection(name).where(filter).get()).data.length, 1);
+    await assert.rejects(ann.db.collection(name).where(filter).get(), { errCode: -502003 });
+  }
+});
+
 test('a Taro project gets the client as an ES module', async () => {
   const project = folder({ 'package.json': '{"type": "module", "dependencies": {"@tarojs/taro": "4"}}', 'src/app.js': 'export default {};\n' });
   yunbase('migrate', project, '--url', url);

@@ -2,6 +2,7 @@
 //!
 //! Such a collection is `PRIVATE`, which shows users only the documents with their `_openid`. Imported documents and those
 //! that functions write often have none. This is safe and may be intended, so it is reported as a note.
+//! The cluster does not know whether pages need a collection, so the note never offers rules that open it.
 
 use std::time::Duration;
 
@@ -54,7 +55,7 @@ fn text(names: &[String]) -> Option<String> {
         listed.push_str(&format!(" and {} more", names.len() - NAMES_MAX));
     }
     let text = format!(
-        "pages cannot read the documents without `_openid` in {listed}, because a collection without rules is PRIVATE; to let all users read one, add {first}: {{\"rules\": \"ADMINWRITE\"}} to `collections` in yunbase.json (READONLY if pages also write, PRIVATE or ADMINONLY to keep it closed)"
+        "pages cannot read the documents without `_openid` in {listed}, because a collection without rules is PRIVATE; if only functions use one, add {first}: {{\"rules\": \"ADMINONLY\"}} to `collections` in yunbase.json, and otherwise declare who may read it"
     );
     Some(text.replace(char::is_control, "\u{fffd}"))
 }
@@ -73,7 +74,7 @@ mod tests {
             "{text}"
         );
         assert!(
-            text.contains(r#""c0\n": {"rules": "ADMINWRITE"}"#) && !text.contains('\n'),
+            text.contains(r#""c0\n": {"rules": "ADMINONLY"}"#) && !text.contains('\n'),
             "{text}"
         );
     }

@@ -42,6 +42,8 @@ enum Value {
     /// Anything that comes from `uniCloud`, which has the same methods and is another service.
     UniCloud,
     Unknown,
+    /// Anything that was read under the name of an openid.
+    Openid,
     /// An unknown value that was read under a distinctive name, which allows a guess.
     Named(Name),
     /// Anything that comes from a parameter of a function that nothing uses.
@@ -196,6 +198,15 @@ pub(crate) fn is_distinctive(name: &str) -> bool {
         || ["env", "cloudid", "collection", "table", "dbname"]
             .iter()
             .any(|word| lower.contains(word))
+}
+
+/// Whether a variable, member or field of this name probably holds an openid.
+pub(crate) fn is_openid_name(name: &str) -> bool {
+    const VERBS: [&str; 9] = [
+        "check", "ensure", "fetch", "get", "init", "load", "require", "save", "set",
+    ];
+    let lower = name.to_ascii_lowercase().replace('_', "");
+    lower.ends_with("openid") && !VERBS.iter().any(|verb| lower.starts_with(verb))
 }
 
 /// Whether the name is in capitals, and too long to come from a minifier.

@@ -10,7 +10,7 @@
 //! | `tree`, `layout` | the project's files and staged changes; its kind, root and entry files |
 //! | `install` | adds the client and the install call |
 //! | `views` | makes `cloud://` ids load in WXML |
-//! | `survey`, `project_file` | find names and unsupported features; write `yunbase.json` |
+//! | `survey`, `project_file` | find names, callers and unsupported features; choose access; write `yunbase.json` |
 //! | `flow` | follows values through the scripts, for the survey |
 //! | `export`, `pull` | import exported collections and files; copy them from the vendor |
 //! | `report`, `diff` | output |

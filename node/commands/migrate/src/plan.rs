@@ -36,8 +36,9 @@ pub(crate) fn plan(
     // The names and the project file of a build belong to its sources.
     let mut survey = Survey::default();
     if !installed.is_built {
-        survey = survey::run(&tree, &layout, !dry_run, &mut findings);
-        survey.adjust(export, options, &tree.json(&path)?, &mut findings);
+        let existing = tree.json(&path)?;
+        survey = survey::run(&tree, &layout, &existing, !dry_run, &mut findings);
+        survey.adjust(export, options, &existing, &mut findings);
         project_file::stage(&mut tree, &path, &survey)?;
     }
     if installed.names_environment {
@@ -65,6 +66,7 @@ pub(crate) fn plan(
             }],
             false => steps(&tree, &layout, &survey, &findings),
         },
+        access: survey.access(&tree.json(&path)?),
         without_rules: survey.without_rules(&tree.json(&path)?),
         aliases: survey.environments,
         collections: survey.collections,
@@ -74,6 +76,26 @@ pub(crate) fn plan(
         domains: Domains::of(&options.urls),
     };
     Ok((tree, report))
+}
+
+fn push_step(appid: &str, survey: &Survey) -> String {
+    let routes = survey.push_routes.iter();
+    let routes = routes.map(|(kind, function)| match kind.as_str() {
+        "*" => format!(" --route '*={function}'"),
+        _ => format!(" --route {kind}={function}"),
+    });
+    let mut message = format!(
+        "Route WeChat's message push with `yunbase auth wechat push set {appid} --token-file FILE --aes-key-file FILE{}`, enter the printed URL at WeChat, and remove the routes in the vendor's console.",
+        routes.collect::<String>()
+    );
+    if survey
+        .push_routes
+        .keys()
+        .any(|kind| kind.starts_with("xpay_"))
+    {
+        message += " Every xpay_* event, including xpay_refund_notify, needs a route to a function that returns {ErrCode: 0} when it has done its work.";
+    }
+    message
 }
 
 fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) -> Vec<Step> {
@@ -112,6 +134,9 @@ fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) ->
     );
     if survey.uses_payment {
         add("payment", "cloudPay needs your own merchant credentials; store them with `yunbase auth wechat pay set MCH_ID`, and set `public_url` so that payment notices arrive.".to_owned());
+    }
+    if !survey.push_routes.is_empty() {
+        add("push", push_step(appid, survey));
     }
     add(
         "rules",

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use yunbase_base::policy::INVOKE_PREFIX;
 use yunbase_cli::failure::CliError;
 
-use crate::survey::Survey;
+use crate::survey::{CLOSED, Survey};
 use crate::text::{BYTE_ORDER_MARK, line_ending};
 use crate::tree::Tree;
 
@@ -53,14 +53,18 @@ fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> 
     };
     add(&["httpPaths"], json!("relative"))?;
     add(&["preset"], json!("production"))?;
-    for (function, rule) in &survey.invoke_rules {
+    for (function, chosen) in &survey.invoke_rules {
         add(
             &["policy", &format!("{INVOKE_PREFIX}{function}")],
-            json!(rule),
+            chosen.rule.clone(),
         )?;
     }
     for name in survey.collections.difference(&survey.seeded) {
-        add(&["collections", name], json!({}))?;
+        let closed = survey.closed.contains(name).then(|| json!(CLOSED));
+        match survey.declared_rules.get(name).cloned().or(closed) {
+            Some(rules) => add(&["collections", name, "rules"], rules)?,
+            None => add(&["collections", name], json!({}))?,
+        }
     }
     Some(text)
 }

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use serde_json::json;
+use serde_json::{Value, json};
+use yunbase_base::policy::INVOKE_DEFAULT;
 use yunbase_cli::failure::CliError;
 use yunbase_pull::{Edit, Project, Pull, PullArgs};
 
@@ -10,6 +11,7 @@ use crate::export::Export;
 use crate::layout::Layout;
 use crate::project_file;
 use crate::report::{Finding, Report};
+use crate::survey::is_for_wechat_users;
 use crate::tree::{Tree, child};
 
 /// Reads the old environment's settings, if `args` ask for a pull, and adds them to `export`. Writes nothing.
@@ -39,7 +41,7 @@ pub(crate) async fn begin(
         value: Some(json!({})),
     };
     let mut edits: Vec<Edit> = undeclared.map(declare).collect();
-    edits.extend(pull.edits(&existing));
+    edits.extend(vendor_edits(&existing, |file| pull.edits(file)));
     let mut text = tree.current(&path)?.unwrap_or_default();
     for edit in edits {
         let member: Vec<&str> = edit.path.iter().map(String::as_str).collect();
@@ -53,6 +55,31 @@ pub(crate) async fn begin(
     export.project_file = Some(text);
     export.environments.insert(old_env.to_owned());
     Ok(Some(pull))
+}
+
+/// The edits that `merge` makes to `file`. The vendor's invoke rules replace those that an earlier run chose from the code, which
+/// may be wider. If the vendor has a default, the survey chooses them again within it.
+fn vendor_edits(file: &Value, merge: impl FnOnce(&Value) -> Vec<Edit>) -> Vec<Edit> {
+    let (mut own, mut chosen) = (file.clone(), Vec::new());
+    if let Some(policy) = own.get_mut("policy").and_then(Value::as_object_mut) {
+        policy.retain(|setting, rule| {
+            let is_chosen = setting != INVOKE_DEFAULT && is_for_wechat_users(rule);
+            chosen.extend(is_chosen.then(|| setting.clone()));
+            !is_chosen
+        });
+    }
+    let edits = merge(&own);
+    let changes_default = edits
+        .iter()
+        .any(|edit| edit.path == ["policy", INVOKE_DEFAULT]);
+    let removals = chosen
+        .into_iter()
+        .filter(|_| changes_default)
+        .map(|setting| Edit {
+            path: vec!["policy".to_owned(), setting],
+            value: None,
+        });
+    removals.chain(edits).collect()
 }
 
 /// Adds the result of a pull to the report, and removes the steps that it has made unnecessary.
@@ -69,4 +96,30 @@ pub(crate) fn finish(pull: Pull, report: &mut Report) {
     let findings = findings.iter();
     let findings = findings.map(|found| Finding::new(&found.subject, None, "pull", &found.message));
     report.findings.extend(findings);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rules_of_the_vendor_replace_those_that_were_chosen_from_the_code() {
+        let file =
+            json!({ "policy": { "invoke.a": "auth.loginType == 'WECHAT'", "invoke.b": true } });
+        for (pulled, expected) in [
+            ("invoke.a", &["invoke.a"][..]),
+            (INVOKE_DEFAULT, &["invoke.a", INVOKE_DEFAULT][..]),
+        ] {
+            let edits = vendor_edits(&file, |seen| {
+                assert_eq!(*seen, json!({ "policy": { "invoke.b": true } }));
+                let path = vec!["policy".to_owned(), pulled.to_owned()];
+                vec![Edit {
+                    path,
+                    value: Some(json!("false")),
+                }]
+            });
+            let settings: Vec<&str> = edits.iter().map(|edit| &*edit.path[1]).collect();
+            assert_eq!(settings, expected);
+        }
+    }
 }

@@ -116,6 +116,13 @@ pub(crate) struct WithoutRules {
     pub(crate) reason: &'static str,
 }
 
+/// Members of `yunbase.json` that the migration has chosen for one reason.
+#[derive(Debug, Serialize)]
+pub(crate) struct Access {
+    pub(crate) reason: &'static str,
+    pub(crate) members: Vec<String>,
+}
+
 /// Something to configure.
 #[derive(Debug, Serialize)]
 pub(crate) struct Step {
@@ -179,6 +186,7 @@ pub(crate) struct Report {
     pub(crate) diff: Option<String>,
     pub(crate) aliases: BTreeSet<String>,
     pub(crate) collections: BTreeSet<String>,
+    pub(crate) access: Vec<Access>,
     pub(crate) without_rules: Vec<WithoutRules>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) imported: Option<Imported>,

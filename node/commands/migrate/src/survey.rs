@@ -3,24 +3,34 @@
 
 mod callers;
 mod collections;
+mod declared;
 mod environments;
+mod invoke_rules;
 mod mentions;
 mod reach;
+mod signs;
 mod sources;
 mod unsupported;
+mod uses;
+mod web;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
+use yunbase_base::policy::INVOKE_PREFIX;
 
 use crate::export::Export;
 use crate::install::{CLIENT, Options};
 use crate::layout::{Kind, Layout};
-use crate::report::{Finding, Task, WithoutRules};
+use crate::report::{Access, Finding, Task, WithoutRules};
 use crate::tree::{Tree, child, extension, parent};
+use invoke_rules::Callers;
+pub(crate) use invoke_rules::{InvokeRule, is_for_wechat_users};
 use sources::Sources;
 
 pub(crate) const FILE_ID_SCHEME: &str = "cloud://";
+/// The rules that admit no user.
+pub(crate) const CLOSED: &str = "ADMINONLY";
 
 /// What the source code uses.
 #[derive(Debug, Default)]
@@ -29,13 +39,20 @@ pub(crate) struct Survey {
     pub(crate) collections: BTreeSet<String>,
     /// Those of `collections` that a function fills only if it can create them, so that a deploy must not.
     pub(crate) seeded: BTreeSet<String>,
-    uses: BTreeMap<String, collections::Uses>,
+    uses: BTreeMap<String, uses::Uses>,
+    /// The rules that `cloudbaserc.json` gives to collections.
+    pub(crate) declared_rules: BTreeMap<String, Value>,
+    /// The collections that only functions use, and that the project file does not have yet.
+    pub(crate) closed: BTreeSet<String>,
     /// The environment variables that functions read, other than those of the platform.
     pub(crate) variables: BTreeSet<String>,
     /// The functions that need another invoke rule than that of the production preset, with the rule.
-    pub(crate) invoke_rules: BTreeMap<String, &'static str>,
+    pub(crate) invoke_rules: BTreeMap<String, InvokeRule>,
+    /// The function for each kind of pushed message.
+    pub(crate) push_routes: BTreeMap<String, String>,
     pub(crate) uses_openapi: bool,
     pub(crate) uses_payment: bool,
+    pub(crate) uses_virtual_payment: bool,
 }
 
 /// The environment of each file id in `text`, with the id's offset.
@@ -55,14 +72,43 @@ pub(crate) fn file_ids(text: &str) -> impl Iterator<Item = (usize, &str)> {
 pub(crate) fn run(
     tree: &Tree,
     layout: &Layout,
+    project_file: &Value,
     staged: bool,
     findings: &mut Vec<Finding>,
 ) -> Survey {
     let mut survey = Survey::default();
     let sources = Sources::read(tree, layout, staged, &mut survey, findings);
     environments::find(&sources, &mut survey, findings);
-    collections::find(&sources, &mut survey, findings);
-    survey.invoke_rules = callers::find(tree, &sources, findings);
+    let web_names = web::names(tree, &sources);
+    let knows_pages = collections::find(&sources, &mut survey, findings);
+    survey.take_declared_rules(tree, layout, project_file, findings);
+    let closed = survey
+        .collections
+        .difference(&survey.seeded)
+        .filter(|&name| {
+            knows_pages
+                && survey
+                    .uses
+                    .get(name)
+                    .is_none_or(|uses| uses.place.is_none())
+                && !sources.mentions.app_strings.contains(name)
+                && !web_names.contains(name)
+                && !survey.declared_rules.contains_key(name)
+                && project_file["collections"].get(name).is_none()
+        });
+    survey.closed = closed.cloned().collect();
+    let settings = declared::functions(tree, layout, project_file);
+    let callers = Callers {
+        settings: &settings,
+        called: &callers::find(tree, &sources, &settings, findings),
+        web_names: &web_names,
+        policy: &project_file["policy"],
+    };
+    invoke_rules::choose(&sources, &callers, &mut survey, findings);
+    if survey.uses_virtual_payment {
+        let route = survey.push_routes.entry(signs::DELIVERY_EVENT.to_owned());
+        route.or_insert_with(|| "FUNCTION".to_owned());
+    }
     report_layout(tree, layout, findings);
     for finding in findings.iter_mut().filter(|it| sources.is_unused(&it.file)) {
         finding.task = Task::Unused;
@@ -71,6 +117,33 @@ pub(crate) fn run(
 }
 
 impl Survey {
+    /// Rules that cannot be used close their collection.
+    fn take_declared_rules(
+        &mut self,
+        tree: &Tree,
+        layout: &Layout,
+        project_file: &Value,
+        findings: &mut Vec<Finding>,
+    ) {
+        let all = declared::collection_rules(tree, layout).into_iter();
+        for (name, rules) in all.filter(|(name, _)| collections::is_collection(name)) {
+            let own = &project_file["collections"][&name]["rules"];
+            if let Err(reason) = &rules
+                && (own.is_null() || own == CLOSED)
+            {
+                let file = child(&layout.project, declared::CLOUDBASERC);
+                let message = format!(
+                    "these rules are not supported ({reason}), so yunbase.json has {CLOSED}; rewrite them there"
+                );
+                findings.push(Finding::new(&file, None, "collection", &message).about(&name));
+            }
+            self.seeded.remove(&name);
+            self.collections.insert(name.clone());
+            self.declared_rules
+                .insert(name, rules.unwrap_or_else(|_| CLOSED.into()));
+        }
+    }
+
     /// Adds the names of the export, and drops what the command line or the project file has settled.
     pub(crate) fn adjust(
         &mut self,
@@ -92,6 +165,44 @@ impl Survey {
             let is_seeded = |name: &String| self.seeded.contains(name);
             finding.kind != "seed" || finding.name.as_ref().is_some_and(is_seeded)
         });
+    }
+
+    /// The choices about access that `project_file` has, grouped by their reasons.
+    pub(crate) fn access(&self, project_file: &Value) -> Vec<Access> {
+        let mut groups: BTreeMap<&'static str, Vec<String>> = BTreeMap::new();
+        for (function, InvokeRule { rule, reason }) in &self.invoke_rules {
+            let setting = format!("{INVOKE_PREFIX}{function}");
+            if project_file["policy"][&setting] == *rule {
+                groups
+                    .entry(*reason)
+                    .or_default()
+                    .push(format!("\"{setting}\": {rule}"));
+            }
+        }
+        let closed = Value::from(CLOSED);
+        let closed = self
+            .closed
+            .iter()
+            .map(|name| (name, &closed, "Only functions use these collections"));
+        let declared = self.declared_rules.iter().map(|(name, rules)| {
+            (
+                name,
+                rules,
+                "These collections have the rules of cloudbaserc.json",
+            )
+        });
+        for (name, rules, reason) in closed.chain(declared) {
+            if project_file["collections"][name]["rules"] == *rules {
+                groups
+                    .entry(reason)
+                    .or_default()
+                    .push(format!("\"{name}\": {{\"rules\": {rules}}}"));
+            }
+        }
+        let groups = groups.into_iter();
+        groups
+            .map(|(reason, members)| Access { reason, members })
+            .collect()
     }
 
     pub(crate) fn without_rules(&self, project_file: &Value) -> Vec<WithoutRules> {

@@ -1,6 +1,8 @@
 //! Creates the nodes, objects and rules.
 
-use super::{Flow, Members, Name, Node, Object, ObjectId, Rule, Slot, Value, is_distinctive};
+use super::{
+    Flow, Members, Name, Node, Object, ObjectId, Rule, Slot, Value, is_distinctive, is_openid_name,
+};
 
 /// Longer strings are not names.
 const TEXT_BYTES_MAX: usize = 128;
@@ -150,6 +152,8 @@ impl Flow {
         self.watch(object, Rule::Load { name, to });
         if name == CLOUD {
             self.add(to, Value::Cloud);
+        } else if is_openid_name(self.text(name)) {
+            self.add(to, Value::Openid);
         }
         to
     }

@@ -1,10 +1,10 @@
 //! Answers questions about the calls of a solved project.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::graph::NOTHING;
-use super::{Call, CallId, FileId, Flow, Node, Value};
+use super::graph::{ANY, NOTHING};
+use super::{Call, CallId, FileId, Flow, Node, Object, Value};
 
 /// The functions that a search from one call enters. Each costs a pass over all calls, and the nearest come first.
 const FUNCTIONS_MAX: usize = 16;
@@ -64,6 +64,59 @@ impl<'f> Values<'f> {
             }
             _ => false,
         })
+    }
+
+    fn objects(&self) -> impl Iterator<Item = &'f Object> {
+        let flow = self.flow;
+        self.values.iter().filter_map(move |value| match value {
+            Value::Object(object) => Some(&flow.objects[*object]),
+            _ => None,
+        })
+    }
+
+    /// The members that the project gives to the plain objects among the values.
+    pub(crate) fn fields(&self) -> BTreeMap<&'f str, Self> {
+        let (flow, mut fields) = (self.flow, BTreeMap::new());
+        for object in self
+            .objects()
+            .filter(|it| !it.is_array && it.function.is_none())
+        {
+            for name in object.written.iter().filter(|name| **name != ANY) {
+                let field = fields.entry(flow.text(*name)).or_insert_with(|| Self {
+                    flow,
+                    values: Vec::new(),
+                });
+                field.include(object.members[name]);
+            }
+        }
+        fields
+    }
+
+    /// The elements of the arrays among the values.
+    pub(crate) fn items(&self) -> Self {
+        let mut items = Self {
+            flow: self.flow,
+            values: Vec::new(),
+        };
+        for array in self.objects().filter(|it| it.is_array) {
+            for name in &array.written {
+                items.include(array.members[name]);
+            }
+        }
+        items
+    }
+
+    fn include(&mut self, node: Node) {
+        for value in self.flow.values(node) {
+            if !self.values.contains(value) {
+                self.values.push(*value);
+            }
+        }
+    }
+
+    /// Whether it may be an openid, or the placeholder for the caller's.
+    pub(crate) fn is_openid(&self) -> bool {
+        self.values.contains(&Value::Openid) || self.strings().known.contains("{openid}")
     }
 
     pub(crate) fn strings(&self) -> Strings<'f> {
@@ -138,6 +191,23 @@ impl<'f> Site<'f> {
             }
             (None, None) => self.values(NOTHING),
         }
+    }
+
+    /// The arguments before any spread.
+    pub(crate) fn arguments(self) -> impl Iterator<Item = Values<'f>> {
+        let nodes = self.call().arguments.iter();
+        nodes.map(move |node| self.values(*node))
+    }
+
+    /// The calls that stand in the arguments of this one.
+    pub(crate) fn nested(self) -> impl Iterator<Item = Self> {
+        // The calls within an expression are numbered just before its own.
+        let earlier = (0..self.id).rev().map(move |id| Self { id, ..self });
+        let named = earlier.filter(|site| site.call().name.is_some());
+        let inner = named.take_while(move |site| {
+            site.file() == self.file() && self.call().span.contains(&site.offset())
+        });
+        inner.filter(move |site| site.offset() > self.offset())
     }
 
     /// The calls on the result of this call of `collection()`, and on the queries that derive from it.

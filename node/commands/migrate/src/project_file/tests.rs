@@ -1,6 +1,7 @@
 //! Tests of the edits of `yunbase.json`.
 
 use super::*;
+use crate::survey::InvokeRule;
 
 fn merged(text: &str) -> Option<String> {
     let names = |names: &[&str]| names.iter().map(|&name| name.to_owned()).collect();
@@ -8,7 +9,8 @@ fn merged(text: &str) -> Option<String> {
     let mut survey = Survey::default();
     survey.environments = names(&["old-1", "old-2"]);
     survey.collections = names(&["a", "b"]);
-    survey.invoke_rules = [("hook".to_owned(), "true")].into();
+    let (rule, reason) = (json!("true"), "");
+    survey.invoke_rules = [("hook".to_owned(), InvokeRule { rule, reason })].into();
     merge(text.to_owned(), &existing, &survey)
 }
 

@@ -48,6 +48,11 @@ impl Display for Report {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             section(f, heading, (!names.is_empty()).then(|| names.join(", ")))?;
         }
+        let access = self.access.iter().flat_map(|access| {
+            let members = access.members.iter().map(|member| format!("    {member}"));
+            [format!("* {}.", access.reason)].into_iter().chain(members)
+        });
+        section(f, "Access set in yunbase.json", access)?;
         section(f, imported, self.imported.iter().flat_map(import_lines))?;
         let pulled = self.pulled.iter().flat_map(Pulled::lines);
         section(f, "The old environment", pulled)?;

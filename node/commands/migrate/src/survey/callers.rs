@@ -1,10 +1,8 @@
-//! Finds the functions that the project calls and lacks, and those that the production preset would close to its callers.
+//! Finds the functions that the project calls, those that it lacks, and the folders that are no functions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use yunbase_base::policy::{INVOKE_DEFAULT, Preset, SETTINGS};
-
+use super::declared::Settings;
 use super::sources::Sources;
 use crate::flow::Site;
 use crate::report::{Finding, Task};
@@ -13,59 +11,31 @@ use crate::tree::{Tree, child, extension, is_within};
 /// The vendor provides it, and it has a finding of its own.
 const VENDOR_FUNCTION: &str = "cloudbase_module";
 
-/// Returns the invoke rules that keep published functions open to everybody, and called ones open to the app's users.
-pub(super) fn find(
+/// The functions that the app calls.
+pub(super) struct Called<'s> {
+    pub(super) known: BTreeSet<&'s str>,
+    /// Also the strings that a computed name may be.
+    pub(super) possible: BTreeSet<&'s str>,
+}
+
+pub(super) fn find<'s>(
     tree: &Tree,
-    sources: &Sources<'_>,
+    sources: &'s Sources<'_>,
+    settings: &BTreeMap<String, Settings>,
     findings: &mut Vec<Finding>,
-) -> BTreeMap<String, &'static str> {
+) -> Called<'s> {
     let called = called_by_app(sources, findings);
-    let default = SETTINGS
-        .iter()
-        .find(|setting| setting.name == INVOKE_DEFAULT);
-    let users = default.map_or("false", |setting| setting.value(Preset::Production));
-    let mut rules = BTreeMap::new();
-    let configs = configs(tree, sources);
-    for (function, config) in &configs {
-        for trigger in config["triggers"].as_array().into_iter().flatten() {
-            if trigger["type"] != "http" && called.contains(&**function) {
-                rules.entry(function.clone()).or_insert(users);
-            } else if trigger["type"] == "http"
-                && trigger["path"].is_string()
-                && trigger["auth"] != true
-            {
-                rules.insert(function.clone(), "true");
-            }
-        }
-    }
-    let cloudbaserc = tree.json(&child(&sources.layout.project, "cloudbaserc.json"));
-    for route in cloudbaserc.unwrap_or_default()["gateway"]["routes"]
-        .as_array()
-        .into_iter()
-        .flatten()
-    {
-        let function = route["target"]
-            .as_str()
-            .and_then(|target| target.strip_prefix("function:"));
-        if let Some(function) = function.filter(|_| route["enableAuth"] != true) {
-            rules.insert(function.to_owned(), "true");
-        }
-    }
     for (function, folder) in &sources.layout.functions {
-        let has_handler =
-            |(name, config): &(String, Value)| name == function && config["handler"].is_string();
-        if !called.contains(&**function)
-            && !configs.iter().any(has_handler)
-            && !tree
-                .files()
-                .any(|path| path == child(folder, "scf_bootstrap"))
+        if !called.possible.contains(&**function)
+            && !settings.get(function).is_some_and(|it| it.has_handler)
+            && !tree.has(&child(folder, "scf_bootstrap"))
             && is_shared_code(tree, folder)
         {
             let message = "`yunbase deploy` takes this folder for a function, but it exports no `main`; move it elsewhere, or deploy with --skip-broken";
             findings.push(Finding::new(folder, None, "function", message));
         }
     }
-    rules
+    called
 }
 
 /// Whether `folder` has a module with exports, and no script that could make `main` one of them.
@@ -85,7 +55,7 @@ fn is_shared_code(tree: &Tree, folder: &str) -> bool {
 }
 
 /// Also reports the calls, of the app and of functions, that may fail.
-fn called_by_app<'s>(sources: &'s Sources<'_>, findings: &mut Vec<Finding>) -> BTreeSet<&'s str> {
+fn called_by_app<'s>(sources: &'s Sources<'_>, findings: &mut Vec<Finding>) -> Called<'s> {
     let mut called = BTreeSet::new();
     let (mut has_calls, mut is_complete) = (false, sources.unread.is_empty());
     for site in sources.calls("callFunction") {
@@ -112,11 +82,15 @@ fn called_by_app<'s>(sources: &'s Sources<'_>, findings: &mut Vec<Finding>) -> B
             called.extend(names.known);
         }
     }
+    let mut possible = called.clone();
     // Any string may then be a name, and a function that is wrongly closed breaks the app.
     if !has_calls || !is_complete {
-        called.extend(sources.mentions.app_strings.iter().map(String::as_str));
+        possible.extend(sources.mentions.app_strings.iter().map(String::as_str));
     }
-    called
+    Called {
+        known: called,
+        possible,
+    }
 }
 
 /// Whether the call has the form `call(name)` or `call({ name })`.
@@ -125,21 +99,6 @@ fn passes(call: Site<'_>, name: &str) -> bool {
     [first.member("name"), first]
         .iter()
         .any(|values| values.strings().known.contains(name))
-}
-
-/// The settings of all functions. `yunbase deploy` reports files that cannot be read.
-fn configs(tree: &Tree, sources: &Sources<'_>) -> Vec<(String, Value)> {
-    let json = |folder, name| tree.json(&child(folder, name)).unwrap_or_default();
-    let own = sources.layout.functions.iter();
-    let own = own.map(|(name, folder)| (name.clone(), json(folder, "config.json")));
-    let mut configs: Vec<_> = own.collect();
-    let cloudbaserc = json(&sources.layout.project, "cloudbaserc.json");
-    for function in cloudbaserc["functions"].as_array().into_iter().flatten() {
-        if let Some(name) = function["name"].as_str() {
-            configs.extend([function, &function["config"]].map(|it| (name.to_owned(), it.clone())));
-        }
-    }
-    configs
 }
 
 #[cfg(test)]

@@ -5,95 +5,12 @@ use std::collections::BTreeSet;
 use super::Survey;
 use super::mentions::NAME_BYTES_MAX;
 use super::sources::Sources;
+use super::uses::Uses;
 use crate::flow::{Site, Strings, Values};
-use crate::report::{Finding, WithoutRules};
-
-/// What the code does with one collection.
-#[derive(Debug, Default)]
-pub(super) struct Uses {
-    /// The first use in a page.
-    place: Option<(String, usize)>,
-    page_reads: bool,
-    page_adds: bool,
-    page_changes: bool,
-    /// Whether a page filters by `_openid`, or a function sets it.
-    has_owners: bool,
-}
-
-impl Uses {
-    /// `None` if no page uses the collection.
-    pub(super) fn suggestion(&self, name: &str, is_seeded: bool) -> Option<WithoutRules> {
-        let (file, line) = self.place.clone()?;
-        let (rules, reason) = match self {
-            _ if is_seeded => (
-                "READONLY",
-                "a function creates and fills these, so add them only after it has run",
-            ),
-            Self {
-                page_reads: true,
-                page_adds: false,
-                has_owners: false,
-                page_changes: false,
-                ..
-            } => (
-                "ADMINWRITE",
-                "pages read these and never add to them, so PRIVATE gives empty lists; ADMINWRITE lets every user read them",
-            ),
-            Self {
-                page_reads: true,
-                page_adds: false,
-                has_owners: false,
-                ..
-            } => (
-                "ADMINWRITE",
-                "pages read and change these and never add to them, so PRIVATE gives empty lists; ADMINWRITE lets every user read them, and the changes need custom rules",
-            ),
-            Self {
-                page_adds: false,
-                has_owners: false,
-                page_changes: true,
-                ..
-            } => (
-                "PRIVATE",
-                "pages change these and never add to them, which needs custom rules unless the documents have an `_openid`",
-            ),
-            Self {
-                page_reads: true, ..
-            } => (
-                "PRIVATE",
-                "users own the documents in these; choose READONLY if they see each other's",
-            ),
-            Self {
-                page_adds: true, ..
-            } => ("PRIVATE", "pages only write to these"),
-            _ => ("PRIVATE", "the code does not show what pages do with these"),
-        };
-        Some(WithoutRules {
-            collection: name.to_owned(),
-            file,
-            line,
-            add: format!("\"{name}\": {{\"rules\": \"{rules}\"}}"),
-            reason,
-        })
-    }
-
-    fn note(&mut self, operation: Site<'_>, is_in_page: bool) {
-        let argument = operation.argument(0);
-        match (operation.name(), is_in_page) {
-            ("get" | "count" | "watch" | "end", true) => self.page_reads = true,
-            ("add" | "set", true) => self.page_adds = true,
-            ("update" | "remove", true) => self.page_changes = true,
-            ("where" | "match", true) => self.has_owners |= argument.has_member("_openid"),
-            ("add" | "set", false) => {
-                self.has_owners |= argument.member("data").has_member("_openid");
-            }
-            _ => {}
-        }
-    }
-}
+use crate::report::Finding;
 
 /// The vendor's rule for collection names.
-fn is_collection(name: &str) -> bool {
+pub(super) fn is_collection(name: &str) -> bool {
     name.len() <= NAME_BYTES_MAX
         && name.starts_with(|c: char| c.is_ascii_alphanumeric())
         && name
@@ -107,7 +24,13 @@ fn names<'s>(sources: &'s Sources<'_>, values: &Values<'s>) -> Strings<'s> {
     names
 }
 
-pub(super) fn find(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Vec<Finding>) {
+/// Returns whether every collection that pages use is known.
+pub(super) fn find(
+    sources: &Sources<'_>,
+    survey: &mut Survey,
+    findings: &mut Vec<Finding>,
+) -> bool {
+    let mut is_complete = sources.unread.is_empty();
     for site in sources
         .calls("collection")
         .filter(|site| site.has_arguments())
@@ -116,6 +39,7 @@ pub(super) fn find(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Ve
         if !names.is_complete() || (names.known.is_empty() && !names.is_unused) {
             let message = "the collection name is computed; add the collections that it can name, with rules if pages use them";
             findings.push(sources.finding(site, "collection", message));
+            is_complete &= !sources.is_in_page(site);
         }
         if sources.is_in_function(site) {
             let sent = sent_by_callers(sources, &names);
@@ -138,6 +62,7 @@ pub(super) fn find(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Ve
         }
     }
     creations(sources, survey, findings);
+    is_complete
 }
 
 fn note<'s>(

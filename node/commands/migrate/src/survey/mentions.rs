@@ -6,6 +6,7 @@ use oxc_ast::AstKind;
 use oxc_ast::ast::{BindingPattern, CallExpression, Expression, TSType};
 use oxc_ast_visit::{Visit, walk};
 
+use super::signs::Signs;
 use super::sources::Reporter;
 use super::{Survey, environments, file_ids, unsupported};
 use crate::flow::{Strings, is_constant, is_distinctive};
@@ -54,6 +55,7 @@ pub(super) struct Reader<'r, 'f> {
     pub(super) is_function: bool,
     pub(super) is_manifest: bool,
     pub(super) mentions: &'r mut Mentions,
+    pub(super) signs: &'r mut Signs,
     pub(super) survey: &'r mut Survey,
     pub(super) report: Reporter<'f>,
 }
@@ -124,6 +126,7 @@ impl Reader<'_, '_> {
 
     fn note_service(&mut self, name: &str) {
         self.survey.uses_payment |= name == "cloudPay";
+        self.survey.uses_virtual_payment |= name == "requestVirtualPayment";
         self.survey.uses_openapi |= matches!(name, "openapi" | "getOpenData" | "CloudID");
     }
 }
@@ -150,6 +153,9 @@ fn alternatives<'a>(value: &Expression<'a>) -> Vec<&'a str> {
 impl<'a> Visit<'a> for Reader<'_, '_> {
     fn enter_node(&mut self, node: AstKind<'a>) {
         unsupported::in_code(node, self.kind, &mut self.report);
+        if self.is_function {
+            self.signs.note(node);
+        }
         if self.is_manifest {
             unsupported::in_script_manifest(node, self.kind, &mut self.report);
         }

@@ -7,6 +7,7 @@ use jsonc_parser::common::Ranged;
 use oxc_ast_visit::Visit;
 
 use super::mentions::{Mentions, Reader};
+use super::signs::Signs;
 use super::{Survey, is_library, reach, unsupported};
 use crate::flow::{FileId, Flow, Resolver, Site};
 use crate::install::{CLIENT, SETUP, VIEW_MODULE};
@@ -15,7 +16,7 @@ use crate::layout::Layout;
 use crate::report::Finding;
 use crate::script::{self, Script, Unreadable};
 use crate::text::Lines;
-use crate::tree::{Tree, child, extension, file_name, parent};
+use crate::tree::{Tree, child, extension, file_name, is_within, parent};
 
 const STYLES: [&str; 5] = ["wxss", "css", "less", "scss", "sass"];
 const MANIFESTS: [&str; 6] = [
@@ -56,6 +57,7 @@ pub(super) struct Sources<'s> {
     /// The scripts of the app that could not be read.
     pub(super) unread: BTreeSet<FileId>,
     files: BTreeMap<FileId, Source>,
+    signs: BTreeMap<FileId, Signs>,
     unused: BTreeSet<String>,
 }
 
@@ -73,6 +75,7 @@ impl<'s> Sources<'s> {
             mentions: Mentions::default(),
             unread: BTreeSet::new(),
             files: BTreeMap::new(),
+            signs: BTreeMap::new(),
             unused: BTreeSet::new(),
         };
         let resolver = Resolver::new(tree, layout);
@@ -143,6 +146,7 @@ impl<'s> Sources<'s> {
             is_function,
             is_manifest,
             mentions: &mut self.mentions,
+            signs: self.signs.entry(file).or_default(),
             survey,
             report,
         };
@@ -187,6 +191,25 @@ impl<'s> Sources<'s> {
 
     pub(super) fn files(&self) -> impl Iterator<Item = FileId> {
         self.files.keys().chain(&self.unread).copied()
+    }
+
+    /// The scripts in `folder` and those that they import, and what they show together.
+    pub(super) fn code_in(&self, folder: &str) -> (BTreeSet<FileId>, Signs) {
+        let own = self
+            .files()
+            .filter(|file| is_within(self.flow.path(*file), folder));
+        let mut pending: Vec<FileId> = own.collect();
+        let (mut files, mut signs) = (BTreeSet::new(), Signs::default());
+        while let Some(file) = pending.pop() {
+            if files.insert(file) {
+                pending.extend(self.flow.imports(file).0);
+                self.signs
+                    .get(&file)
+                    .into_iter()
+                    .for_each(|own| signs.add(own));
+            }
+        }
+        (files, signs)
     }
 
     pub(super) fn is_in_function(&self, site: Site<'_>) -> bool {

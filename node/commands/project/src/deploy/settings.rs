@@ -31,10 +31,14 @@ pub(super) const APPLIED: [&str; 13] = [
     "protocolType",
 ];
 /// Unsupported members that need more than their name to be understood.
-const EXPLANATIONS: [(&str, &str); 4] = [
+const EXPLANATIONS: [(&str, &str); 5] = [
     (
         "aclRule",
         "every signed-in user can call the function, so check the caller in its code",
+    ),
+    (
+        "databases",
+        "`yunbase migrate` copies the rules of its collections to yunbase.json",
     ),
     ("permissions", "move it to the function's config.json"),
     (

@@ -9,7 +9,7 @@ use oxc_ast_visit::walk;
 
 use super::Lowering;
 use crate::flow::graph::{ANY, GLOBAL, NOTHING, UNKNOWN};
-use crate::flow::{Node, Rule, Value};
+use crate::flow::{Node, Rule, Value, is_openid_name};
 
 /// The name of a member.
 #[derive(Clone, Copy)]
@@ -24,6 +24,10 @@ impl Lowering<'_> {
             Expression::StringLiteral(it) => self.flow.literal(&it.value),
             Expression::TemplateLiteral(it) => self.template(it),
             Expression::NullLiteral(_) | Expression::BooleanLiteral(_) => NOTHING,
+            Expression::Identifier(it) if is_openid_name(&it.name) => {
+                let values = [self.identifier(it), self.flow.constant(Value::Openid)];
+                self.flow.union(&values)
+            }
             Expression::Identifier(it) => self.identifier(it),
             Expression::ThisExpression(_) => self.context.this,
             Expression::Super(_) => self.flow.load(self.context.base, "prototype"),

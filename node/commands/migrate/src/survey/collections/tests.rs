@@ -1,15 +1,20 @@
 //! Tests of the advice on rules, of `createCollection` and of `orderBy`.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::testing::{Project, places};
 
 const INIT: (&str, &str) = ("app.js", "wx.cloud.init({ env: 'old' })");
 const FUNCTION: &str = "cloudfunctions/f/index.js";
 
-fn declared(project: &Project) -> Vec<String> {
+fn collections(project: &Project) -> Value {
     let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
-    let names = file["collections"].as_object().into_iter().flatten();
+    file["collections"].clone()
+}
+
+fn declared(project: &Project) -> Vec<String> {
+    let collections = collections(project);
+    let names = collections.as_object().into_iter().flatten();
     names.map(|(name, _)| name.clone()).collect()
 }
 
@@ -97,4 +102,186 @@ fn a_misspelled_direction_is_reported() {
     let report = Project::with(&[INIT, ("a.js", page)]).migrate();
     assert_eq!(places(&report), ["a.js:2 order"]);
     assert!(report.findings[0].message.starts_with("acs: "));
+}
+
+/// The rules that are suggested for the collection `name`, which the code has as `c`.
+fn suggested(name: &str, page: &str, function: &str) -> Value {
+    let start = format!("const c = db.collection('{name}');");
+    let (page, function) = (
+        format!("{start} {page}"),
+        format!("{start} const {{ OPENID }} = cloud.getWXContext(); {function}"),
+    );
+    let report = Project::with(&[INIT, ("a.js", &page), (FUNCTION, &function)]).migrate();
+    let line: Value =
+        serde_json::from_str(&format!("{{{}}}", report.without_rules[0].add)).unwrap();
+    let rules = line[name]["rules"].clone();
+    let text = report.to_string();
+    assert_eq!(text.contains("ADMINWRITE"), rules == "ADMINWRITE", "{text}");
+    assert!(!text.contains("READONLY"), "{text}");
+    rules
+}
+
+#[test]
+fn documents_that_are_tied_to_an_openid_get_a_custom_rule() {
+    let add = "c.add({ data: { buyer: OPENID, phone } })";
+    for (page, function, read) in [
+        (
+            "c.where({ buyer: me }).get()",
+            add,
+            "doc.buyer == auth.openid",
+        ),
+        ("c.doc(id).get()", add, "doc.buyer == auth.openid"),
+        (
+            "const { openid: id } = app.globalData; c.where({ kehu: id, state }).get()",
+            "",
+            "doc.kehu == auth.openid",
+        ),
+        (
+            "c.where({ 'by.id': '{openid}' }).get()",
+            "",
+            "doc.by.id == auth.openid",
+        ),
+        (
+            "c.where({ a: me }).get()",
+            "c.add({ data: { a: OPENID, b: event.openid } })",
+            "doc.a == auth.openid",
+        ),
+        (
+            "c.doc(me).get()",
+            "c.doc(OPENID).set({ data })",
+            "doc._id == auth.openid",
+        ),
+        (
+            "c.where({ team: me }).get()",
+            "c.add({ team: [OPENID] })",
+            "auth.openid in doc.team",
+        ),
+    ] {
+        assert_eq!(
+            suggested("things", page, function),
+            json!({ "read": read, "write": false }),
+            "{page}"
+        );
+    }
+    let own = "doc._openid == auth.openid";
+    for (filter, read) in [
+        ("{ to: me }", format!("{own} || doc.to == auth.openid")),
+        (
+            "_.or([{ to: me }, { from: me }])",
+            format!("{own} || doc.from == auth.openid || doc.to == auth.openid"),
+        ),
+    ] {
+        let page = format!("c.add({{ data: {{ from, to }} }}); c.where({filter}).get()");
+        assert_eq!(
+            suggested("mail", &page, ""),
+            json!({ "read": read, "write": own })
+        );
+    }
+}
+
+#[test]
+fn nothing_that_may_be_personal_is_published() {
+    for (name, page, function) in [
+        ("users", "c.get()", ""),
+        ("things", "c.get()", "c.add({ data: event })"),
+        (
+            "things",
+            "c.get()",
+            "c.add({ data: { a: OPENID, b: event.openid } })",
+        ),
+        (
+            "things",
+            "c.get()",
+            "c.doc(id).update({ data: { info: { phoneNumber } } })",
+        ),
+        ("things", "c.where({ name, password }).count()", ""),
+        ("things", "c.where({ userId }).get()", ""),
+        (
+            "things",
+            "c.add({ data: { title } }); c.where({ title }).get()",
+            "",
+        ),
+    ] {
+        assert_eq!(
+            suggested(name, page, function),
+            "PRIVATE",
+            "{page} {function}"
+        );
+    }
+    let sell = "c.doc(id).update({ data: { stock: _.inc(-1) } })";
+    assert_eq!(
+        suggested("goods", "c.where({ category }).get()", sell),
+        "ADMINWRITE"
+    );
+}
+
+#[test]
+fn the_rules_of_cloudbaserc_are_taken_over() {
+    let rule = json!({ "read": "doc.buyer == auth.openid" });
+    let list = json!([
+        { "collectionName": "a", "aclTag": "ADMINONLY" },
+        { "collectionName": "b", "aclTag": "CUSTOM", "aclRule": rule },
+        { "collectionName": "c", "aclTag": "CUSTOM", "aclRule": { "read": "doc.(" } },
+        { "collectionName": "d", "aclTag": "READONLY" },
+    ]);
+    let plugin =
+        json!({ "use": "@cloudbase/framework-plugin-database", "inputs": { "collections": list } });
+    for cloudbaserc in [
+        json!({ "databases": list }),
+        json!({ "framework": { "plugins": { "db": plugin } } }),
+    ] {
+        let project = Project::with(&[
+            INIT,
+            ("a.js", "db.collection('a').get()"),
+            ("cloudbaserc.json", &cloudbaserc.to_string()),
+            (
+                "yunbase.json",
+                r#"{"collections": {"a": {}, "d": {"rules": "PRIVATE"}}}"#,
+            ),
+        ]);
+        let report = project.migrate();
+        assert!(report.without_rules.is_empty());
+        assert_eq!(places(&report), ["cloudbaserc.json:0 collection"]);
+        let closed = json!({ "rules": "ADMINONLY" });
+        let expected = json!({ "a": closed, "b": { "rules": rule }, "c": closed, "d": { "rules": "PRIVATE" } });
+        assert_eq!(collections(&project), expected);
+    }
+}
+
+#[test]
+fn a_collection_is_closed_if_only_functions_can_use_it() {
+    let function = (
+        FUNCTION,
+        "db.collection('sessions').add({ data: { token } })",
+    );
+    let project = Project::with(&[INIT, function]);
+    assert!(
+        project
+            .migrate()
+            .to_string()
+            .contains("Only functions use these collections")
+    );
+    assert_eq!(
+        collections(&project),
+        json!({ "sessions": { "rules": "ADMINONLY" } })
+    );
+
+    for other in [
+        ("a.js", "db.collection(chosen).get()"),
+        ("a.js", "library.list('sessions')"),
+        ("a.js", "not parsed ("),
+        (
+            "admin/index.html",
+            "<script src='cloudbase.full.js'></script><script>list('sessions')</script>",
+        ),
+        ("yunbase.json", r#"{"collections": {"sessions": {}}}"#),
+    ] {
+        let project = Project::with(&[INIT, function, other]);
+        project.migrate();
+        assert_eq!(
+            collections(&project),
+            json!({ "sessions": {} }),
+            "{other:?}"
+        );
+    }
 }

@@ -1,0 +1,174 @@
+//! Tests of the invoke rules that are written to the project file, and of the routes of message push.
+
+use serde_json::{Value, json};
+
+use super::WECHAT_USERS;
+use crate::report::Report;
+use crate::testing::{Project, places};
+
+const INIT: (&str, &str) = ("app.js", "wx.cloud.init({ env: 'old' })");
+const READS: &str = "exports.main = () => cloud.getWXContext().OPENID";
+const ORDER: &str = "exports.main = () => cloud.cloudPay.unifiedOrder({ functionName: 'paid' })";
+
+fn migrate(files: &[(&str, &str)]) -> (Value, Report) {
+    let project = Project::with(&[&[INIT][..], files].concat());
+    let report = project.migrate();
+    let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
+    (file["policy"].clone(), report)
+}
+
+#[test]
+fn callbacks_that_no_page_calls_are_closed_and_the_report_says_so() {
+    let refund = "const back = 'refunded'; exports.main = () => cloud.cloudPay.refund({ functionName: back })";
+    let (policy, report) = migrate(&[
+        (
+            "a.js",
+            "wx.cloud.callFunction({ name: chosen }); order.state === 'paid'",
+        ),
+        ("cloudfunctions/order/index.js", ORDER),
+        ("cloudfunctions/paid/index.js", READS),
+        ("cloudfunctions/refund/index.js", refund),
+        ("cloudfunctions/refunded/index.js", ""),
+    ]);
+    assert_eq!(
+        policy,
+        json!({ "invoke.paid": false, "invoke.refunded": false })
+    );
+    let text = report.to_string();
+    assert!(
+        text.contains("receive payment notices") && text.contains(r#""invoke.paid": false"#),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_callback_that_must_stay_open_is_reported_unless_it_checks_its_source() {
+    let call = ("a.js", "wx.cloud.callFunction({ name: 'paid' })");
+    let checked = format!("{ORDER}; const {{ SOURCE }} = cloud.getWXContext()");
+    let path = "cloudfunctions/paid/index.js";
+    let (policy, report) = migrate(&[call, (path, ORDER)]);
+    assert_eq!(policy, Value::Null);
+    assert_eq!(places(&report), ["cloudfunctions/paid:0 access"]);
+    assert!(migrate(&[call, (path, &checked)]).1.findings.is_empty());
+
+    let (policy, report) = migrate(&[
+        (path, ORDER),
+        ("yunbase.json", r#"{"policy": {"invoke.paid": true}}"#),
+    ]);
+    assert_eq!(policy, json!({ "invoke.paid": true }));
+    assert_eq!(places(&report), ["cloudfunctions/paid:0 access"]);
+    assert!(!report.to_string().contains("\"invoke.paid\": false"));
+
+    let computed = ORDER.replace("'paid'", "process.env.CALLBACK");
+    assert_eq!(
+        places(&migrate(&[(path, &computed)]).1),
+        [format!("{path}:1 access")]
+    );
+}
+
+#[test]
+fn push_handlers_are_closed_and_their_routes_are_named() {
+    let deliver = "exports.main = ({ Event }) => ({ xpay_refund_notify: a }[Event] || Event === 'xpay_goods_deliver_notify')";
+    let buy = ("a.js", "wx.requestVirtualPayment({})");
+    let (policy, report) = migrate(&[
+        buy,
+        ("cloudfunctions/deliver/index.js", deliver),
+        (
+            "cloudfunctions/support/index.js",
+            "exports.main = (event) => event.MsgType",
+        ),
+    ]);
+    assert_eq!(
+        policy,
+        json!({ "invoke.deliver": false, "invoke.support": false })
+    );
+    let routes = "--route '*=support' --route xpay_goods_deliver_notify=deliver --route xpay_refund_notify=deliver`";
+    assert!(report.to_string().contains(routes), "{report}");
+
+    let text = migrate(&[buy]).1.to_string();
+    assert!(
+        text.contains("--route xpay_goods_deliver_notify=FUNCTION`")
+            && text.contains("{ErrCode: 0}"),
+        "{text}"
+    );
+}
+
+#[test]
+fn only_wechat_users_call_functions_that_read_the_openid() {
+    let timer = r#"{"triggers": [{"type": "timer"}]}"#;
+    let (policy, report) = migrate(&[
+        ("a.js", "wx.cloud.callFunction({ name: 'both' })"),
+        ("cloudfunctions/both/index.js", READS),
+        ("cloudfunctions/both/config.json", timer),
+        ("cloudfunctions/nightly/index.js", READS),
+        ("cloudfunctions/nightly/config.json", timer),
+        (
+            "cloudfunctions/event/index.js",
+            "exports.main = ({ userInfo: { openId } }) => openId",
+        ),
+        ("cloudfunctions/shared/index.js", "require('../lib/user')"),
+        (
+            "cloudfunctions/lib/user.js",
+            "const { OPENID: id } = cloud.getWXContext()",
+        ),
+        (
+            "cloudfunctions/front/index.js",
+            "cloud.callFunction({ name: 'shared' })",
+        ),
+        (
+            "cloudfunctions/plain/index.js",
+            "exports.main = () => ({ OPENID: 1 })",
+        ),
+    ]);
+    let expected =
+        ["both", "event", "front", "shared"].map(|name| (format!("invoke.{name}"), WECHAT_USERS));
+    assert_eq!(policy, Value::from_iter(expected));
+    assert!(report.findings.is_empty(), "{:?}", report.findings);
+}
+
+#[test]
+fn functions_for_the_web_and_http_paths_keep_their_callers() {
+    let cloudbaserc = r#"{"servicePaths": {"hook": "/hook", "member": "/member"},
+        "serviceConfig": {"member": {"httpPathEnableAuth": true}},
+        "functions": [{"name": "inner", "aclRule": {"invoke": false}}]}"#;
+    let either = format!("{READS} || app.auth().getUserInfo().uid");
+    let (policy, report) = migrate(&[
+        ("app.json", r#"{"pages": ["a"]}"#),
+        ("a.js", "wx.cloud.callFunction({ name: 'own' })"),
+        (
+            "admin/api.js",
+            "import cloudbase from '@cloudbase/js-sdk'; call(\"site\")",
+        ),
+        ("cloudbaserc.json", cloudbaserc),
+        ("cloudfunctions/either/index.js", &either),
+        ("cloudfunctions/hook/index.js", READS),
+        ("cloudfunctions/inner/index.js", READS),
+        ("cloudfunctions/member/index.js", READS),
+        ("cloudfunctions/own/index.js", READS),
+        ("cloudfunctions/site/index.js", READS),
+    ]);
+    assert_eq!(
+        policy,
+        json!({ "invoke.hook": "true", "invoke.inner": false, "invoke.own": WECHAT_USERS })
+    );
+    let expected = ["hook", "member", "site"].map(|name| format!("cloudfunctions/{name}:0 access"));
+    assert_eq!(places(&report), expected);
+}
+
+#[test]
+fn no_rule_is_wider_than_the_default_of_the_project() {
+    for (default, expected) in [
+        (json!(false), "false".to_owned()),
+        (
+            json!("auth.openid in ['a']"),
+            format!("{WECHAT_USERS} && (auth.openid in ['a'])"),
+        ),
+    ] {
+        let file = json!({ "policy": { "invoke_default": default } }).to_string();
+        let (policy, _) = migrate(&[
+            ("yunbase.json", &file),
+            ("cloudfunctions/f/index.js", READS),
+        ]);
+        assert_eq!(policy["invoke.f"], expected);
+    }
+}

@@ -1,0 +1,127 @@
+//! Notes what the text of a function's script shows about its callers.
+
+use std::collections::BTreeSet;
+
+use oxc_ast::AstKind;
+use oxc_ast::ast::{BindingPattern, Expression};
+
+use crate::script;
+
+/// The event on which a function delivers the goods of a virtual payment.
+pub(super) const DELIVERY_EVENT: &str = "xpay_goods_deliver_notify";
+const EVENT_PREFIXES: [&str; 2] = ["subscribe_msg_", "trade_manage_"];
+const EVENTS: [&str; 3] = [
+    "user_enter_tempsession",
+    "wxa_media_check",
+    "wxa_trade_controlled",
+];
+
+#[derive(Debug, Default, Clone)]
+pub(super) struct Signs {
+    /// It reads an identity that only WeChat users have.
+    pub(super) reads_openid: bool,
+    /// It reads the identity that web users have.
+    pub(super) reads_uid: bool,
+    /// It reads `SOURCE`, which tells WeChat's events from a user's calls.
+    pub(super) reads_source: bool,
+    /// It reads the members of a pushed message.
+    pub(super) reads_message: bool,
+    /// It reads those of a virtual payment's event.
+    pub(super) reads_goods: bool,
+    /// The pushed events that it names.
+    pub(super) events: BTreeSet<String>,
+}
+
+fn is_event(text: &str) -> bool {
+    let is_known = EVENTS.contains(&text)
+        || (text.starts_with("xpay_") && text.ends_with("_notify"))
+        || EVENT_PREFIXES.iter().any(|start| text.starts_with(start));
+    is_known && !text.ends_with('_') && text.chars().all(|c| c.is_ascii_lowercase() || c == '_')
+}
+
+/// The last name of `a.b` or of `a.b()`.
+fn owner_name<'a>(object: &Expression<'a>) -> &'a str {
+    let name = match object.get_inner_expression() {
+        Expression::CallExpression(call) => script::last_name(&call.callee),
+        other => script::last_name(other),
+    };
+    name.unwrap_or_default()
+}
+
+impl Signs {
+    pub(super) fn note(&mut self, node: AstKind<'_>) {
+        match node {
+            AstKind::StringLiteral(it) => self.note_event(&it.value),
+            AstKind::IdentifierName(it) => self.note_event(&it.name),
+            AstKind::StaticMemberExpression(it) => {
+                self.note_read(owner_name(&it.object), &it.property.name);
+            }
+            AstKind::ComputedMemberExpression(it) => {
+                let name = script::string(&it.expression).unwrap_or_default();
+                self.note_read(owner_name(&it.object), name);
+            }
+            AstKind::BindingProperty(it) => {
+                let name = it.key.static_name().unwrap_or_default();
+                self.note_read("", &name);
+                self.note_pattern(&name, &it.value);
+            }
+            AstKind::VariableDeclarator(it) => {
+                self.note_pattern(it.init.as_ref().map_or("", owner_name), &it.id);
+            }
+            _ => {}
+        }
+    }
+
+    fn note_event(&mut self, text: &str) {
+        if is_event(text) {
+            self.events.insert(text.to_owned());
+        }
+    }
+
+    fn note_pattern(&mut self, owner: &str, pattern: &BindingPattern<'_>) {
+        if let BindingPattern::ObjectPattern(pattern) = pattern {
+            for name in pattern
+                .properties
+                .iter()
+                .filter_map(|it| it.key.static_name())
+            {
+                self.note_read(owner, &name);
+            }
+        }
+    }
+
+    fn note_read(&mut self, owner: &str, member: &str) {
+        match (owner, member) {
+            (_, "OPENID" | "UNIONID" | "WX_OPENID" | "WX_UNIONID") | ("userInfo", "openId") => {
+                self.reads_openid = true;
+            }
+            (_, "TCB_UUID" | "TCB_CUSTOM_USER_ID") | ("auth", "getUserInfo" | "getEndUserInfo") => {
+                self.reads_uid = true;
+            }
+            (_, "SOURCE" | "TCB_SOURCE") => self.reads_source = true,
+            (_, "MsgType" | "FromUserName") => self.reads_message = true,
+            (_, "OutTradeNo" | "GoodsInfo" | "WeChatPayInfo") => self.reads_goods = true,
+            _ => {}
+        }
+    }
+
+    pub(super) fn add(&mut self, other: &Self) {
+        self.reads_openid |= other.reads_openid;
+        self.reads_uid |= other.reads_uid;
+        self.reads_source |= other.reads_source;
+        self.reads_message |= other.reads_message;
+        self.reads_goods |= other.reads_goods;
+        self.events.extend(other.events.iter().cloned());
+    }
+
+    /// The kinds of pushed messages that the code seems to handle, as routes name them.
+    pub(super) fn routes(&self) -> BTreeSet<&str> {
+        let mut kinds: BTreeSet<&str> = self.events.iter().map(String::as_str).collect();
+        match kinds.is_empty() {
+            true if self.reads_goods => kinds.extend([DELIVERY_EVENT]),
+            true if self.reads_message => kinds.extend(["*"]),
+            _ => {}
+        }
+        kinds
+    }
+}

@@ -1,0 +1,240 @@
+//! What the code does with one collection, and the rules that this suggests.
+//!
+//! A suggestion lets every user read a collection only if nothing hints that its documents are about users.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::declared;
+use crate::flow::{Site, Values, is_openid_name};
+use crate::report::WithoutRules;
+
+const OWNER: &str = "_openid";
+/// The levels of nested objects whose fields are examined.
+const DEPTH_MAX: usize = 2;
+/// Names of fields that usually hold a user's id, without a final `id` or `user`.
+const PERSON_FIELDS: [&str; 16] = [
+    "author",
+    "buyer",
+    "createdby",
+    "creator",
+    "customer",
+    "from",
+    "member",
+    "members",
+    "owner",
+    "payer",
+    "receiver",
+    "recipient",
+    "seller",
+    "sender",
+    "to",
+    "u",
+];
+/// Parts of the names of fields that must not be published.
+const PRIVATE_FIELDS: [&str; 12] = [
+    "address", "email", "idcard", "mobile", "openid", "passw", "phone", "pwd", "realname",
+    "secret", "token", "unionid",
+];
+/// Parts of the names of collections that must not be published.
+const PRIVATE_COLLECTIONS: [&str; 20] = [
+    "account", "address", "admin", "chat", "contact", "customer", "employee", "mail", "member",
+    "message", "order", "patient", "pay", "profile", "secret", "session", "staff", "student",
+    "token", "user",
+];
+
+#[derive(Debug, Default)]
+pub(super) struct Uses {
+    /// The first use in a page.
+    pub(super) place: Option<(String, usize)>,
+    pub(super) page_reads: bool,
+    page_adds: bool,
+    page_changes: bool,
+    function_adds: bool,
+    /// Whether a field holds an openid, or has a name that suggests personal data.
+    is_personal: bool,
+    /// The fields of new documents.
+    added: BTreeSet<String>,
+    /// The fields that get an openid in a new document, or that a query compares with one.
+    owners: BTreeSet<String>,
+    /// Those of `owners` that are lists.
+    lists: BTreeSet<String>,
+    /// The fields that pages compare with a value that is not fixed.
+    filters: BTreeSet<String>,
+}
+
+#[derive(Clone, Copy)]
+enum Role {
+    Added,
+    Changed,
+    Condition { is_in_page: bool },
+}
+
+fn plain(name: &str) -> String {
+    name.to_ascii_lowercase().replace(['_', '-'], "")
+}
+
+fn is_person_field(path: &str) -> bool {
+    let name = plain(path.rsplit('.').next().unwrap_or(path));
+    let name = name.strip_suffix("id").unwrap_or(&name);
+    name == "user" || PERSON_FIELDS.contains(&name.strip_suffix("user").unwrap_or(name))
+}
+
+fn has_part(name: &str, parts: &[&str]) -> bool {
+    let name = plain(name);
+    parts.iter().any(|part| name.contains(part))
+}
+
+impl Uses {
+    pub(super) fn note(&mut self, operation: Site<'_>, is_in_page: bool) {
+        let argument = operation.argument(0);
+        let condition = Role::Condition { is_in_page };
+        match operation.name() {
+            "get" | "count" | "watch" | "end" => self.page_reads |= is_in_page,
+            "add" | "set" => {
+                self.page_adds |= is_in_page;
+                self.function_adds |= !is_in_page;
+                // node-sdk takes the document itself.
+                let document = match argument.has_member("data") {
+                    true => argument.member("data"),
+                    false => argument,
+                };
+                self.note_fields("", &document, Role::Added, DEPTH_MAX);
+            }
+            "update" | "remove" => {
+                self.page_changes |= is_in_page;
+                self.note_fields("", &argument.member("data"), Role::Changed, DEPTH_MAX);
+            }
+            "where" | "match" => {
+                self.note_fields("", &argument, condition, DEPTH_MAX);
+                let lists = operation
+                    .nested()
+                    .filter(|it| matches!(it.name(), "and" | "or"));
+                for part in lists.flat_map(Site::arguments) {
+                    self.note_fields("", &part, condition, DEPTH_MAX);
+                }
+            }
+            "doc" if argument.is_openid() => self.note_field("_id", &argument, condition),
+            _ => {}
+        }
+    }
+
+    /// `objects` may also be lists of objects.
+    fn note_fields(&mut self, prefix: &str, objects: &Values<'_>, role: Role, depth: usize) {
+        for (name, value) in objects.fields().into_iter().chain(objects.items().fields()) {
+            let path = format!("{prefix}{name}");
+            self.note_field(&path, &value, role);
+            if depth > 1 {
+                self.note_fields(&format!("{path}."), &value, role, depth - 1);
+            }
+        }
+    }
+
+    fn note_field(&mut self, path: &str, value: &Values<'_>, role: Role) {
+        let is_list = value.items().is_openid();
+        let is_owner = is_list || value.is_openid() || is_openid_name(path);
+        self.is_personal |= is_owner || has_part(path, &PRIVATE_FIELDS);
+        let strings = value.strings();
+        let is_fixed = strings.is_complete() && strings.known.iter().any(|text| !text.is_empty());
+        match role {
+            Role::Changed => return,
+            Role::Added => drop(self.added.insert(path.to_owned())),
+            Role::Condition { is_in_page } if is_in_page && (is_owner || !is_fixed) => {
+                self.is_personal |= is_person_field(path);
+                self.filters.insert(path.to_owned());
+            }
+            Role::Condition { .. } => {}
+        }
+        self.owners.extend(is_owner.then(|| path.to_owned()));
+        self.lists.extend(is_list.then(|| path.to_owned()));
+    }
+
+    /// The fields that name the users who read a document.
+    fn readers(&self) -> BTreeSet<&str> {
+        let filters = self.filters.iter().filter(|&field| {
+            self.owners.contains(field) || (self.added.contains(field) && is_person_field(field))
+        });
+        let mut readers: BTreeSet<&str> = filters.map(String::as_str).collect();
+        if self.page_adds || self.owners.contains(OWNER) {
+            readers.insert(OWNER);
+        } else if readers.is_empty() && self.owners.len() == 1 {
+            readers.extend(self.owners.iter().map(String::as_str));
+        }
+        readers
+    }
+
+    /// `None` if a field's name cannot stand in a rule.
+    fn custom_rules(&self, readers: &BTreeSet<&str>) -> Option<Value> {
+        let condition = |field: &str| match self.lists.contains(field) {
+            true => format!("auth.openid in doc.{field}"),
+            false => format!("doc.{field} == auth.openid"),
+        };
+        let is_plain = |field: &&str| {
+            field
+                .chars()
+                .all(|c| c.is_alphanumeric() || "_.".contains(c))
+        };
+        if !readers.iter().all(is_plain) {
+            return None;
+        }
+        let read: Vec<String> = readers.iter().copied().map(condition).collect();
+        let write = match readers.contains(OWNER) && (self.page_adds || self.page_changes) {
+            true => Value::from(condition(OWNER)),
+            false => Value::from(false),
+        };
+        declared::custom(&json!({ "read": read.join(" || "), "write": write })).ok()
+    }
+
+    /// `None` if no page uses the collection.
+    pub(super) fn suggestion(&self, name: &str, is_seeded: bool) -> Option<WithoutRules> {
+        let (file, line) = self.place.clone()?;
+        let readers = self.readers();
+        let has_others = self.page_reads && readers.iter().any(|field| *field != OWNER);
+        let custom = has_others.then(|| self.custom_rules(&readers)).flatten();
+        let is_personal = self.is_personal || has_part(name, &PRIVATE_COLLECTIONS);
+        let mode = |mode: &str, reason: &'static str| (format!("\"{mode}\""), reason);
+        let (rules, reason) = match custom {
+            Some(rules) => (
+                format!(
+                    "{{\"read\": {}, \"write\": {}}}",
+                    rules["read"], rules["write"]
+                ),
+                "the documents in these name their users; check that each field holds an openid, that each query has one of the conditions, and who must write",
+            ),
+            None if is_seeded && !is_personal => mode(
+                "READONLY",
+                "a function creates and fills these, so add them only after it has run",
+            ),
+            None if self.page_reads && readers.contains(OWNER) => mode(
+                "PRIVATE",
+                "users own the documents in these; if they see each other's, copy the old rules instead",
+            ),
+            None if self.page_reads && (is_personal || self.function_adds) => mode(
+                "PRIVATE",
+                "pages read these, but they may hold personal data and the code does not show who may see it; PRIVATE gives empty lists, so copy the old rules",
+            ),
+            None if self.page_reads && self.page_changes => mode(
+                "ADMINWRITE",
+                "pages read and change these and no code adds to them, so PRIVATE gives empty lists; ADMINWRITE lets every user read them, and the changes need custom rules",
+            ),
+            None if self.page_reads => mode(
+                "ADMINWRITE",
+                "pages read these and no code adds to them, so PRIVATE gives empty lists; ADMINWRITE lets every user read them",
+            ),
+            None if self.page_adds => mode("PRIVATE", "pages only write to these"),
+            None if self.page_changes => mode(
+                "PRIVATE",
+                "pages change these and never add to them, which needs custom rules unless the documents have an `_openid`",
+            ),
+            None => mode("PRIVATE", "the code does not show what pages do with these"),
+        };
+        Some(WithoutRules {
+            collection: name.to_owned(),
+            file,
+            line,
+            add: format!("\"{name}\": {{\"rules\": {rules}}}"),
+            reason,
+        })
+    }
+}
