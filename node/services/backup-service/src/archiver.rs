@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 use tonic::Code;
-use yunbase_backup::{Archive, CLUSTER, Error, Repository, Result, Selection, TakenBy, prune};
+use yunbase_backup::{
+    Archive, CLUSTER, Error, Repository, Result, Selection, TakenBy, is_later, prune, shown,
+};
 use yunbase_base::call::KeyDirectory as _;
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::Changes;
@@ -21,6 +23,9 @@ const RETRY_PAUSE: Duration = Duration::from_secs(10);
 const STOP_TIME: Duration = Duration::from_secs(2);
 /// Each report makes every node reload its cluster map.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+/// A full backup that is this late may follow a leap of the clock, which makes all backups look expired. Its prune waits
+/// as long again, so that the clock can be corrected.
+const LEAP: Duration = Duration::from_secs(3600);
 
 pub(super) struct Archiver {
     plan: Arc<Plan>,
@@ -31,6 +36,8 @@ pub(super) struct Archiver {
     current: Option<Archive>,
     /// What went wrong in the last prune.
     prune_error: String,
+    /// When the prune is due that was put off.
+    prune_at: Option<Instant>,
 }
 
 impl Archiver {
@@ -41,6 +48,7 @@ impl Archiver {
             reported_at: None,
             current: None,
             prune_error: String::new(),
+            prune_at: None,
         }
     }
 
@@ -121,7 +129,11 @@ impl Archiver {
             let created_ms = cluster.map.env_created_at_ms(&env);
             while !self.is_full_backup_due(created_ms).await {
                 self.step().await?;
+                if self.prune_at.is_some_and(|at| at <= Instant::now()) {
+                    self.prune(repository).await;
+                }
             }
+            self.check_clock().await;
             // The previous backup continues until the next is complete, so that no moment is left out.
             let is_done = AtomicBool::new(false);
             let create = async {
@@ -142,7 +154,9 @@ impl Archiver {
             tracing::info!(env, id = info.id, info.documents, "full backup completed");
             // Restores take the backup that reaches furthest.
             self.catch_up().await?;
-            self.prune(repository).await;
+            if self.prune_at.is_none_or(|at| at <= Instant::now()) {
+                self.prune(repository).await;
+            }
             self.reported_at = None;
             self.report_progress().await;
             followed?;
@@ -171,10 +185,40 @@ impl Archiver {
             archive.info().from_ms,
             cluster.last_drill(Some(schedule), env).await,
         );
-        now_ms() >= from_ms + i64::from(schedule.every_s) * 1000
+        let now_ms = now_ms();
+        now_ms >= from_ms + i64::from(schedule.every_s) * 1000
+            || is_later(archive.saved_until_ms(), now_ms)
             || archive.is_unverified()
             || cluster.map.env_created_at_ms(env) != created_ms
-            || drill.is_ok_and(|drill| !drill.problems.is_empty() && drill.ended_at_ms > from_ms)
+            || drill.is_ok_and(|drill| {
+                !drill.problems.is_empty()
+                    && drill.ended_at_ms > from_ms
+                    && !is_later(drill.ended_at_ms, now_ms)
+            })
+    }
+
+    /// Reports a backup that is dated in the future, and puts off the prune if the clock may have leapt forward.
+    async fn check_clock(&mut self) {
+        let Some(archive) = &self.current else { return };
+        let (now_ms, ahead_ms) = (now_ms(), archive.saved_until_ms());
+        let due_ms = archive.info().from_ms + i64::from(self.plan.schedule.every_s) * 1000;
+        if now_ms - due_ms > LEAP.as_millis() as i64 {
+            self.prune_at = Some(Instant::now() + LEAP);
+        }
+        if is_later(ahead_ms, now_ms) {
+            tracing::warn!(
+                env = self.state.env,
+                until = shown(ahead_ms),
+                "the last backup is dated in the future, so the clock is or was wrong; taking a full backup"
+            );
+            self.reported_at = None;
+            self.report(State {
+                ahead_ms,
+                ahead_found_ms: now_ms,
+                ..self.state.clone()
+            })
+            .await;
+        }
     }
 
     /// Stores the next changes, and pauses unless there are more.
@@ -229,6 +273,7 @@ impl Archiver {
             environments.extend(cluster.map.lifecycle().deleted.keys().cloned());
         }
         self.prune_error.clear();
+        self.prune_at = None;
         for env in environments {
             let problem = match prune(repository, &env, selection, false).await {
                 Ok(pruned) => pruned.warning,

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use yunbase_backup::{CLUSTER, Error, Repository, diverged, is_scratch, list, shown};
+use yunbase_backup::{CLUSTER, Error, Repository, diverged, is_later, is_scratch, list, shown};
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 
 use super::LocalCluster;
-use super::schedule::Schedule;
+use super::schedule::{Schedule, State};
 use yunbase_cluster::node_report::Issue;
 
 /// The same margin as in the alert rules.
@@ -18,6 +18,8 @@ const OVERDUE_MS: i64 = 600_000;
 const DRILL_AGE_MS_MAX: i64 = 31 * 24 * 3_600_000;
 /// Below the default timeout of the command line.
 const REPOSITORY_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a backup that was dated in the future is reported after it has been replaced.
+const AHEAD_REPORTED_MS: i64 = 3_600_000;
 const ENVIRONMENTS_AT_ONCE: usize = 16;
 
 /// How old the last restorable moment of an environment is.
@@ -35,6 +37,20 @@ pub struct Age {
     pub drilled_at_ms: i64,
     /// The first problem that this drill found.
     pub drill_problem: Option<String>,
+    /// The last time in the future that a backup was found to have; 0 if never.
+    pub ahead_ms: i64,
+    /// When it was found.
+    pub ahead_found_ms: i64,
+}
+
+impl Age {
+    /// The time of a backup that is dated in the future, or was within the last hour.
+    pub fn dated_ahead(&self, now_ms: i64) -> Option<i64> {
+        if is_later(self.since_ms, now_ms) {
+            return Some(self.since_ms);
+        }
+        ((now_ms - self.ahead_found_ms).abs() < AHEAD_REPORTED_MS).then_some(self.ahead_ms)
+    }
 }
 
 /// Findings, each with its environment or an empty name.
@@ -51,8 +67,10 @@ impl LocalCluster {
         for env in names {
             let drill = self.last_drill(schedule, &env).await?;
             let (is_scheduled, mut since_ms, mut interval_s) = (covered.contains(&env), 0, 0);
+            let mut state = State::default();
             if let Some(schedule) = schedule.filter(|_| is_scheduled) {
-                since_ms = match self.state(schedule, &env).await?.until_ms {
+                state = self.state(schedule, &env).await?;
+                since_ms = match state.until_ms {
                     0 => schedule
                         .set_at_ms
                         .max(self.map.env_created_at_ms(&env).unwrap_or(0)),
@@ -73,6 +91,8 @@ impl LocalCluster {
                 interval_s,
                 drilled_at_ms,
                 drill_problem,
+                ahead_ms: state.ahead_ms,
+                ahead_found_ms: state.ahead_found_ms,
             });
         }
         Ok(ages)
@@ -176,6 +196,13 @@ impl LocalCluster {
                 "backup_old",
                 format!("nothing after {} can be restored", shown(age.since_ms)),
                 fix,
+            ));
+        }
+        if let Some(ahead_ms) = age.dated_ahead(now_ms()) {
+            issues.push(Issue::new(
+                "backup_ahead",
+                format!("a backup is dated {}, so the clock of a node is or was wrong", shown(ahead_ms)),
+                "synchronize the clocks of the nodes; the schedule takes a new backup, and the finding ends an hour later",
             ));
         }
         let age_ms_max = DRILL_AGE_MS_MAX.max(i64::from(self.drill_interval().await?) * 1100);

@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use tonic::Status;
-use yunbase_backup::{CLUSTER, Error, Location, Repository, S3Key};
+use yunbase_backup::{CLUSTER, Error, Location, Repository, S3Key, is_later};
 use yunbase_base::call::{Failure, KeyDirectory as _};
+use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::secret_box::SecretBox;
@@ -48,6 +49,11 @@ pub(super) struct State {
     pub(super) error: String,
     #[serde(default)]
     pub(super) timeline: String,
+    /// The last time in the future that a backup was found to have, and when it was found; 0 if never.
+    #[serde(default)]
+    pub(super) ahead_ms: i64,
+    #[serde(default)]
+    pub(super) ahead_found_ms: i64,
 }
 
 impl Secrets {
@@ -112,7 +118,13 @@ impl LocalCluster {
 
     /// The state of `env`, unless it is that of another repository or of an earlier environment of that name.
     pub(super) async fn state(&self, schedule: &Schedule, env: &str) -> Result<State, Failure> {
-        let earlier = 1..self.map.env_created_at_ms(env).unwrap_or(0);
+        let created_ms = self.map.env_created_at_ms(env).unwrap_or(0);
+        // After the clock was set back, the present environment's backups are dated before its creation too.
+        let earlier = 1..if is_later(created_ms, now_ms()) {
+            0
+        } else {
+            created_ms
+        };
         let stored = self.store().glance::<State>(STATES, env).await?;
         let stored = stored.filter(|state| {
             state.fingerprint == schedule.fingerprint && !earlier.contains(&state.until_ms)

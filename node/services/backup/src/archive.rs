@@ -30,7 +30,7 @@ use crate::timeline::{self, Relation};
 /// How often the change log is read during the full copy, so that it is not trimmed before it has been read.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
 /// While nothing changes, the time between two writes of the head doubles within these bounds. S3 services charge for each.
-const IDLE_HEAD_MS_MIN: i64 = 4000;
+pub(crate) const IDLE_HEAD_MS_MIN: i64 = 4000;
 pub(crate) const IDLE_HEAD_MS_MAX: i64 = 60_000;
 /// How often the repository is read back while nothing is written to it.
 const OBSERVE_INTERVAL: Duration = Duration::from_secs(20);
@@ -83,16 +83,16 @@ impl Archive {
         Box::pin(async move {
             let cluster = Retrying(cluster);
             repository.check().await?;
-            let chains = Inventory::read(repository, env).await?.chains;
+            let inventory = Inventory::read(repository, env).await?;
             let lineage = Lineage {
                 taken_by,
-                branch: timeline::present_branch(&cluster, &chains).await?,
+                branch: timeline::present_branch(&cluster, &inventory.chains).await?,
                 ..Lineage::default()
             };
             let lock = Lock::for_backup(repository, env).await?;
             let mut attempts = 1..FULL_ATTEMPTS_MAX;
             let outcome = loop {
-                let id = format!("{:013}-{:08x}", now_ms(), rand::random::<u32>());
+                let id = inventory.next_id();
                 let chain = Chain::new(repository, env, &id, (Head::default(), lineage.clone()));
                 let mut archive = Self::new(cluster.clone(), chain);
                 match archive.copy(&lock).await {

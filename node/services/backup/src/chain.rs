@@ -104,6 +104,10 @@ impl Chain {
         hex::encode(&hash.as_bytes()[..6])
     }
 
+    pub(crate) fn shares_timeline(&self, other: &Self) -> bool {
+        self.lineage.branch == other.lineage.branch && self.head.origin == other.head.origin
+    }
+
     /// Whether it counts as taken by a schedule that was set at `set_at_ms`.
     pub(crate) fn is_scheduled(&self, set_at_ms: i64) -> bool {
         match self.lineage.taken_by {

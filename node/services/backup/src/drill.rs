@@ -17,6 +17,7 @@ use yunbase_proto::{CancelRestoreRequest, DrillResult, RecordDrillRequest, RunRe
 
 use crate::cluster::{Cluster, Retrying};
 use crate::error::{Error, Result};
+use crate::inventory::Inventory;
 use crate::repository::Repository;
 use crate::restore::Restore;
 
@@ -51,10 +52,18 @@ pub fn drill(
             ..DrillResult::default()
         };
         let retrying = Retrying(cluster.clone());
-        if retrying.history(&result.env, &[]).await?.level == 0 {
+        let live = retrying.history(&result.env, &[]).await?;
+        if live.level == 0 {
             return Err(Error::Invalid(
                 "the node runs a release without drills; upgrade it first".to_owned(),
             ));
+        }
+        // A drill tests this cluster's own backups, even if the repository also has those of its predecessor.
+        if is_latest && request.cluster.is_empty() && request.timeline.is_empty() {
+            let chains = Inventory::read(repository, &result.env).await?.chains;
+            if chains.iter().any(|chain| chain.cluster() == live.cluster) {
+                request.cluster = live.cluster;
+            }
         }
         let outcome = match Restore::prepare(repository, cluster, &request).await {
             Ok(restore) => restore.locked(Box::pin(run(&restore, &mut result))).await,

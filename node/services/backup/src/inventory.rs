@@ -1,10 +1,12 @@
 //! The backups that a repository has of one environment. A damaged backup never hides the others.
 
+use yunbase_base::clock::now_ms;
 use yunbase_proto::{DamagedBackup, StoredBackups};
 
 use crate::chain::{self, Chain};
 use crate::error::Result;
 use crate::format::folder;
+use crate::order;
 use crate::repository::{Repository, damaged};
 
 /// A backup whose head cannot be read.
@@ -47,17 +49,25 @@ impl Inventory {
                 lacks_head,
             });
         }
-        inventory.chains.sort_by_key(|chain| chain.head.from_ms);
+        order::sort(&mut inventory.chains);
         Ok(inventory)
     }
 
-    pub(crate) fn has(&self, id: &str) -> bool {
+    fn ids(&self) -> impl Iterator<Item = &String> {
         let complete = self.chains.iter().map(|chain| &chain.id);
         let broken = self.broken.iter().map(|broken| &broken.id);
-        complete
-            .chain(broken)
-            .chain(&self.unfinished)
-            .any(|known| known == id)
+        complete.chain(broken).chain(&self.unfinished)
+    }
+
+    pub(crate) fn has(&self, id: &str) -> bool {
+        self.ids().any(|known| known == id)
+    }
+
+    /// An id for a new backup. It begins with the time, but sorts after all others even if the clock was set back.
+    pub(crate) fn next_id(&self) -> String {
+        let last_ms = self.ids().filter_map(|id| order::time_of_id(id)).max();
+        let ms = now_ms().max(last_ms.unwrap_or(0).saturating_add(1));
+        format!("{ms:013}-{:08x}", rand::random::<u32>())
     }
 }
 

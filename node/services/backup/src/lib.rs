@@ -13,6 +13,7 @@
 //! | `repository` | keys, compression and encryption |
 //! | `format`, `chain` | the stored records, and reading one backup |
 //! | `inventory`, `timeline` | the backups of an environment, and the histories that they belong to |
+//! | `order` | which backup of a history is the newest, whatever the clocks said |
 //! | `archive` | writes a backup |
 //! | `restore` | plans and runs a restore |
 //! | `drill` | restores into a scratch area, and compares |
@@ -30,6 +31,7 @@ mod http;
 mod inventory;
 mod location;
 mod lock;
+mod order;
 mod prune;
 mod references;
 mod repository;
@@ -44,6 +46,7 @@ pub use error::{Error, Result, shown};
 pub use format::TakenBy;
 pub use inventory::list;
 pub use location::{Location, S3Key};
+pub use order::is_later;
 pub use prune::{Pruned, Selection, prune};
 pub use repository::Repository;
 pub use restore::{Everything, KEPT, KEPT_SECRETS, Restore};

@@ -8,14 +8,17 @@ use std::collections::{HashMap, HashSet};
 use futures::future::BoxFuture;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use object_store::path::Path;
+use yunbase_base::clock::now_ms;
 
 use crate::chain::{self, Chain};
 use crate::error::{Error, Result};
 use crate::format::{Id, folder, object_path};
 use crate::inventory::Inventory;
 use crate::lock::Lock;
+use crate::order::is_later;
 use crate::references::{REQUESTS_AT_ONCE, References};
 use crate::repository::Repository;
+use crate::timeline;
 
 /// The backups to delete. Times are in milliseconds since 1970.
 #[derive(Debug, Clone, Copy)]
@@ -46,27 +49,31 @@ impl Selection<'_> {
     fn of(self, inventory: &Inventory) -> HashSet<String> {
         let chains = &inventory.chains;
         // With several timelines, the one that began last may not be the one that is being continued.
-        let furthest_ms = chains
-            .iter()
-            .map(|chain| chain.head.until_ms)
-            .max()
-            .unwrap_or(0);
+        let furthest = timeline::ends(chains).first().map(|chain| &chain.id);
+        // A backup that is dated in the future is as old as the ones that follow it.
+        let is_expired = |chain: &Chain, later: &[Chain], before_ms: i64| {
+            let is_old = |chain: &Chain| chain.head.until_ms < before_ms;
+            is_old(chain)
+                || is_later(chain.head.until_ms, now_ms())
+                    && (later.iter()).any(|next| next.shares_timeline(chain) && is_old(next))
+        };
         let is_selected = |chain: &Chain, later: &[Chain]| match self {
             Self::Expired {
                 before_ms,
                 keep_last,
             } => {
-                chain.head.until_ms < before_ms.min(furthest_ms) && later.len() >= keep_last.max(1)
+                is_expired(chain, later, before_ms)
+                    && Some(&chain.id) != furthest
+                    && later.len() >= keep_last.max(1)
             }
             Self::Scheduled {
                 before_ms,
                 cluster,
                 set_at_ms,
             } => {
-                let replaces = |next: &Chain| {
-                    next.is_scheduled(set_at_ms) && next.timeline() == chain.timeline()
-                };
-                chain.head.until_ms < before_ms
+                let replaces =
+                    |next: &Chain| next.is_scheduled(set_at_ms) && next.shares_timeline(chain);
+                is_expired(chain, later, before_ms)
                     && chain.cluster() == cluster
                     && chain.is_scheduled(set_at_ms)
                     && later.iter().any(replaces)
@@ -297,5 +304,40 @@ impl Sweep<'_> {
             .boxed()
             .try_collect()
             .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::order::tests::{HOUR_MS, chains};
+
+    #[tokio::test]
+    async fn a_backup_dated_ahead_expires_with_its_successor_and_never_replaces_it() {
+        let ahead_h = now_ms() / HOUR_MS + 9000;
+        let (_folder, chains) = chains(&[(10, ahead_h, ahead_h), (20, 1, 2), (30, 3, 4)]).await;
+        let cluster = &chains[0].cluster().to_owned();
+        let inventory = Inventory {
+            chains,
+            ..Inventory::default()
+        };
+        for (before_h, expected) in [(2, 0), (3, 2), (5, 2)] {
+            let before_ms = before_h * HOUR_MS;
+            for selection in [
+                Selection::Expired {
+                    before_ms,
+                    keep_last: 1,
+                },
+                Selection::Scheduled {
+                    before_ms,
+                    cluster,
+                    set_at_ms: 0,
+                },
+            ] {
+                let expected = inventory.chains[..expected].iter();
+                let expected: HashSet<_> = expected.map(|chain| chain.id.clone()).collect();
+                assert_eq!(selection.of(&inventory), expected, "{selection:?}");
+            }
+        }
     }
 }

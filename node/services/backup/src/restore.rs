@@ -9,6 +9,7 @@ mod everything;
 mod kept;
 mod load;
 mod losses;
+mod moment;
 mod notes;
 
 use std::collections::{BTreeMap, HashMap};
@@ -97,17 +98,21 @@ impl Restore {
             chain,
             base,
             mut notes,
+            dated_from,
         } = choose(repository, &cluster, (&request.env, at_ms), options).await?;
         let (head, losses) = (&chain.head, Losses::new(options.skips_damaged));
         let (mut catalog, mut users) = (Catalog::new(&base), Users::default());
         // The last moment includes everything that was stored, whatever the clocks said.
         let limit_ms = at_ms.filter(|at_ms| *at_ms < head.until_ms);
-        let (links, end) = scan(&chain, (&mut catalog, &mut users), limit_ms, &losses).await?;
+        let limit = limit_ms.map(|limit_ms| (dated_from, limit_ms));
+        let (links, end) = scan(&chain, (&mut catalog, &mut users), limit, &losses).await?;
         let at_ms = at_ms.unwrap_or(head.until_ms);
 
         let (mut collections, only) = (catalog.by_name, &request.collection);
         let mut settings = ByteBuf::new();
         if only.is_empty() {
+            let is_everything = dated_from == moment::END;
+            let at_ms = if is_everything { head.until_ms } else { at_ms };
             settings = settings_at(&chain, at_ms, &losses).await?;
         } else {
             collections.retain(|name, _| name == only && !is_system(name));
@@ -340,7 +345,10 @@ impl Restore {
 async fn settings_at(chain: &Chain, at_ms: i64, losses: &Losses) -> Result<ByteBuf> {
     let mut versions = chain.head.settings.clone();
     versions.reverse();
-    versions.sort_by_key(|(from_ms, _)| (*from_ms > at_ms, from_ms.abs_diff(at_ms)));
+    // The last moment has the last settings, whatever the clocks said.
+    if at_ms < chain.head.until_ms {
+        versions.sort_by_key(|(from_ms, _)| (*from_ms > at_ms, from_ms.abs_diff(at_ms)));
+    }
     for (number, (_, id)) in (1..).zip(&versions) {
         match chain.repository.get(&object_path(&chain.env, id)).await {
             Err(error) if number < versions.len() => {
@@ -352,14 +360,14 @@ async fn settings_at(chain: &Chain, at_ms: i64, losses: &Losses) -> Result<ByteB
     Ok(ByteBuf::new())
 }
 
-/// Applies the changes up to `limit_ms` to `catalog`. Returns the links that hold them, and the last one's position.
+/// Applies the changes up to `limit` to `catalog`. Returns the links that hold them, and the last one's position.
 ///
-/// Commit times can go backwards, so the restore ends before the first change that is later than the limit. All changes of
-/// a transaction have the same time, so none is split.
+/// The restore ends before the first change, from the limit's position on, that is later than the limit's time. All changes
+/// of a transaction have the same time, so none is split.
 async fn scan(
     chain: &Chain,
     (catalog, users): (&mut Catalog, &mut Users),
-    limit_ms: Option<i64>,
+    limit: Option<(Position, i64)>,
     losses: &Losses,
 ) -> Result<(Vec<Link>, Position)> {
     let (stored, head, mut intact) = (chain.links().await?, &chain.head, Vec::new());
@@ -379,7 +387,8 @@ async fn scan(
         };
         intact.push(link);
         for event in events {
-            let is_late = limit_ms.is_some_and(|limit_ms| event.at_ms > limit_ms);
+            let is_late = limit
+                .is_some_and(|(from, limit_ms)| event.position >= from && event.at_ms > limit_ms);
             if event.position > head.whole || (is_late && event.position > head.consistent) {
                 break 'links;
             }

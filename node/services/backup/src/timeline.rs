@@ -16,6 +16,7 @@ use crate::cluster::{Cluster, Retrying, position};
 use crate::error::Result;
 use crate::format::{Anchor, TakenBy};
 use crate::inventory::Inventory;
+use crate::order;
 use crate::repository::Repository;
 
 /// How a backup relates to the environment of the same name in a cluster.
@@ -82,8 +83,9 @@ pub(crate) async fn relation(cluster: &Retrying, chain: &Chain) -> Result<Relati
 /// The backup that reaches furthest in each timeline, the most recent first.
 pub(crate) fn ends(chains: &[Chain]) -> Vec<&Chain> {
     let (mut ends, mut seen) = (Vec::from_iter(chains), HashSet::new());
-    ends.sort_by_key(|chain| Reverse((chain.head.until_ms, chain.head.from_ms)));
+    ends.sort_by_cached_key(|chain| Reverse(order::reach(chain, chains)));
     ends.retain(|chain| seen.insert(chain.timeline()));
+    ends.sort_by_key(|chain| Reverse((chain.head.until_ms, chain.head.from_ms)));
     ends
 }
 

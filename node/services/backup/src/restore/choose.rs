@@ -3,8 +3,10 @@
 use std::collections::HashMap;
 use std::fmt::Write as _;
 
+use yunbase_docdb_core::Position;
 use yunbase_proto::{RestoreNote, RunRestoreRequest};
 
+use super::moment::{self, Moment};
 use super::notes::note;
 use crate::archive::IDLE_HEAD_MS_MAX;
 use crate::chain::Chain;
@@ -12,6 +14,7 @@ use crate::cluster::{Retrying, position};
 use crate::error::{Error, Result, shown};
 use crate::format::{Collection, TakenBy};
 use crate::inventory::Inventory;
+use crate::order;
 use crate::repository::Repository;
 use crate::timeline::{self, Relation};
 
@@ -19,6 +22,8 @@ pub(super) struct Choice {
     pub(super) chain: Chain,
     pub(super) base: Vec<Collection>,
     pub(super) notes: Vec<RestoreNote>,
+    /// The changes before it precede the moment, whatever their times.
+    pub(super) dated_from: Position,
 }
 
 struct Candidates<'a> {
@@ -48,7 +53,7 @@ pub(super) async fn choose(
         .into_iter()
         .map(|one| (one.id, one.problem))
         .collect();
-    chains.sort_by_key(|chain| chain.head.from_ms);
+    order::sort(&mut chains);
     let has_any = !chains.is_empty();
     let matches = |wanted: &str, id: &str| wanted.is_empty() || wanted == id;
     chains.retain(|chain| {
@@ -79,15 +84,32 @@ pub(super) async fn choose(
         own_cluster,
     };
     loop {
-        let chain = candidates
+        let best = candidates
             .best()
-            .ok_or_else(|| candidates.not_found(&damaged))?
-            .clone();
-        candidates.check_unambiguous(&chain)?;
+            .ok_or_else(|| candidates.not_found(&damaged))?;
+        candidates.check_unambiguous(best)?;
+        let Moment {
+            chain,
+            dated_from,
+            is_uncertain,
+        } = match at_ms {
+            Some(at_ms) => moment::locate(&candidates.chains, best, at_ms).await?,
+            None => Moment::plain(best),
+        };
+        let chain = chain.clone();
         match chain.base().await {
             Ok(base) => {
-                let notes = candidates.notes(&chain, damaged);
-                return Ok(Choice { chain, base, notes });
+                let mut notes = candidates.notes(&chain, damaged);
+                if is_uncertain {
+                    let text = "the server's clock was wrong around that moment, so check the result with --as; without --at, all changes are restored in";
+                    notes.extend(note("wrong_clock", text, vec![env.to_owned()]));
+                }
+                return Ok(Choice {
+                    chain,
+                    base,
+                    notes,
+                    dated_from,
+                });
             }
             Err(error) => damaged.push((chain.id.clone(), error.into_damage()?)),
         }
@@ -127,12 +149,12 @@ impl Candidates<'_> {
 
     /// The backup that reaches furthest, or the newest that contains the moment.
     fn best(&self) -> Option<&Chain> {
-        let mut chains = self.chains.iter();
         match self.at_ms {
-            None => chains.max_by_key(|chain| chain.head.until_ms),
-            Some(at_ms) => {
-                chains.rfind(|chain| (chain.head.from_ms..=chain.head.until_ms).contains(&at_ms))
-            }
+            None => timeline::ends(&self.chains).first().copied(),
+            Some(at_ms) => self
+                .chains
+                .iter()
+                .rfind(|chain| (chain.head.from_ms..=chain.head.until_ms).contains(&at_ms)),
         }
     }
 
@@ -173,8 +195,8 @@ impl Candidates<'_> {
             return false;
         }
         let overlaps = other.head.until_ms >= self.at_ms.unwrap_or(chosen.head.from_ms);
-        let is_other_cluster = chosen.cluster() != self.own_cluster
-            && other.cluster() != chosen.cluster()
+        // A server that replaces a lost one has the newest backup, and it is empty.
+        let is_other_cluster = other.cluster() != chosen.cluster()
             && (self.at_ms.is_none() || other.cluster() == self.own_cluster);
         overlaps || other_is_present || is_other_cluster
     }

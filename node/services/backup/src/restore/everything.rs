@@ -31,6 +31,7 @@ const ROSTER_DELAY_MS: i64 = 10_000;
 
 /// The environments that a cluster certainly had at a moment.
 struct Roster {
+    cluster: String,
     at_ms: i64,
     names: Vec<String>,
 }
@@ -46,7 +47,12 @@ impl Roster {
             settings_at(&restore.chain, at_ms + ROSTER_DELAY_MS, &Losses::new(true)).await?;
         let later = Settings::decode(&later).environments.unwrap_or_default();
         names.retain(|name| later.contains(name));
-        Ok(Some(Self { at_ms, names }))
+        let cluster = restore.chain.cluster().to_owned();
+        Ok(Some(Self {
+            cluster,
+            at_ms,
+            names,
+        }))
     }
 }
 
@@ -66,6 +72,19 @@ fn existed(env: &str, chains: &[Chain], at_ms: Option<i64>, roster: Option<&Rost
                 && periods().any(|period| *period.end() >= at_ms)
         }
         (None, None) => true,
+    }
+}
+
+/// Fails if `env` is absent from the list of `cluster` only because it belongs to another one.
+fn check_same_cluster(env: &str, chains: &[Chain], cluster: &str) -> Result<()> {
+    match chains.last() {
+        Some(last) if chains.iter().all(|chain| chain.cluster() != cluster) => {
+            Err(Error::Unsafe(format!(
+                "the repository has several histories: that of cluster {cluster}, and environment `{env}` of cluster {}; choose one with --cluster",
+                last.cluster()
+            )))
+        }
+        _ => Ok(()),
     }
 }
 
@@ -110,8 +129,11 @@ impl Everything {
                 live.deletion,
             );
             let reason = if !is_wanted && !existed(env, &chains, at_ms, roster.as_ref()) {
-                match roster {
-                    Some(_) if at_ms.is_none() => {
+                match &roster {
+                    Some(Roster { cluster, .. }) if at_ms.is_none() => {
+                        if timelines.is_empty() {
+                            check_same_cluster(env, &chains, cluster)?;
+                        }
                         "it did not exist at the last backup of the cluster; --env restores it"
                     }
                     Some(_) => "it did not exist at that moment",
