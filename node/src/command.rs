@@ -6,6 +6,8 @@ mod examples;
 #[cfg(target_os = "linux")]
 mod recover;
 #[cfg(target_os = "linux")]
+mod recovery;
+#[cfg(target_os = "linux")]
 pub mod serve;
 #[cfg_attr(not(target_os = "linux"), path = "command/no_server.rs")]
 mod server;
@@ -56,7 +58,7 @@ fn command() -> Command {
         .subcommand(operators::OperatorCommand::augment_args(Command::new("operator").about("Manage operator accounts")))
         .subcommand(operators::AuditCommand::augment_args(Command::new("audit").about("Show the audit log")));
     let all = server::add(client).mut_subcommands(|command| match command.get_name() {
-        "serve" | "dev-node" | "dev" | "init" | "config" => command,
+        "serve" | "dev-node" | "dev" | "init" | "config" | "recovery" => command,
         _ => command.arg(connect::ca_file_flag()),
     });
     let shell = Arg::new("shell")

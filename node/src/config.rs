@@ -8,6 +8,7 @@
 mod keys;
 mod memory;
 mod node;
+mod saved;
 mod security;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 pub use keys::{KEYS, Key};
 pub use node::NodeConfig;
+pub(crate) use saved::{Saved, is_for_first_start, to_toml};
 pub use security::{CertificateSource, Security};
 use yunbase_auth::operators::OperatorLimits;
 use yunbase_auth::operators::manage::{check_name, check_password};
@@ -89,6 +91,8 @@ pub enum ConfigError {
 #[derive(Debug, Default)]
 pub struct Layers {
     values: BTreeMap<&'static str, (String, Source)>,
+    /// The file that was read.
+    path: Option<PathBuf>,
 }
 
 impl Layers {
@@ -99,6 +103,7 @@ impl Layers {
                 .iter()
                 .map(|key| (key.name, (key.default.to_owned(), Source::Default)))
                 .collect(),
+            path: None,
         }
     }
 
@@ -139,6 +144,7 @@ impl Layers {
             };
             self.set(&name, text, Source::File)?;
         }
+        self.path = Some(path.to_owned());
         Ok(self)
     }
 
@@ -213,7 +219,7 @@ impl Layers {
         parsed.collect()
     }
 
-    fn optional(&self, name: &str) -> Option<String> {
+    pub(crate) fn optional(&self, name: &str) -> Option<String> {
         Some(self.text(name))
             .filter(|text| !text.is_empty())
             .map(str::to_owned)

@@ -1,6 +1,6 @@
 //! `yunbase config explain`, and the command-line flag for each configuration key.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use yunbase_cli::exit::Exit;
@@ -35,8 +35,16 @@ pub fn with_flags(command: Command) -> Command {
 
 /// The layers that the command line, the environment and the file make.
 pub fn layers(matches: &ArgMatches) -> Result<Layers, ConfigError> {
+    layers_of(
+        matches.get_one::<PathBuf>("config").map(PathBuf::as_path),
+        matches,
+    )
+}
+
+/// The same with `file` in place of `--config`.
+pub(super) fn layers_of(file: Option<&Path>, matches: &ArgMatches) -> Result<Layers, ConfigError> {
     let mut layers = Layers::defaults();
-    if let Some(path) = matches.get_one::<PathBuf>("config") {
+    if let Some(path) = file {
         layers = layers.with_file(path)?;
     }
     layers = layers.with_environment(|name| std::env::var(name).ok())?;

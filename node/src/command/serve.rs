@@ -24,13 +24,21 @@ use crate::node::preflight::Misconfigured;
 
 /// The `serve` command.
 pub fn command() -> Command {
-    config::with_flags(Command::new("serve").about("Run one node")).arg(
-        Arg::new("exit-with-parent")
-            .long("exit-with-parent")
-            .action(ArgAction::SetTrue)
-            .hide(true)
-            .help("stop when the parent process exits"),
-    )
+    config::with_flags(Command::new("serve").about("Run one node"))
+        .arg(
+            Arg::new("exit-with-parent")
+                .long("exit-with-parent")
+                .action(ArgAction::SetTrue)
+                .hide(true)
+                .help("stop when the parent process exits"),
+        )
+        .arg(
+            Arg::new("for-recovery")
+                .long("for-recovery")
+                .action(ArgAction::SetTrue)
+                .hide(true)
+                .help("start although a recovery is unfinished"),
+        )
 }
 
 /// The `dev-node` command, with which `yunbase dev` starts its nodes.
@@ -61,6 +69,14 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
                 return Exit::Usage;
             }
         };
+    let is_for_recovery = matches!(matches.try_get_one::<bool>("for-recovery"), Ok(Some(true)));
+    if super::recovery::is_unfinished(&config.data_dir) && !is_for_recovery {
+        eprintln!(
+            "error: the recovery into {} has not finished; run `yunbase recovery restore` again",
+            config.data_dir.display()
+        );
+        return Exit::Unsafe;
+    }
     // Anybody can sign in as any development user, so other machines may reach the port only with `--lan`.
     let address = config.http_address.parse::<SocketAddr>();
     let is_loopback = address.is_ok_and(|address| address.ip().is_loopback());

@@ -5,7 +5,7 @@ use yunbase_bench as bench;
 use yunbase_cli::exit::Exit;
 use yunbase_project::dev;
 
-use super::{config, recover, serve};
+use super::{config, recover, recovery, serve};
 
 /// Adds them to the client commands.
 pub(super) fn add(client: Command) -> Command {
@@ -19,6 +19,7 @@ pub(super) fn add(client: Command) -> Command {
             Command::new("bench").about("Benchmark a cluster"),
         ))
         .subcommand(config::command())
+        .subcommand(recovery::command())
         .mut_subcommand("cluster", |cluster| cluster.subcommand(recover::command()))
         .mut_subcommand("serve", |command| command.display_order(0))
         .mut_subcommand("dev", |command| command.display_order(0))
@@ -36,6 +37,7 @@ pub(super) fn run(matches: &ArgMatches) -> Option<Exit> {
         Some(("cluster", cluster)) if cluster.subcommand_name() == Some("recover") => {
             recover::run(cluster.subcommand_matches("recover").unwrap_or(cluster))
         }
+        Some(("recovery", matches)) => recovery::run(matches),
         Some(("bench", matches)) => bench::run_command(matches),
         _ => return None,
     })

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use yunbase_https::acme::ExternalAccount;
 use yunbase_net::cors::is_origin;
 
+use super::saved::Origin;
 use super::security::external_account;
 use super::{Config, ConfigError, Layers, Security};
 
@@ -57,6 +58,8 @@ pub struct NodeConfig {
     pub(crate) functions_python: Option<PathBuf>,
     /// The credentials for an ACME authority that requires external account binding.
     pub(crate) acme_external_account: Option<ExternalAccount>,
+    /// Shows whether a recovery file is outdated.
+    pub(crate) origin: Origin,
 }
 
 impl NodeConfig {
@@ -97,6 +100,7 @@ impl NodeConfig {
             user_documents_examined_max: layers.parse("user_documents_examined_max")?,
             raft_fast_failover: layers.parse("raft_fast_failover")?,
             acme_external_account: external_account(layers)?,
+            origin: layers.origin(),
         })
     }
 }

@@ -146,7 +146,7 @@ pub(super) fn external_account(layers: &Layers) -> Result<Option<ExternalAccount
 
 impl Layers {
     /// The content of the file that the key `name` names.
-    fn file(&self, name: &str) -> Result<Option<Vec<u8>>, ConfigError> {
+    pub(super) fn file(&self, name: &str) -> Result<Option<Vec<u8>>, ConfigError> {
         let read = |path: String| {
             std::fs::read(&path)
                 .map_err(|error| self.invalid(name, format!("cannot read {path}: {error}")))

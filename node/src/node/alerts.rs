@@ -99,7 +99,7 @@ pub(super) fn start(node: &Replication, services: &Services) {
     let ages = services.backup_ages.subscribe();
     alerts.probe(
         "probe-backups",
-        &[Kind::BackupOld, Kind::DrillFailed],
+        &[Kind::BackupOld, Kind::BackupAhead, Kind::DrillFailed],
         move || {
             ready(
                 ages.borrow()
@@ -126,6 +126,8 @@ fn observe_backups(ages: &[Age]) -> Observation {
         .collect();
     for age in ages.iter().filter(|age| age.is_scheduled) {
         found.check_backup(&age.env, age.since_ms, age.interval_s, now_ms());
+        let ahead = age.dated_ahead(now_ms());
+        (found.present).extend(ahead.map(|ms| Condition::of_env(Kind::BackupAhead, &age.env, ms)));
     }
     found
 }
@@ -244,6 +246,8 @@ mod tests {
             interval_s: 0,
             drilled_at_ms: 0,
             drill_problem: None,
+            ahead_ms: 0,
+            ahead_found_ms: 0,
         };
         let found = observe_backups(&[
             age("old", true, 1000),

@@ -1,7 +1,7 @@
 //! The long-running tasks of a node: the peer port, and all background work.
 
 use std::sync::Arc;
-use yunbase_backup_service::Scheduler;
+use yunbase_backup_service::{OwnNode, Scheduler};
 use yunbase_cluster::balancer::Balancer;
 use yunbase_cluster::deletions::purge::Purger;
 use yunbase_cluster::divergence::Checker;
@@ -208,7 +208,13 @@ fn start_checks(jobs: &Spawner) {
 
 fn start_upkeep(jobs: &Spawner) {
     jobs.spawn("backups", |node, services, stop| {
+        let origin = node.config.origin.clone();
         let scheduler = Scheduler {
+            node: Arc::new(OwnNode {
+                id: node.identity.node_id,
+                data_dir: node.config.data_dir.clone(),
+                configuration: Box::new(move || Some(origin.saved().ok()?.digest())),
+            }),
             cluster: services.backups.clone(),
             lead: node.router.clone(),
             ages: services.backup_ages.clone(),

@@ -4,9 +4,9 @@
 
 mod drill;
 mod maintenance;
-mod remote;
-mod restore;
-mod schedule;
+pub(crate) mod remote;
+pub(crate) mod restore;
+pub(crate) mod schedule;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -119,21 +119,23 @@ impl From<Error> for CliError {
     }
 }
 
-fn variable(name: &str) -> Option<String> {
+pub(crate) fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+pub(crate) fn s3_key() -> Option<S3Key> {
+    Some(S3Key {
+        id: variable("AWS_ACCESS_KEY_ID")?,
+        secret: variable("AWS_SECRET_ACCESS_KEY")?,
+        token: variable("AWS_SESSION_TOKEN"),
+    })
 }
 
 impl RepositoryArgs {
     fn location(&self) -> Location {
-        let key = variable("AWS_ACCESS_KEY_ID").zip(variable("AWS_SECRET_ACCESS_KEY"));
-        let key = key.filter(|_| self.repo.starts_with("s3://"));
         Location {
             address: self.repo.clone(),
-            s3_key: key.map(|(id, secret)| S3Key {
-                id,
-                secret,
-                token: variable("AWS_SESSION_TOKEN"),
-            }),
+            s3_key: s3_key().filter(|_| self.repo.starts_with("s3://")),
         }
     }
 

@@ -36,6 +36,7 @@ pub mod operators;
 pub mod output;
 pub mod policy;
 mod progress;
+pub mod recovery;
 mod replica_digests;
 pub mod rules;
 pub mod status;

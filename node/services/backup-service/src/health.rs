@@ -59,6 +59,7 @@ type Findings = Vec<(String, Issue)>;
 impl LocalCluster {
     pub(super) async fn ages(&self, schedule: Option<&Schedule>) -> Result<Vec<Age>, Failure> {
         let covered = schedule
+            .filter(|one| !one.paused)
             .map(|one| one.covered(&self.map))
             .unwrap_or_default();
         let mut names: Vec<String> = self.map.get().environments.keys().cloned().collect();
@@ -117,6 +118,8 @@ impl LocalCluster {
             let issues = self.diagnose_environment(schedule.as_ref(), &age).await?;
             findings.extend(issues.into_iter().map(|issue| (age.env.clone(), issue)));
         }
+        let recovery_file = self.diagnose_recovery_file(schedule.as_ref()).await?;
+        findings.extend(recovery_file.map(|issue| (String::new(), issue)));
         let Some(schedule) = schedule else {
             let fix = "run `yunbase backup schedule set --all --repo REPOSITORY --drill-every 7d`";
             findings.push((
@@ -125,6 +128,11 @@ impl LocalCluster {
             ));
             return Ok(findings);
         };
+        if schedule.paused {
+            let problem = "the backup schedule was restored from another cluster, and is paused";
+            let fix = "once that cluster has stopped, run `yunbase backup schedule resume`";
+            findings.push((String::new(), Issue::new("backup_paused", problem, fix)));
+        }
         let read = tokio::time::timeout(
             REPOSITORY_TIMEOUT,
             Box::pin(self.diagnose_repository(&schedule)),
@@ -169,7 +177,7 @@ impl LocalCluster {
                 fix,
             ));
         }
-        let Some(schedule) = schedule else {
+        let Some(schedule) = schedule.filter(|one| !one.paused) else {
             return Ok(issues);
         };
         if !age.is_scheduled {

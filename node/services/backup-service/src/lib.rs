@@ -9,7 +9,7 @@
 //! | `data_service` | offers all of these to the command line |
 //! | `schedule`, `scheduler`, `archiver`, `drills` | the backups and drills that the cluster runs by itself |
 //! | `service`, `restore_service`, `restore_job` | their API, and restores that run on a node |
-//! | `health` | their state, for metrics, alerts and `doctor` |
+//! | `health`, `recovery_file` | their state, for metrics, alerts and `doctor` |
 
 mod archiver;
 mod area;
@@ -19,6 +19,7 @@ mod drills;
 mod finish;
 mod health;
 mod history;
+mod recovery_file;
 mod restore_job;
 mod restore_service;
 mod schedule;
@@ -41,6 +42,7 @@ use yunbase_net::status::status_of;
 use yunbase_realtime::source::Sources;
 
 pub use self::health::Age;
+pub use self::recovery_file::OwnNode;
 pub use self::schedule::SCHEDULE;
 pub use self::scheduler::Scheduler;
 pub use self::service::BackupService;

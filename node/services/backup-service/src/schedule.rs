@@ -30,6 +30,9 @@ pub(super) struct Schedule {
     pub(super) continuous: bool,
     pub(super) encrypted_secrets: String,
     pub(super) set_at_ms: i64,
+    /// It was restored from another cluster, which may still use the repository. Setting it again resumes it.
+    #[serde(default)]
+    pub(super) paused: bool,
 }
 
 #[derive(Default, Serialize, Deserialize)]

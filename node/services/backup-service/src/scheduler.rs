@@ -13,10 +13,13 @@ use yunbase_base::leadership::Lead;
 
 use super::archiver::Archiver;
 use super::health::Age;
+use super::recovery_file::OwnNode;
 use super::schedule::{SCHEDULE, Schedule};
 use super::{LocalCluster, drills};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Each check reads the configuration and the files that it names.
+const RECOVERY_FILE_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Runs the schedule on this node.
 pub struct Scheduler {
@@ -26,6 +29,8 @@ pub struct Scheduler {
     pub lead: Arc<dyn Lead>,
     /// Receives the ages of all environments; `None` until they have been read.
     pub ages: watch::Sender<Option<Vec<Age>>>,
+    /// The node whose recovery file it checks.
+    pub node: Arc<OwnNode>,
 }
 
 /// What the jobs of one schedule share.
@@ -75,8 +80,17 @@ impl Scheduler {
                     }
                 }
             };
+            let check = async {
+                loop {
+                    tokio::time::sleep(RECOVERY_FILE_INTERVAL).await;
+                    if let Err(error) = self.cluster.report_recovery_file(self.node.clone()).await {
+                        tracing::debug!(%error, "failed to report the state of the recovery file");
+                    }
+                }
+            };
             tokio::select! {
                 () = work => {}
+                () = check => {}
                 _ = stop.wait_for(|stopping| *stopping) => {}
             }
             jobs.stop().await;
@@ -100,6 +114,7 @@ impl Scheduler {
                 .send_replace(Some(cluster.ages(schedule.as_ref()).await?));
             jobs.ages_version = version;
         }
+        let schedule = schedule.filter(|schedule| !schedule.paused);
         if jobs.plan.as_ref().map(|plan| &plan.schedule) != schedule.as_ref() {
             jobs.stop().await;
             jobs.plan = schedule.map(|schedule| {

@@ -7,7 +7,7 @@ use bson::doc;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
-use yunbase_backup::{CLUSTER, Repository, list};
+use yunbase_backup::{CLUSTER, PAUSED, Repository, list};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::KeyDirectory as _;
 use yunbase_base::clock::now_ms;
@@ -128,7 +128,12 @@ impl Backups for BackupService {
         let mut states = Vec::new();
         for env in schedule.covered(&self.cluster.map) {
             let state = self.cluster.state(&schedule, &env).await.map_err(failed)?;
-            let (until_ms, error) = (state.until_ms, state.error);
+            let error = if schedule.paused {
+                PAUSED.to_owned()
+            } else {
+                state.error
+            };
+            let until_ms = state.until_ms;
             states.push(proto::BackupState {
                 env,
                 until_ms,
@@ -185,6 +190,7 @@ impl Backups for BackupService {
             continuous: wanted.continuous,
             encrypted_secrets: secrets.encrypt(map).map_err(failed)?,
             set_at_ms: now_ms(),
+            paused: false,
         };
         let mut changes = Changes::default();
         changes.put(SCHEDULE, SCHEDULE, &schedule).map_err(failed)?;

@@ -18,6 +18,7 @@
 //! | `restore` | plans and runs a restore |
 //! | `drill` | restores into a scratch area, and compares |
 //! | `references`, `verify`, `prune`, `lock` | checks and deletes backups |
+//! | `recovery_file`, `liveness` | what a new server needs besides the repository; whether the old one still runs |
 
 #![forbid(unsafe_code)]
 
@@ -29,10 +30,12 @@ mod error;
 mod format;
 mod http;
 mod inventory;
+mod liveness;
 mod location;
 mod lock;
 mod order;
 mod prune;
+mod recovery_file;
 mod references;
 mod repository;
 mod restore;
@@ -40,14 +43,16 @@ mod timeline;
 mod verify;
 
 pub use archive::Archive;
-pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX};
+pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX, PAUSED};
 pub use drill::{drill, is_scratch};
 pub use error::{Error, Result, shown};
 pub use format::TakenBy;
 pub use inventory::list;
+pub use liveness::is_being_written;
 pub use location::{Location, S3Key};
 pub use order::is_later;
 pub use prune::{Pruned, Selection, prune};
+pub use recovery_file::{Access, Receipt, RecoveryFile};
 pub use repository::Repository;
 pub use restore::{Everything, KEPT, KEPT_SECRETS, Restore};
 pub use timeline::diverged;

@@ -8,18 +8,20 @@ use object_store::aws::AmazonS3Builder;
 use object_store::local::LocalFileSystem;
 use object_store::prefix::PrefixStore;
 use object_store::{ObjectStore, ObjectStoreExt as _, PutPayload, RetryConfig};
+use serde::{Deserialize, Serialize};
 use tonic::Code;
 use yunbase_proto::FindObjectRequest;
 
 use crate::cluster::{Cluster, Retrying};
 use crate::error::{Error, Result};
+use crate::format::encode;
 use crate::http::Http;
 
 const RETRIES_MAX: usize = 6;
 const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The key of an S3 service. It has no `Debug`, so that it cannot be logged.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct S3Key {
     /// The access key id.
     pub id: String,
@@ -30,7 +32,7 @@ pub struct S3Key {
 }
 
 /// The address of a repository, and the key for it.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Location {
     /// A folder, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`.
     pub address: String,
@@ -90,6 +92,16 @@ impl Location {
                 "the repository is in environment `{bucket}` of the cluster that it backs up, and would be lost with it; use a folder or a bucket outside the cluster"
             ))),
         }
+    }
+
+    /// Changes with the address, with the S3 key, and with the [fingerprint](crate::Repository::fingerprint) of the repository.
+    pub fn digest(&self, fingerprint: &str) -> String {
+        let key = self
+            .s3_key
+            .as_ref()
+            .filter(|_| self.address.starts_with("s3://"));
+        let content = encode(&(fingerprint, self.address.trim_end_matches('/'), key));
+        blake3::hash(&content).to_hex().to_string()
     }
 
     pub(crate) fn missing(&self) -> Error {

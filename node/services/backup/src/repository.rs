@@ -23,7 +23,7 @@ use crate::location::Location;
 pub(crate) const OBJECT_BYTES_MAX: usize = 128 << 20;
 const CONFIG: &str = "config";
 const PASSWORD_CHARACTERS_MIN: usize = 8;
-const SALT_BYTES: usize = 24;
+pub(crate) const SALT_BYTES: usize = 24;
 /// Higher levels cost more time than the smaller objects save on a fast network.
 const COMPRESSION_LEVEL: i32 = 1;
 /// The second recommendation of RFC 9106, with one lane.
@@ -301,7 +301,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
     }
 }
 
-async fn stretch(password: &str, salt: &[u8; SALT_BYTES]) -> [u8; 32] {
+pub(crate) async fn stretch(password: &str, salt: &[u8; SALT_BYTES]) -> [u8; 32] {
     let (password, salt) = (password.to_owned(), *salt);
     blocking(move || {
         let params = Params::new(ARGON2_MEMORY_KIB, ARGON2_PASSES, 1, None);
@@ -322,7 +322,7 @@ fn cipher(key: &[u8; 32], salt: &[u8]) -> (LessSafeKey, Nonce) {
     (LessSafeKey::new(own), Nonce::assume_unique_for_key([0; 12]))
 }
 
-fn encrypt(key: &[u8; 32], path: &str, plain: &[u8]) -> Vec<u8> {
+pub(crate) fn encrypt(key: &[u8; 32], path: &str, plain: &[u8]) -> Vec<u8> {
     let salt: [u8; SALT_BYTES] = rand::random();
     let mut sealed = Vec::with_capacity(SALT_BYTES + plain.len() + CHACHA20_POLY1305.tag_len());
     sealed.extend_from_slice(&salt);
@@ -333,7 +333,7 @@ fn encrypt(key: &[u8; 32], path: &str, plain: &[u8]) -> Vec<u8> {
     sealed
 }
 
-fn decrypt(key: &[u8; 32], path: &str, sealed: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn decrypt(key: &[u8; 32], path: &str, sealed: &[u8]) -> Option<Vec<u8>> {
     let (salt, body) = sealed.split_at_checked(SALT_BYTES)?;
     let ((cipher, nonce), mut body) = (cipher(key, salt), body.to_vec());
     let length = (cipher

@@ -13,10 +13,10 @@ use crate::failure::CliError;
 use crate::management::Management;
 use crate::target::Target;
 
-pub(super) struct Remote(Mutex<(Target, Option<Arc<Management>>)>);
+pub(crate) struct Remote(Mutex<(Target, Option<Arc<Management>>)>);
 
 impl Remote {
-    pub(super) async fn connect(target: Target) -> Result<Arc<Self>, CliError> {
+    pub(crate) async fn connect(target: Target) -> Result<Arc<Self>, CliError> {
         let management = Arc::new(Management::of(&target).await?);
         Ok(Arc::new(Self(Mutex::new((target, Some(management))))))
     }

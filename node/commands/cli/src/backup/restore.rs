@@ -54,7 +54,7 @@ pub(super) struct RestoreArgs {
     yes: bool,
 }
 
-fn parse_time(text: &str) -> Result<i64, &'static str> {
+pub(crate) fn parse_time(text: &str) -> Result<i64, &'static str> {
     let time = bson::DateTime::parse_rfc3339_str(text).ok();
     let ms = time
         .map(bson::DateTime::timestamp_millis)
@@ -169,7 +169,7 @@ impl RestoreArgs {
         }
         if shared.all && !self.change.dry_run {
             eprintln!(
-                "the backup schedule and the alert receivers are not part of a backup; run `yunbase doctor`"
+                "a backup schedule from another cluster is paused; run `yunbase doctor` for what is left to do"
             );
         }
         let rows = plans.into_iter().map(|described| {
@@ -230,13 +230,9 @@ pub(super) async fn cancel(
     }
 }
 
-async fn run(restore: Restore) -> Result<Vec<String>, Error> {
-    let RestorePlan {
-        target,
-        at_ms,
-        creates_environment,
-        ..
-    } = &restore.plan().clone();
+/// Runs a restore, and shows its progress on a terminal.
+pub(crate) async fn with_progress(restore: Restore) -> Result<Vec<String>, Error> {
+    let target = restore.plan().target.clone();
     let is_terminal = std::io::stderr().is_terminal();
     let progress = |done: u64, steps: u64| {
         if is_terminal {
@@ -248,7 +244,17 @@ async fn run(restore: Restore) -> Result<Vec<String>, Error> {
             eprint!("\rrestoring {target}: {}%{end}", done * 100 / steps);
         }
     };
-    let problems = restore.run(&progress).await.inspect_err(|error| {
+    restore.run(&progress).await
+}
+
+async fn run(restore: Restore) -> Result<Vec<String>, Error> {
+    let RestorePlan {
+        target,
+        at_ms,
+        creates_environment,
+        ..
+    } = &restore.plan().clone();
+    let problems = with_progress(restore).await.inspect_err(|error| {
         // It was cancelled or replaced, so nothing is left to resume.
         if error.has_code(tonic::Code::Aborted) {
             return;
@@ -265,12 +271,14 @@ async fn run(restore: Restore) -> Result<Vec<String>, Error> {
 }
 
 /// Says what will change.
-fn explain(restore: &Restore) {
+pub(crate) fn explain(restore: &Restore) {
     let (plan, described) = (restore.plan(), restore.describe());
     let source = described.source.unwrap_or_default();
     let (target, at) = (&plan.target, shown(plan.at_ms));
     if target == yunbase_backup::CLUSTER {
-        return eprintln!("add the operators and keys of {at}, if they are from another cluster");
+        return eprintln!(
+            "add the operators, keys and settings of {at}, if they are from another cluster"
+        );
     }
     let action = if plan.creates_environment {
         "create"

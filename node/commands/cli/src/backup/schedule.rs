@@ -5,10 +5,11 @@ use std::time::Duration;
 use clap::Subcommand;
 use serde_json::{Value, json};
 use tonic::{Code, Response, Status};
-use yunbase_backup::shown;
+use yunbase_backup::{Access, PAUSED, shown};
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{
-    BackupSchedule, GetBackupScheduleRequest, RemoveBackupScheduleRequest, SetBackupScheduleRequest,
+    BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse,
+    RemoveBackupScheduleRequest, SetBackupScheduleRequest,
 };
 use yunbase_proto::restores_client::RestoresClient;
 use yunbase_proto::{ListDrillsRequest, SetDrillIntervalRequest};
@@ -19,6 +20,8 @@ use crate::failure::CliError;
 use crate::management::Management;
 use crate::moment::parse_length;
 use crate::output::{ChangeArgs, Printed, would};
+
+const DAY_S: u32 = 86_400;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Verb {
@@ -43,6 +46,8 @@ pub(super) enum Verb {
     },
     /// Show the schedule, and the last restorable moment of each environment
     Show,
+    /// Start a schedule that was restored from another cluster, which must have stopped
+    Resume(ChangeArgs),
     /// Stop taking backups; the repository is left as it is
     Remove(ChangeArgs),
 }
@@ -128,6 +133,13 @@ impl Verb {
                 show(&management).await
             }
             Self::Show => show(&management).await,
+            Self::Resume(change) if change.dry_run => show(&management)
+                .await
+                .map(|_| would("resume the backup schedule")),
+            Self::Resume(_) => {
+                resume(&management, None).await?;
+                show(&management).await
+            }
             Self::Remove(change) if change.dry_run => show(&management)
                 .await
                 .map(|_| would("remove the backup schedule")),
@@ -147,16 +159,56 @@ impl Verb {
     }
 }
 
-async fn show(management: &Management) -> Result<Printed, CliError> {
+async fn stored(management: &Management) -> Result<GetBackupScheduleResponse, CliError> {
     let request = management.signed("Backups/GetBackupSchedule", GetBackupScheduleRequest {})?;
     let mut client = BackupsClient::new(management.channel());
-    let response = client.get_backup_schedule(request).await?.into_inner();
-    let none = || {
-        CliError::new(
-            Exit::NotFound,
-            "there is no backup schedule; run `yunbase backup schedule set`",
-        )
-    };
+    Ok(client.get_backup_schedule(request).await?.into_inner())
+}
+
+fn none() -> CliError {
+    CliError::new(
+        Exit::NotFound,
+        "there is no backup schedule; run `yunbase backup schedule set`",
+    )
+}
+
+/// Sets the stored schedule again, which ends its pause. `access` replaces its repository and secrets, and makes up for a
+/// missing schedule with the defaults.
+pub(crate) async fn resume(
+    management: &Management,
+    access: Option<&Access>,
+) -> Result<(), CliError> {
+    let GetBackupScheduleResponse { schedule, states } = stored(management).await?;
+    let default = access.map(|_| BackupSchedule {
+        every_s: DAY_S,
+        keep_s: 7 * DAY_S,
+        continuous: true,
+        ..BackupSchedule::default()
+    });
+    let mut schedule = schedule.or(default).ok_or_else(none)?;
+    // It may name deleted environments, which the cluster would refuse.
+    if !states.is_empty() {
+        (schedule.environments).retain(|env| states.iter().any(|state| state.env == *env));
+    }
+    let mut request = SetBackupScheduleRequest::default();
+    if let Some(Access { location, password }) = access.cloned() {
+        (schedule.repository, request.password) = (location.address, password);
+        if let Some(key) = location.s3_key {
+            if key.token.is_some() {
+                return Err(CliError::usage("a schedule cannot use a temporary S3 key"));
+            }
+            (request.s3_access_key_id, request.s3_secret_access_key) = (key.id, key.secret);
+        }
+    }
+    request.schedule = Some(schedule);
+    let request = management.signed("Backups/SetBackupSchedule", request)?;
+    let mut client = BackupsClient::new(management.channel());
+    client.set_backup_schedule(request).await?;
+    Ok(())
+}
+
+async fn show(management: &Management) -> Result<Printed, CliError> {
+    let response = stored(management).await?;
     let schedule = response.schedule.ok_or_else(none)?;
     let request = management.signed("Restores/ListDrills", ListDrillsRequest {})?;
     let drills = or_without_drills(
@@ -177,6 +229,7 @@ async fn show(management: &Management) -> Result<Printed, CliError> {
     Ok(Printed::Value(json!({
         "repository": schedule.repository,
         "all": schedule.environments.is_empty(),
+        "paused": response.states.iter().any(|state| state.error == PAUSED),
         "continuous": schedule.continuous,
         "every_s": schedule.every_s,
         "keep_s": schedule.keep_s,

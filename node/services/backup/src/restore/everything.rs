@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use serde::Deserialize;
+use yunbase_base::policy::names::TRIGGERS;
+use yunbase_base::policy::{Policy, PolicyRecord};
 use yunbase_proto::RunRestoreRequest;
 
 use super::losses::Losses;
@@ -28,6 +31,19 @@ pub struct Everything {
 
 /// A schedule records the creation or deletion of an environment at most this much later.
 const ROSTER_DELAY_MS: i64 = 10_000;
+
+impl Restore {
+    /// Whether the environment ran its timers and triggers at the restored moment. A new one starts with them paused.
+    pub fn had_triggers(&self) -> bool {
+        #[derive(Deserialize)]
+        struct WithPolicy {
+            policy: PolicyRecord,
+        }
+        let stored = bson::deserialize_from_slice::<WithPolicy>(&self.settings);
+        self.chain.env != CLUSTER
+            && stored.is_ok_and(|one| Policy::from(one.policy).allows(TRIGGERS))
+    }
+}
 
 /// The environments that a cluster certainly had at a moment.
 struct Roster {

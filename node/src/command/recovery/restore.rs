@@ -1,0 +1,290 @@
+//! `yunbase recovery restore`: makes an empty machine the first node of a new cluster that has all that the lost one had.
+//!
+//! Triggers and backups are started last, and only if the lost cluster no longer writes to the repository.
+
+use std::fs::File;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
+use clap::{ArgMatches, Args};
+use serde_json::json;
+use yunbase_backup::{Access, CLUSTER, RecoveryFile, Repository, is_being_written, shown};
+use yunbase_base::identity::random_id;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
+use yunbase_cli::output::{ChangeArgs, OutputArgs, would};
+use yunbase_cli::recovery::{HistoryArgs, NewCluster, SecretArgs};
+
+use super::machine::{Machine, Progress, Restored};
+use super::temporary_node::TemporaryNode;
+use super::{PACKAGED_CONFIG, open};
+
+#[derive(Args)]
+pub(super) struct RestoreArgs {
+    /// The recovery file
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    #[command(flatten)]
+    secrets: SecretArgs,
+    #[command(flatten)]
+    history: HistoryArgs,
+    /// This machine's address; it replaces the lost machine's in the configuration
+    #[arg(long, value_name = "IP")]
+    address: Option<IpAddr>,
+    /// Leave triggers and the backup schedule paused, for a rehearsal or while the old server may return
+    #[arg(long)]
+    paused: bool,
+    #[command(flatten)]
+    change: ChangeArgs,
+    /// Confirm the recovery
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+/// A recovery that has passed its checks.
+struct Recovery<'a> {
+    args: &'a RestoreArgs,
+    machine: &'a Machine,
+    access: Access,
+    repository: Repository,
+    /// The cluster that is restored.
+    source: String,
+    progress: Progress,
+    /// What the operator must still do.
+    to_do: Vec<String>,
+}
+
+impl RestoreArgs {
+    pub(super) async fn run(self, matches: &ArgMatches) -> Result<(), CliError> {
+        let (file, _) = open(&self.file, || self.secrets.passphrase(false)).await?;
+        let machine = Machine::plan(&file, self.address, matches)?;
+        let (progress, own) = machine.earlier_run()?;
+        machine.check_files()?;
+        let access = self.secrets.access(Some(&file.access))?;
+        let repository = access.open().await?;
+        let source = self
+            .history
+            .cluster(&repository, &file, own.as_deref())
+            .await?;
+        if !progress.history.is_empty() && progress.history != self.history.options(&source) {
+            return Err(CliError::new(
+                Exit::Unsafe,
+                format!(
+                    "an interrupted recovery into {} restores another history; continue it with `{}`, or empty that directory",
+                    machine.data_dir.display(),
+                    progress.history
+                ),
+            ));
+        }
+        if self.change.dry_run {
+            return self.output.printed(would(format!(
+                "recover cluster {source} into {}",
+                machine.data_dir.display()
+            )));
+        }
+        if !self.yes {
+            return Err(CliError::new(
+                Exit::Unsafe,
+                "nothing was changed; add --yes to confirm",
+            ));
+        }
+        if !self.paused {
+            eprintln!("checking that the old server has stopped");
+            if is_being_written(&repository, &source).await? {
+                return Err(CliError::new(
+                    Exit::Unsafe,
+                    format!(
+                        "cluster {source} still writes backups, so both servers would run its timers and payment notices; stop it, or add --paused"
+                    ),
+                ));
+            }
+        }
+        let lock = machine.lock().await?;
+        let recovery = Recovery {
+            args: &self,
+            machine: &machine,
+            access,
+            repository,
+            source,
+            // Another run may have held the lock.
+            progress: machine.earlier_run()?.0,
+            to_do: Vec::new(),
+        };
+        Box::pin(recovery.run(&file, &lock)).await
+    }
+}
+
+impl Recovery<'_> {
+    async fn run(mut self, file: &RecoveryFile, lock: &File) -> Result<(), CliError> {
+        let (machine, id, secret) = (self.machine, format!("AKID{}", random_id()), random_id());
+        self.progress.key_ids.push(id.clone());
+        machine.record(&self.progress)?;
+        let unfinished = |_: &CliError| {
+            eprintln!("the recovery has not finished; run the command again to continue it")
+        };
+        let config = machine.prepare().inspect_err(unfinished)?;
+        let lacks_runtime =
+            file.has_runtime && !machine.install_runtime(&config.functions_runtime).await;
+        if lacks_runtime {
+            self.to_do.push(format!(
+                "install the runtime of functions: runuser -u {} -- yunbase fn setup --dir {}",
+                machine.owner.name(),
+                config.functions_runtime.display()
+            ));
+        }
+        let service = match machine.config_path == Path::new(PACKAGED_CONFIG) {
+            true => "systemctl enable --now yunbase".to_owned(),
+            false => format!(
+                "yunbase serve --config {}, as user {}",
+                machine.config_path.display(),
+                machine.owner.name()
+            ),
+        };
+        self.to_do.push(format!("start the node: {service}"));
+        self.to_do.extend(
+            config
+                .public_url
+                .as_ref()
+                .map(|url| format!("point {url} at this machine")),
+        );
+
+        let mut settings = machine.settings.clone();
+        settings
+            .entry("groups".to_owned())
+            .or_insert_with(|| file.groups.to_string());
+        settings.extend(
+            config
+                .public_url
+                .clone()
+                .map(|url| ("public_url".to_owned(), url)),
+        );
+        for (name, value) in [
+            ("bootstrap", "true"),
+            ("bootstrap_secret_id", id.as_str()),
+            ("bootstrap_secret_key", secret.as_str()),
+        ] {
+            settings.insert(name.to_owned(), value.to_owned());
+        }
+        let node = TemporaryNode::start(settings, machine.owner, lock)
+            .await
+            .inspect_err(unfinished)?;
+        let filled = async {
+            let mut cluster = NewCluster::connect(node.url(), id, secret).await?;
+            let missing = self.restore(&cluster).await?;
+            self.resume(&cluster, lacks_runtime).await?;
+            // The key of this run is the last.
+            for id in self.progress.key_ids.clone() {
+                cluster.revoke(id).await?;
+            }
+            Ok::<_, CliError>(missing)
+        };
+        let missing = Box::pin(filled).await;
+        node.stop().await;
+        let missing = missing.inspect_err(unfinished)?;
+        machine.finish().inspect_err(unfinished)?;
+        self.report(&missing)
+    }
+
+    /// Restores what no earlier run has. Returns the environments that have no usable backup.
+    async fn restore(&mut self, cluster: &NewCluster) -> Result<Vec<String>, CliError> {
+        let everything = cluster
+            .plan(&self.repository, &self.args.history, &self.source)
+            .await?;
+        if everything.restores.is_empty() {
+            let message = format!(
+                "no backup of cluster {} can be restored to that moment",
+                self.source
+            );
+            return Err(CliError::new(Exit::NotFound, message));
+        }
+        self.progress.history = self.args.history.options(&self.source);
+        self.machine.record(&self.progress)?;
+        for restore in everything.restores {
+            let (env, at_ms) = (restore.plan().target.clone(), restore.plan().at_ms);
+            // A server that is still running may have added to its backup.
+            if self
+                .progress
+                .restored
+                .get(&env)
+                .is_some_and(|done| done.at_ms == at_ms)
+            {
+                continue;
+            }
+            let had_triggers = restore.had_triggers();
+            let problems = NewCluster::restore(restore).await?;
+            self.progress.restored.insert(
+                env,
+                Restored {
+                    at_ms,
+                    had_triggers,
+                    problems,
+                },
+            );
+            self.machine.record(&self.progress)?;
+        }
+        Ok(everything.missing)
+    }
+
+    /// Starts the backups, and the triggers that the lost cluster ran.
+    async fn resume(&mut self, cluster: &NewCluster, lacks_runtime: bool) -> Result<(), CliError> {
+        if self.args.paused {
+            self.to_do.push("once the old server has stopped, resume the backups: yunbase backup schedule resume".to_owned());
+        } else if let Err(error) = cluster.start_backups(&self.access).await {
+            self.to_do.push(format!("set the backup schedule with `yunbase backup schedule set`; resuming it failed: {error}"));
+        }
+        for (env, _) in self
+            .progress
+            .restored
+            .iter()
+            .filter(|(_, one)| one.had_triggers)
+        {
+            match self.args.paused || lacks_runtime {
+                true => self.to_do.push(format!("then start timers, triggers and payment notices: yunbase policy set triggers=true --env {env}")),
+                false => cluster.start_triggers(env).await?,
+            }
+        }
+        Ok(())
+    }
+
+    fn report(mut self, missing: &[String]) -> Result<(), CliError> {
+        let restored = &self.progress.restored;
+        if !restored.contains_key(CLUSTER) {
+            self.to_do.push("create an operator in the console, with the setup code in the node's log; the backups have none".to_owned());
+        }
+        self.to_do.push(format!(
+            "update the recovery file, and replace your copies: yunbase recovery save {}",
+            self.args.file.display()
+        ));
+        self.to_do.push(
+            "if the cluster had more nodes, join new ones; then run `yunbase doctor`".to_owned(),
+        );
+        eprintln!("left to do:");
+        for (number, step) in (1..).zip(&self.to_do) {
+            eprintln!("  {number}. {step}");
+        }
+        let environments = restored.iter().filter(|(env, _)| *env != CLUSTER);
+        let environments =
+            environments.map(|(env, one)| json!({ "environment": env, "at": shown(one.at_ms) }));
+        self.args.output.value(&json!({
+            "cluster": self.source,
+            "config": self.machine.config_path.display().to_string(),
+            "environments": environments.collect::<Vec<_>>(),
+            "paused": self.args.paused,
+        }))?;
+        let missing = missing
+            .iter()
+            .map(|env| format!("environment `{env}` has no usable backup"));
+        let problems: Vec<String> = missing
+            .chain(restored.values().flat_map(|one| one.problems.clone()))
+            .collect();
+        match problems.is_empty() {
+            true => Ok(()),
+            false => Err(CliError::failed(format!(
+                "the recovery is complete, except that {}",
+                problems.join("; ")
+            ))),
+        }
+    }
+}
