@@ -15,6 +15,7 @@ mod ports;
 pub(crate) mod preflight;
 mod registration;
 mod replication;
+mod retention_clock;
 mod routes;
 mod services;
 mod sites;

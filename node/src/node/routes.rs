@@ -336,6 +336,8 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
             authenticator: authenticator(),
         },
         doctor: DoctorService {
+            functions: services.functions.clone(),
+            enforcer: services.enforcer.clone(),
             wechat: services.wechat.clone(),
             backups: services.backups.clone(),
             cluster: store.clone(),

@@ -33,6 +33,7 @@ use yunbase_wechat::Wechat;
 
 use super::opened::Opened;
 use super::replication::Replication;
+use super::retention_clock::RetentionClock;
 use super::{alerts, certificate, chunks, wechat};
 use crate::directory::Directory;
 
@@ -52,6 +53,7 @@ pub(super) struct Services {
     pub(super) inside: Arc<Inside>,
     pub(super) realtime: Realtime,
     pub(super) enforcer: Arc<Enforcer>,
+    pub(super) retention: Arc<RetentionClock>,
     /// `None` = plain HTTP.
     pub(super) https: Option<Arc<Https>>,
     pub(super) connections: Arc<Connections>,
@@ -175,6 +177,7 @@ impl Services {
             inside,
             realtime,
             enforcer,
+            retention: RetentionClock::open(node.data.path().join("retention-clock")),
             https,
             connections: Connections::new(connections_max, per_address_max),
             streams: Connections::new(streams_max, per_address_max.min(streams_max.div_ceil(2))),

@@ -227,14 +227,19 @@ fn start_upkeep(jobs: &Spawner) {
             documents: services.documents.clone(),
             map: node.map.clone(),
             lead: node.router.clone(),
+            clock: services.retention.clone(),
         };
         purger.run(stop)
+    });
+    jobs.spawn("retention-clock", |_, services, stop| {
+        services.retention.clone().run(stop)
     });
     jobs.spawn("quotas", |_, services, stop| {
         services.enforcer.clone().run(stop)
     });
-    jobs.spawn("database-maintenance", |node, _, stop| {
-        maintenance::run(node.router.clone(), node.jobs.failure(), stop)
+    jobs.spawn("database-maintenance", |node, services, stop| {
+        let retention = services.retention.clone();
+        maintenance::run_with(node.router.clone(), retention, node.jobs.failure(), stop)
     });
     jobs.spawn("user-sessions", |node, services, stop| {
         sweep::run(services.auth.clone(), node.router.clone(), stop)

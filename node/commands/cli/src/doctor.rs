@@ -1,17 +1,29 @@
 //! `yunbase doctor`: lists what is unsafe or misconfigured, with the fix for each.
 
+use std::time::Duration;
+
 use clap::Args;
 use serde_json::{Value, json};
 use yunbase_client::proto::doctor_client::DoctorClient;
 use yunbase_client::proto::{DiagnoseRequest, Finding, ListEnvironmentsRequest};
 
+use crate::connection::Connection;
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::hidden_documents;
 use crate::management::Management;
-use crate::output::{Format, OutputArgs, Printed, line, print_note};
+use crate::output::{Format, OutputArgs, Printed, line, print_note, print_warning};
 use crate::target::{Target, TargetArgs};
+
+/// The checks that find functions which are open to callers that they were not written for.
+const OPEN_FUNCTION_CHECKS: [&str; 4] = [
+    "openid_function_open",
+    "code_sender_open",
+    "push_handler_open",
+    "functions_unknown",
+];
+const WARNING_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// List what is unsafe or misconfigured. Exits with 1 if anything is found.
 #[derive(Debug, Args)]
@@ -55,6 +67,24 @@ impl DoctorCommand {
             count => eprintln!("{count} problems found"),
         }
         Ok(findings.len())
+    }
+}
+
+/// Warns of the functions of `env` that a change of sign-in or of a handler may have left open.
+pub(crate) async fn warn_of_open_functions(connection: &Connection, env: &str) {
+    let diagnosed = async {
+        let request = connection.signed("Doctor/Diagnose", DiagnoseRequest {})?;
+        DoctorClient::new(connection.channel())
+            .diagnose(request)
+            .await
+    };
+    let Ok(Ok(response)) = tokio::time::timeout(WARNING_TIME_MAX, Box::pin(diagnosed)).await else {
+        return print_note("cannot check which functions are open; run `yunbase doctor`");
+    };
+    for finding in response.into_inner().findings {
+        if finding.env == env && OPEN_FUNCTION_CHECKS.contains(&finding.check.as_str()) {
+            print_warning(format_args!("{}; {}", finding.problem, finding.fix));
+        }
     }
 }
 

@@ -84,6 +84,12 @@ impl Management {
         Ok(Self { connection })
     }
 
+    /// Warns of the functions of `env` that a change of sign-in may have left open.
+    #[doc(hidden)]
+    pub async fn warn_of_open_functions(&self, env: &str) {
+        crate::doctor::warn_of_open_functions(&self.connection, env).await;
+    }
+
     /// The connection, for clients of other services.
     pub(crate) fn channel(&self) -> Channel {
         self.connection.channel()

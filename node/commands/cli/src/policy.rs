@@ -108,7 +108,14 @@ impl PolicyCommand {
         }
         let names: Vec<_> = request.set.into_iter().map(|one| one.name).collect();
         note_unknown_functions(&environment, &names).await;
-        let changed = differences(&before, &after).into_iter();
+        let changed = differences(&before, &after);
+        let opens = |name: &str, to: Option<&str>| {
+            (name.starts_with("sign_") || name.starts_with("invoke_")) && to != Some("false")
+        };
+        if !change.dry_run && changed.iter().any(|(name, _, to)| opens(name, *to)) {
+            management.warn_of_open_functions(&environment.env).await;
+        }
+        let changed = changed.into_iter();
         let changed =
             changed.map(|(name, from, to)| json!({ "setting": name, "from": from, "to": to }));
         let changed: Vec<Value> = changed.collect();

@@ -92,7 +92,10 @@ impl ModelAdmission for Enforcer {
             let who = (call.env.as_str(), user_of(&call.caller));
             self.count(&policy, who, REQUESTS).await?;
             if let (Caller::User(user), 0) = (&call.caller, call.depth)
-                && !self.invoke_rules.holds(rule, user, call).await?
+                && !self
+                    .invoke_rules
+                    .holds(rule, user, invoke::scope_of(call))
+                    .await?
             {
                 let provider = &call.function;
                 let message = format!(

@@ -35,6 +35,13 @@ pub(crate) fn compile(rule: &str) -> Result<Rules, String> {
     Rules::parse(&access).map_err(|error| error.to_string())
 }
 
+pub(crate) fn scope_of(call: &FunctionCall) -> Scope {
+    Scope {
+        env: call.env.clone(),
+        request_id: call.request_id.clone(),
+    }
+}
+
 /// Evaluates invoke rules.
 pub(crate) struct InvokeRules {
     store: SystemStore,
@@ -67,7 +74,7 @@ impl InvokeRules {
         let (setting, rule) = policy.invoke_rule(function, has_triggers);
         let allowed = match user {
             _ if rule == "true" => true,
-            Some(user) => self.holds(rule, user, call).await?,
+            Some(user) => self.holds(rule, user, scope_of(call)).await?,
             None => false,
         };
         if allowed {
@@ -88,7 +95,7 @@ impl InvokeRules {
         &self,
         rule: &str,
         user: &EndUser,
-        call: &FunctionCall,
+        scope: Scope,
     ) -> Result<bool, Failure> {
         let compiled = (self.compiled).get_with_by_ref(rule, || compile(rule).map(Arc::new));
         let rules = compiled.map_err(|reason| {
@@ -105,10 +112,7 @@ impl InvokeRules {
         let now_ms = self.clock.now_unix_ms();
         let documents = EnvironmentDocuments {
             store: &self.store,
-            scope: Scope {
-                env: call.env.clone(),
-                request_id: call.request_id.clone(),
-            },
+            scope,
         };
         let verdict = test(&rules, Principal { user, now_ms }, trial, &documents).await?;
         Ok(verdict.allowed)

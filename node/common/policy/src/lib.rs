@@ -23,10 +23,10 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use tokio::sync::watch;
-use yunbase_base::call::Execute;
+use yunbase_base::call::{EndUser, Execute, Failure, LoginType};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::system_store::{Layout, SystemStore};
+use yunbase_base::system_store::{Layout, Scope, SystemStore};
 use yunbase_load::Shares;
 
 pub use self::requests::Enforced;
@@ -34,6 +34,8 @@ pub use self::service::PolicyService;
 
 /// How often a node adds its daily usage to that of the cluster. Each active user costs up to three writes in this time.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
+/// An id that no rule or document names.
+const NEW_USER: &str = "new-user";
 
 /// The policies of all environments, as one node enforces them.
 pub struct Enforcer {
@@ -58,6 +60,27 @@ impl Enforcer {
             tallies: tallies::Tallies::new(map, store, clock),
             shares: Shares::default(),
         })
+    }
+
+    /// Whether an invoke rule admits a new user who has signed in by one of `login_types`.
+    pub async fn admits_any(
+        &self,
+        scope: &Scope,
+        rule: &str,
+        login_types: &[LoginType],
+    ) -> Result<bool, Failure> {
+        for &login_type in login_types {
+            let user = EndUser {
+                uid: NEW_USER.to_owned(),
+                openid: NEW_USER.to_owned(),
+                login_type,
+                session: String::new(),
+            };
+            if self.invoke_rules.holds(rule, &user, scope.clone()).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Shares this node's daily usage with the other nodes until `stop` is set.

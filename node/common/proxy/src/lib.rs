@@ -12,7 +12,8 @@ mod tunnel;
 use axum::body::Body;
 use futures::future::BoxFuture;
 use http::{HeaderMap, Request, Response};
-use yunbase_base::call::Failure;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::FunctionCall;
 use yunbase_base::functions::paths::PathRecord;
 use yunbase_base::system_store::Scope;
@@ -40,6 +41,12 @@ pub struct Route {
     pub is_server: bool,
     /// Whether the path is closed to callers without credentials.
     pub needs_credentials: bool,
+}
+
+/// The refusal of a visitor on a path that [needs credentials](Route::needs_credentials).
+pub fn visitor_refused() -> Failure {
+    let message = "a publishable key does not open this path; sign in and send the access token, or send a secret key";
+    Failure::new(ErrorCode::MissingCredentials, message, Retry::Never)
 }
 
 /// The part of the function tier that speaks HTTP. `yunbase-faas` implements it.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use yunbase_base::call::KeyDirectory as _;
-use yunbase_base::clock::now_ms;
+use yunbase_base::clock::{Clock, SystemClock, now_ms};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::policy::names::TRIGGERS;
 use yunbase_docdb_core::manage::Management;
@@ -30,6 +30,17 @@ const BUILD_STEPS: usize = 2;
 /// Runs until `stop` says so; reports a group that cannot continue through `failed`.
 pub fn run(
     router: Arc<Router>,
+    failed: watch::Sender<Option<String>>,
+    stop: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    run_with(router, Arc::new(SystemClock), failed, stop)
+}
+
+/// The same, with the clock by which documents expire and dropped collections are purged.
+#[doc(hidden)]
+pub fn run_with(
+    router: Arc<Router>,
+    retention: Arc<dyn Clock>,
     failed: watch::Sender<Option<String>>,
     mut stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
@@ -58,7 +69,7 @@ pub fn run(
                     raise_level(&group, router.map.lifecycle().level()).await;
                     builds |= build_indexes(&group).await;
                     if expires {
-                        expire_documents(&group, &router.map, turn).await;
+                        expire_documents(&group, &router.map, retention.now_unix_ms(), turn).await;
                     }
                 }
             }
@@ -105,14 +116,14 @@ async fn build_indexes(group: &GroupRuntime) -> bool {
 }
 
 /// Takes one step of each time-to-live index that has expired documents.
-async fn expire_documents(group: &GroupRuntime, map: &SharedMap, turn: usize) {
+async fn expire_documents(group: &GroupRuntime, map: &SharedMap, at_ms: i64, turn: usize) {
     // A restored environment has its documents before the map has its policy.
     let is_paused = |env: &str| !map.has_env(env) || !map.allows(env, TRIGGERS);
     let pending = group
         .database()
-        .pending_expirations_unless(now_ms(), turn, &is_paused);
+        .pending_expirations_unless(at_ms, turn, &is_paused);
     propose(group, "removal of expired documents", pending).await;
-    let pending = group.database().pending_purges(now_ms());
+    let pending = group.database().pending_purges(at_ms);
     propose(group, "removal of dropped collections", pending).await;
 }
 

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-const FILES: [(&str, &str); 22] = [
+const FILES: [(&str, &str); 23] = [
     ("advice.js", include_str!("js/advice.js")),
     ("calls.js", include_str!("js/calls.js")),
     ("children.js", include_str!("js/children.js")),
@@ -16,6 +16,7 @@ const FILES: [(&str, &str); 22] = [
     ("load.js", include_str!("js/load.js")),
     ("names.js", include_str!("js/names.js")),
     ("network.js", include_str!("js/network.js")),
+    ("openid.js", include_str!("js/openid.js")),
     ("packages.js", include_str!("js/packages.js")),
     ("printing.js", include_str!("js/printing.js")),
     ("root.js", include_str!("js/root.js")),

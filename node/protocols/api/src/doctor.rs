@@ -4,6 +4,7 @@
 
 mod cluster;
 mod environment;
+mod functions;
 mod payments;
 
 use std::sync::Arc;
@@ -17,7 +18,9 @@ use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::SystemStore;
+use yunbase_faas::NodeFunctions;
 use yunbase_net::status::status_of;
+use yunbase_policy::Enforcer;
 use yunbase_protocol::proto::doctor_server::{Doctor, DoctorServer};
 use yunbase_protocol::proto::{DiagnoseRequest, DiagnoseResponse, Finding};
 use yunbase_wechat::Wechat;
@@ -36,6 +39,10 @@ pub struct DoctorService {
     pub backups: Arc<LocalCluster>,
     /// Reports the payments.
     pub wechat: Arc<Wechat>,
+    /// Describes the functions.
+    pub functions: NodeFunctions,
+    /// Evaluates invoke rules.
+    pub enforcer: Arc<Enforcer>,
     /// The cluster's documents.
     pub cluster: ClusterStore,
     /// The documents of environments.
@@ -109,13 +116,13 @@ impl DoctorService {
                 issues.extend(
                     environment::of_browser_keys(&self.environments, &self.map, env).await?,
                 );
+                issues.extend(functions::check(self, env, &policy).await);
                 findings.extend(issues.into_iter().map(|issue| finding(issue, 0, env)));
             }
         }
         for (env, status) in self.wechat.payment_status().await {
             if access.allows(Action::SchemaView, Place::Environment(&env)) {
-                let policy = self.map.policy(&env).unwrap_or_default();
-                let issues = payments::check(self, &env, &policy, status).await;
+                let issues = payments::check(&env, status);
                 findings.extend(issues.into_iter().map(|issue| finding(issue, 0, &env)));
             }
         }

@@ -13,7 +13,7 @@ use yunbase_base::error_code::ErrorCode;
 
 use crate::GatewayState;
 use crate::environment::{self, Named};
-use crate::signature::{Proven, authenticate_api_key};
+use crate::signature::{Proven, authenticate_api_key, prove_api_key};
 
 /// Who asks, and of which environment.
 #[derive(Debug, PartialEq, Eq)]
@@ -130,6 +130,16 @@ pub(super) fn identify(
         caller: Caller::User(user),
         env,
         access: Access::User,
+    })
+}
+
+/// Whether `Authorization` holds a secret key of any environment, or the token of an operator.
+pub(super) fn has_secret(state: &GatewayState, parts: &axum::http::request::Parts) -> bool {
+    let values = parts.headers.get_all("authorization").iter();
+    let mut tokens = values.filter_map(|value| value.to_str().ok()?.split_whitespace().next_back());
+    tokens.any(|token| {
+        yunbase_auth::operators::is_access_token(token)
+            || (!is_access_token(token) && prove_api_key(token, &*state.keys).is_ok())
     })
 }
 

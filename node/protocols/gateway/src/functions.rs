@@ -3,6 +3,7 @@
 //!
 //! A call can last as long as its function, which may be minutes. The gateway waits that long for no other request.
 
+pub(crate) mod caller;
 pub(crate) mod http_access;
 mod http_event;
 
@@ -21,14 +22,12 @@ use yunbase_base::ejson::write_json_string;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{Arrival, FunctionBackend, FunctionCall, Source};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
-use yunbase_base::roles::Action;
-use yunbase_base::shared_barrier;
 use yunbase_net::body::Members;
 use yunbase_net::client_address::ClientAddress;
 use yunbase_net::head;
 
+use self::caller::{Callee, Verified, verify};
 use crate::actions::{self, CallContext};
-use crate::bearer::Identity;
 use crate::envelope::Answer;
 use crate::handler::{DeadlineExtension, Trace};
 use crate::params::{Params, wrong};
@@ -39,9 +38,6 @@ use crate::{GatewayState, operator, wechat};
 pub(crate) const INVOKE: &str = "functions.invokeFunction";
 /// The longest that the gateway waits for a function: its time limit, plus time for a worker to become free.
 pub(crate) const CALL_MAX: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 30);
-/// The bounds of the pause in [`check_session`]. Timers are not finer than the first.
-const SESSION_PAUSE_MIN: Duration = Duration::from_millis(1);
-const SESSION_PAUSE_MAX: Duration = Duration::from_millis(20);
 /// Makes a call run once, even if any client repeats it with the same value.
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// Numbers the attempts that a client makes with one key, from 1.
@@ -52,7 +48,7 @@ pub(super) fn is_action(name: &str) -> bool {
     name.starts_with("functions.")
 }
 
-/// Carries out the action named `name`.
+/// Carries out the action named `name`. It checks the session of an end user.
 pub(super) async fn dispatch(
     state: &GatewayState,
     parts: &Parts,
@@ -66,6 +62,7 @@ pub(super) async fn dispatch(
     }
     let function = params.text("function_name")?;
     let function = function.ok_or_else(|| wrong("function_name", "a function name"))?;
+    let verified = verify_in(state, gate, context, &function).await?;
     let event = match params.raw("request_data") {
         None => Bytes::new(),
         // Text of JSON; what is JSON itself is taken too.
@@ -77,9 +74,8 @@ pub(super) async fn dispatch(
     let calling = Calling {
         state,
         parts,
-        gate,
         context,
-        function,
+        verified,
         qualifier: params.text("qualifier")?,
         cloud_ids: Vec::new(),
     };
@@ -117,29 +113,9 @@ pub(super) async fn answer(
     };
     let identity = proving.unchecked_identity(trace).await?;
     let name = parts.uri.path().strip_prefix("/v1/functions/");
-    check_session(
-        state,
-        &identity,
-        name.unwrap_or_default(),
-        request_id,
-        deadline,
-    )
-    .await?;
+    let name = name.unwrap_or_default();
     trace.name_action(INVOKE);
-    name.unwrap_or_default().clone_into(&mut trace.target);
-    let name = name.filter(|name| !name.is_empty() && !name.contains('/'));
-    let name = name.ok_or_else(|| {
-        let message = "functions are called at `/v1/functions/{name}`; for a path of an HTTP function, add `?webfn=true`";
-        Failure::new(ErrorCode::PathNotFound, message, Retry::Never)
-    })?;
-    if method(parts) != "POST" {
-        let message = "functions must be called with POST; to use other methods, give the function a path and use `/http/{env}/{path}`";
-        return Err(Failure::new(
-            ErrorCode::MethodNotAllowed,
-            message,
-            Retry::Never,
-        ));
-    }
+    name.clone_into(&mut trace.target);
     let gate = operator::gate(state, parts, identity.access);
     let context = CallContext {
         execute: &gate,
@@ -149,12 +125,24 @@ pub(super) async fn answer(
         deadline,
         request_id,
     };
+    let verified = verify_in(state, &gate, &context, name).await?;
+    if name.is_empty() || name.contains('/') {
+        let message = "functions are called at `/v1/functions/{name}`; for a path of an HTTP function, add `?webfn=true`";
+        return Err(Failure::new(ErrorCode::PathNotFound, message, Retry::Never));
+    }
+    if method(parts) != "POST" {
+        let message = "functions must be called with POST; to use other methods, give the function a path and use `/http/{env}/{path}`";
+        return Err(Failure::new(
+            ErrorCode::MethodNotAllowed,
+            message,
+            Retry::Never,
+        ));
+    }
     let calling = Calling {
         state,
         parts,
-        gate: &gate,
         context: &context,
-        function: name.to_owned(),
+        verified,
         qualifier: head::text(&parts.headers, "x-qualifier").map(str::to_owned),
         cloud_ids: wechat::cloud_id_members(parts)?,
     };
@@ -162,35 +150,20 @@ pub(super) async fn answer(
     Ok(Answer::of(text_of(result)))
 }
 
-/// Refuses an end user whose session has ended.
-///
-/// A call that would wait for a worker anyway spends part of that time here. Any read barrier that begins meanwhile then serves its
-/// check too, so the calls of a busy function share a few barriers instead of needing one each.
-async fn check_session(
+/// Verifies the caller of `context` for a call of the function `name`.
+pub(crate) async fn verify_in<'a>(
     state: &GatewayState,
-    identity: &Identity,
-    function: &str,
-    request_id: &str,
-    deadline: Instant,
-) -> Result<(), Failure> {
-    let (Caller::User(_), Some(functions)) = (&identity.caller, &state.functions) else {
-        return state
-            .check_session(&identity.caller, &identity.env, request_id, deadline)
-            .await;
+    gate: &Gate,
+    context: &'a CallContext<'_>,
+    name: &'a str,
+) -> Result<Verified<'a>, Failure> {
+    let callee = Callee {
+        env: &context.env,
+        name,
+        request_id: context.request_id,
+        deadline: context.deadline,
     };
-    let pause = functions.calls.queue_delay(&identity.env, function) / 2;
-    if pause >= SESSION_PAUSE_MIN {
-        tokio::time::sleep(pause.min(SESSION_PAUSE_MAX)).await;
-    }
-    let check = shared_barrier::scope(async {
-        shared_barrier::declare_read_only();
-        state
-            .check_session(&identity.caller, &identity.env, request_id, deadline)
-            .await
-    });
-    shared_barrier::backdated(arrival_of(state, deadline), check)
-        .await
-        .0
+    verify(state, gate, context.caller.clone(), callee).await
 }
 
 /// When the request with this deadline reached the gateway.
@@ -202,9 +175,8 @@ fn arrival_of(state: &GatewayState, deadline: Instant) -> Instant {
 struct Calling<'a> {
     state: &'a GatewayState,
     parts: &'a Parts,
-    gate: &'a Gate,
     context: &'a CallContext<'a>,
-    function: String,
+    verified: Verified<'a>,
     qualifier: Option<String>,
     /// The members of the event that are cloud IDs.
     cloud_ids: Vec<String>,
@@ -212,8 +184,7 @@ struct Calling<'a> {
 
 impl Calling<'_> {
     async fn call(self, event: Bytes) -> Result<Bytes, Failure> {
-        let (env, request_id) = (&self.context.env, self.context.request_id);
-        self.gate.permit(Action::DataWrite, env, request_id).await?;
+        let request_id = self.context.request_id;
         let door = door(self.state)?;
         check_event(&event, self.state.limits.json_depth_max)?;
         let (state, parts, context) = (self.state, self.parts, self.context);
@@ -222,32 +193,23 @@ impl Calling<'_> {
         let key = key.filter(|key| !key.is_empty());
         let limits = &self.state.limits;
         let call = FunctionCall {
-            env: env.clone(),
-            function: self.function,
             qualifier: self.qualifier,
             event,
-            source: Source::Call,
-            caller: self.context.caller.clone(),
-            depth: 0,
-            address: address_of(self.parts),
             request_id: match key {
                 Some(key) => request_id_of(key, limits.request_id_bytes_max),
                 None => request_id.to_owned(),
             },
             once: key.is_some(),
-            deadline: wait_longer(self.parts),
+            deadline: wait_longer(parts),
+            ..(self.verified).into_call(state, Source::Call, address_of(parts))?
         };
         let arrival = Arrival {
             at: arrival_of(state, context.deadline),
             attempt: attempt_of(parts)?,
             request_id: (call.request_id != request_id).then(|| request_id.to_owned()),
-            parent_id: parent_id(state, &call.caller),
+            parent_id: parent_id(state, &context.caller),
         };
-        Ok(door
-            .calls
-            .call_as(door.on_behalf(call), arrival)
-            .await?
-            .result)
+        Ok(door.calls.call_as(call, arrival).await?.result)
     }
 }
 

@@ -189,7 +189,7 @@ fn prove(
 }
 
 /// `<id>.<secret>`: the key pair itself as an API key.
-fn prove_api_key(token: &str, keys: &dyn KeyDirectory) -> Result<SecretKey, Failure> {
+pub(crate) fn prove_api_key(token: &str, keys: &dyn KeyDirectory) -> Result<SecretKey, Failure> {
     let (id, secret) = token.split_once('.').unwrap_or((token, ""));
     prove(keys, id, |known| {
         Ok(same(&Sha256::digest(secret), &Sha256::digest(known)))

@@ -16,7 +16,6 @@ use serde_json::json;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
-use yunbase_base::roles::Action;
 use yunbase_net::body::Members;
 use yunbase_net::connections::{Connections, Slot};
 use yunbase_net::head;
@@ -26,8 +25,9 @@ use yunbase_upstreams::Upstreams;
 
 use crate::bearer::{self, Identity};
 use crate::environment::Named;
+use crate::functions::address_of;
+use crate::functions::caller::{Callee, verify};
 use crate::functions::http_access::confine;
-use crate::functions::{address_of, door};
 use crate::handler::Trace;
 use crate::rest::{self, Proving};
 use crate::{GatewayState, operator};
@@ -94,11 +94,14 @@ pub(crate) async fn admit(
     };
     trace.name_action(action);
     let identity = identify(state, parts, body, trace).await?;
-    (state.check_session(&identity.caller, &identity.env, request_id, deadline)).await?;
     let gate = operator::gate(state, parts, identity.access);
-    gate.permit(Action::DataWrite, &identity.env, request_id)
-        .await?;
-    let name = segments.next().unwrap_or_default();
+    let callee = Callee {
+        env: &identity.env,
+        name: segments.next().unwrap_or_default(),
+        request_id,
+        deadline,
+    };
+    let verified = verify(state, &gate, identity.caller, callee).await?;
     let path = segments.next().map(|path| format!("/{path}"));
     let target = match server {
         Server::Model if parts.method != Method::POST => {
@@ -121,24 +124,16 @@ pub(crate) async fn admit(
         }
     };
     let call = FunctionCall {
-        env: identity.env,
-        function: name.to_owned(),
         qualifier: head::text(&parts.headers, "x-qualifier").map(str::to_owned),
-        event: bytes::Bytes::new(),
-        source: Source::Call,
-        caller: identity.caller,
-        depth: 0,
-        address: address_of(parts),
-        request_id: request_id.to_owned(),
-        once: false,
-        deadline,
+        ..verified.into_call(state, Source::Call, address_of(parts))?
     };
     Ok(Stream {
         server,
-        call: door(state)?.on_behalf(call),
+        call,
         target,
         prefix: String::new(),
-        has_own_authorization: !parts.headers.contains_key(CREDENTIALS),
+        has_own_authorization: !parts.headers.contains_key(CREDENTIALS)
+            || bearer::has_secret(state, parts),
     })
 }
 

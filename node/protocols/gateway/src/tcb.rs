@@ -22,7 +22,6 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
-use yunbase_base::roles::Action;
 use yunbase_net::head;
 use yunbase_proxy::headers;
 use yunbase_wechat::{Context, TOKEN_LIFE_S, Wechat, issuer_of};
@@ -142,26 +141,15 @@ impl Call<'_> {
     }
 
     async fn invoke(&self, function: &str, event: &[u8]) -> Result<Value, Refusal> {
-        let CallContext {
-            env, request_id, ..
-        } = self.context;
-        self.gate.permit(Action::DataWrite, env, request_id).await?;
-        functions::check_event(event, self.state.limits.json_depth_max)?;
+        let (state, parts) = (self.state, self.parts);
+        let verified = functions::verify_in(state, self.gate, self.context, function).await?;
+        functions::check_event(event, state.limits.json_depth_max)?;
         let call = FunctionCall {
-            env: env.clone(),
-            function: function.to_owned(),
-            qualifier: None,
             event: Bytes::copy_from_slice(event),
-            source: Source::Http,
-            caller: self.context.caller.clone(),
-            depth: 0,
-            address: functions::address_of(self.parts),
-            request_id: (*request_id).to_owned(),
-            once: false,
-            deadline: functions::wait_longer(self.parts),
+            deadline: functions::wait_longer(parts),
+            ..verified.into_call(state, Source::Http, functions::address_of(parts))?
         };
-        let backend = functions::door(self.state)?;
-        let result = backend.calls.call(backend.on_behalf(call)).await?.result;
+        let result = functions::door(state)?.calls.call(call).await?.result;
         Ok(json!({ "resp_data": String::from_utf8_lossy(&result) }))
     }
 }

@@ -19,6 +19,7 @@ use yunbase_proto::{CallAsUserRequest, CallAsUserResponse, RunScriptRequest, Run
 use yunbase_script::{Action, Statement};
 
 use crate::actions::CallContext;
+use crate::functions::caller::{Callee, verify};
 use crate::handler::{Trace, log};
 use crate::statements::{Outcome, Runner};
 use crate::{GatewayState, functions};
@@ -203,19 +204,24 @@ impl Service {
         let caller = self
             .impersonate(trial, &request.user, format!("call {}", request.function))
             .await?;
-        let outcome = backend.calls.call(FunctionCall {
-            env: trial.env.clone(),
-            function: request.function,
-            qualifier: None,
-            event: request.event.into(),
-            source: Source::Call,
-            caller: caller.clone(),
-            depth: 0,
-            address: trial.admitted.address,
-            request_id: trial.origin.request_id.clone(),
-            once: false,
-            deadline: Instant::now() + functions::CALL_MAX,
-        });
+        let (state, address) = (&self.state, trial.admitted.address);
+        let outcome = async {
+            let (execute, transactions) = (state.execute.clone(), state.transactions.clone());
+            let gate = Gate::new(execute, transactions, None, Access::User, address);
+            let callee = Callee {
+                env: &trial.env,
+                name: &request.function,
+                request_id: &trial.origin.request_id,
+                deadline: Instant::now() + state.limits.request_deadline,
+            };
+            let verified = verify(state, &gate, caller.clone(), callee).await?;
+            let call = FunctionCall {
+                event: request.event.into(),
+                deadline: Instant::now() + functions::CALL_MAX,
+                ..verified.into_call(state, Source::Call, address)?
+            };
+            backend.calls.call(call).await
+        };
         let outcome = outcome.await;
         self.end_session(trial, &caller).await;
         Ok(String::from_utf8_lossy(&outcome?.result).into_owned())

@@ -68,9 +68,12 @@ pub(super) async fn answer(
     let identity = bearer::identify(state, &token, named, now_unix_ms)?;
     identity.note_browser(state, parts);
     trace.identify(&identity);
-    state
-        .check_session(&identity.caller, &identity.env, request_id, deadline)
-        .await?;
+    // A function call verifies its own caller.
+    if !functions::is_action(&action) {
+        state
+            .check_session(&identity.caller, &identity.env, request_id, deadline)
+            .await?;
+    }
     if let (Some(auth), true) = (&state.auth, is_login_action(&action)) {
         let scope = scope(auth, &identity.env, parts, request_id, deadline)?;
         let user = match &identity.caller {

@@ -42,6 +42,8 @@ pub enum Kind {
     LookupsFailing,
     /// The value is the percentage of failed calls, and the detail is the last error code.
     FunctionFailing,
+    /// The value is the time of the next run, and the detail is the name of the timer.
+    TimerAhead,
     /// A kind of a later release. It is ignored.
     #[serde(other)]
     Other,
@@ -99,14 +101,16 @@ impl Condition {
         }
     }
 
-    pub(crate) fn about(self, subject: &str) -> Self {
+    /// Names what the condition is about, such as a function.
+    pub fn about(self, subject: &str) -> Self {
         Self {
             subject: bounded(subject, TEXT_BYTES_MAX),
             ..self
         }
     }
 
-    pub(crate) fn with_detail(self, detail: &str) -> Self {
+    /// Adds the detail that its [`Kind`] describes.
+    pub fn with_detail(self, detail: &str) -> Self {
         Self {
             detail: bounded(detail, TEXT_BYTES_MAX),
             ..self

@@ -133,6 +133,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
                 "{value}% of its recent calls failed, the last with {detail}. Run `yunbase fn logs {subject} --errors --env {env}`."
             ),
         ),
+        Kind::TimerAhead => (
+            format!("A timer of function {subject} of environment {env} has stopped"),
+            format!(
+                "The clock was ahead, so timer {detail} does not run before {time}. Check the clock, then deploy the function again."
+            ),
+        ),
         Kind::Other => Default::default(),
     }
 }
@@ -217,6 +223,12 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!("环境 {env} 的云函数 {subject} 持续失败"),
             format!(
                 "近期 {value}% 的调用失败，最近的错误是 {detail}。请运行 `yunbase fn logs {subject} --errors --env {env}`。"
+            ),
+        ),
+        Kind::TimerAhead => (
+            format!("环境 {env} 的云函数 {subject} 的定时触发器已停止"),
+            format!(
+                "时钟曾经超前，定时触发器 {detail} 在 {time} 之前不会运行。请检查时钟，然后重新部署该云函数。"
             ),
         ),
         Kind::Other => Default::default(),

@@ -1,6 +1,7 @@
 //! Dispatches function calls from any endpoint to a worker: on this node, or on another if this one cannot run functions.
 
 mod http;
+mod masked;
 mod span;
 
 use std::sync::{Arc, OnceLock};
@@ -8,21 +9,24 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use yunbase_base::admission::Admission;
-use yunbase_base::call::{Failure, Retry};
+use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{Arrival, CallFunctions, FunctionAnswer, FunctionCall};
+use yunbase_base::functions::call::{Arrival, CallFunctions, FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::DEPTH_MAX;
+use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED};
 use yunbase_base::system_store::Scope;
 use yunbase_functions::call::Observed;
 use yunbase_functions::{CallError, Completion, Ended, LateOutput, Level, LogLine, Reason};
 use yunbase_insight::{EndedCall, Recorder};
 use yunbase_load::Work;
 
+use self::masked::Code;
 use crate::engine::Engine;
 use crate::first_attempts::{FEATURE_LEVEL, FirstAttempts};
+use crate::handlers;
 use crate::hosts::Hosts;
 use crate::identity::Identities;
 use crate::logs::{CallLog, OK};
@@ -30,7 +34,7 @@ use crate::metrics::CallMetrics;
 use crate::packages::Packages;
 use crate::peer_client::{PeerClient, Ran};
 use crate::record::LogRecord;
-use crate::registry::{Registry, Runnable, worker_prefix};
+use crate::registry::{Registry, Runnable, named_version, worker_prefix};
 use crate::runs::{self, Runs};
 
 /// Longest that a call waits for a worker before it begins.
@@ -56,6 +60,7 @@ pub(crate) struct Parts {
     pub(crate) others: Arc<PeerClient>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) node: u64,
+    pub(crate) triggered: handlers::Recent,
     pub(crate) admission: OnceLock<Arc<dyn Admission>>,
 }
 
@@ -77,15 +82,36 @@ impl Calls {
             let code = ErrorCode::FunctionExceedResourceLimit;
             return Err(Failure::new(code, message, Retry::Never));
         }
-        let qualifier = call.qualifier.as_deref();
-        let found = self.0.registry.find(scope, &call.function, qualifier);
+        let is_client = is_client(call);
+        let named = named_version(call.qualifier.as_deref());
+        let found = (self.0.registry).find(scope, &call.function, named.filter(|_| !is_client));
         let runnable = found.await?;
+        let version = &runnable.version;
+        // A retired version may lack a check that the live one has.
+        if is_client && named.is_some_and(|number| number.parse::<i64>() != Ok(version.number)) {
+            let message = format!(
+                "users and visitors can call only the live version of `{}`; omit the qualifier, or use a secret key",
+                version.function
+            );
+            let code = ErrorCode::PermissionDenied;
+            return Err(Failure::new(code, message, Retry::Never));
+        }
         if let Some(admission) = self.0.admission.get() {
-            let config = &runnable.version.config;
-            let has_triggers = !config.timers.is_empty() || !config.changes.is_empty();
-            admission.admit_call(call, has_triggers).await?;
+            let is_triggered = version.config.has_triggers()
+                || (is_client
+                    && self.depends_on_triggers(call)
+                    && self.0.is_triggered(scope, version).await?);
+            admission.admit_call(call, is_triggered).await?;
         }
         Ok(runnable)
+    }
+
+    /// Whether the function would have another invoke rule if it were triggered.
+    fn depends_on_triggers(&self, call: &FunctionCall) -> bool {
+        self.0.map.policy(&call.env).is_some_and(|policy| {
+            !policy.allows(INVOKE_TRIGGERED)
+                && policy.invoke_rule(&call.function, false).0 == INVOKE_DEFAULT
+        })
     }
 
     async fn answer(
@@ -173,8 +199,13 @@ impl Calls {
             Ok(runner) => runner,
             Err(why) => return Ran::Unable(why),
         };
+        let code = Code::of(call);
         if runnable.version.config.is_server() {
-            return Ran::Answered(Box::pin(self.post_event(&runner, call, runnable)).await);
+            let mut outcome = Box::pin(self.post_event(&runner, call, runnable)).await;
+            if let (Some(code), Err(failure)) = (&code, &mut outcome) {
+                code.mask_failure(failure);
+            }
+            return Ran::Answered(outcome);
         }
         let deadline = Instant::now() + START_MAX + runnable.worker.timeout;
         let invocation = async {
@@ -189,11 +220,11 @@ impl Calls {
         let started_at_ms = parts.clock.now_unix_ms();
         let begun = self.begun(call, runnable, started_at_ms);
         let environment = Incarnation::of(&parts.map, &call.env);
-        let late_output = self.late_output(environment.clone(), begun.clone());
+        let late_output = self.late_output(environment.clone(), begun.clone(), code.clone());
         let called = runner.call_observed(&runnable.worker, invocation, Some(late_output), arrived);
         let outcome;
         (outcome, *observed) = called.await;
-        let (ended, outcome) = match outcome {
+        let (ended, mut outcome) = match outcome {
             Ok(Completion { result, ended }) => {
                 let (result, version) = (well_formed_bytes(result), runnable.version.number);
                 (ended, Ok(FunctionAnswer { result, version }))
@@ -217,13 +248,19 @@ impl Calls {
                 (ended, Err(failure_of(&error.reason)))
             }
         };
-        let record = match &outcome {
+        let mut record = match &outcome {
             Ok(_) => completed(begun, ended, OK),
             Err(failure) => LogRecord {
                 message: failure.message.clone(),
                 ..completed(begun, ended, failure.code.as_ref())
             },
         };
+        if let Some(code) = &code {
+            code.mask_record(&mut record);
+            if let Err(failure) = &mut outcome {
+                code.mask_failure(failure);
+            }
+        }
         if !environment.is_current() {
             return Ran::Answered(outcome);
         }
@@ -245,15 +282,24 @@ impl Calls {
     }
 
     /// Logs what a call prints after its answer as further records of that call, which [`CallLog`] joins when it is read.
-    fn late_output(&self, environment: Incarnation, begun: LogRecord) -> LateOutput {
+    fn late_output(
+        &self,
+        environment: Incarnation,
+        begun: LogRecord,
+        code: Option<Code>,
+    ) -> LateOutput {
         let log = self.0.log.clone();
         LateOutput::new(move |has_failed, ended| {
             let outcome = match has_failed {
                 true => ErrorCode::FunctionInvocationFailed.as_str(),
                 false => OK,
             };
+            let mut record = completed(begun.clone(), ended, outcome);
+            if let Some(code) = &code {
+                code.mask_record(&mut record);
+            }
             if environment.is_current() {
-                log.add(&environment.name, completed(begun.clone(), ended, outcome));
+                log.add(&environment.name, record);
             }
         })
     }
@@ -278,6 +324,15 @@ impl Incarnation {
 
     pub(crate) fn is_current(&self) -> bool {
         self.map.env_identity(&self.name) == self.identity
+    }
+}
+
+/// Whether a user, a visitor or a stranger makes the call directly.
+fn is_client(call: &FunctionCall) -> bool {
+    match &call.caller {
+        Caller::User(_) => call.depth == 0,
+        Caller::System => call.source == Source::Http,
+        Caller::Administrator { .. } => false,
     }
 }
 

@@ -35,6 +35,9 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a key outlives its call, to allow for clock skew and responses in flight.
 const KEY_GRACE: Duration = Duration::from_secs(60);
 
+/// Tells the worker that the caller may see the documents of all users anyway; see `openid.js`.
+const PRIVILEGED: &str = "YUNBASE_PRIVILEGED_CALL";
+
 /// Builds function calls from the requests that endpoints receive.
 #[derive(Clone)]
 pub(crate) struct Identities {
@@ -105,6 +108,9 @@ impl Identities {
         let mut identity = variables(call, user, &known, &grant.source);
         identity.insert("TENCENTCLOUD_SECRETID", key.id);
         identity.insert("TENCENTCLOUD_SECRETKEY", key.secret);
+        if user.is_none() && is_privileged(call, &grant.source) {
+            identity.insert(PRIVILEGED, "true".to_owned());
+        }
         Ok(Invocation {
             request_id: call.request_id.clone(),
             event: event(call, user, &known),
@@ -208,6 +214,12 @@ fn variables(
         ("SCF_NAMESPACE", call.env.clone()),
     ];
     tcb.into_iter().chain(wechat).chain(others).collect()
+}
+
+/// Whether a call without a user comes from an administrator or the node, and not from a stranger's HTTP request.
+fn is_privileged(call: &FunctionCall, first_source: &str) -> bool {
+    first_source != "wx_http"
+        || (call.depth == 0 && matches!(call.caller, Caller::Administrator { .. }))
 }
 
 /// The first part of `getWXContext().SOURCE`; each nested call appends `,scf`.

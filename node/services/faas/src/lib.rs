@@ -19,6 +19,7 @@ mod config;
 mod deploy;
 mod engine;
 mod first_attempts;
+mod handlers;
 mod hosts;
 mod identity;
 mod logs;
@@ -42,9 +43,11 @@ mod trigger_fixture;
 
 pub use changes::position as change_log_position;
 pub use engine::{EngineConfig, EngineOptions};
+pub use handlers::{Exposure, Handler};
 pub use peer_client::PeerFunctions;
 pub use service::FunctionService;
 pub use start::{FunctionDependencies, NodeFunctions};
+pub use timers::TimerAhead;
 
 /// The hidden subcommand that sandboxes a worker.
 pub const SANDBOX_COMMAND: &str = "function-sandbox";

@@ -3,6 +3,7 @@
 //! call: unpacking does not sync, so a crash of the machine can leave any file incomplete. `source` reads packages for
 //! users and creates new ones, and `recent` finds packages with the same dependencies.
 
+mod mentions;
 mod recent;
 mod source;
 
@@ -47,6 +48,8 @@ struct Inner {
     fetch_locks: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
     /// Limits concurrent source reads and edits.
     source_turns: Semaphore,
+    /// By digest.
+    mentions: moka::sync::Cache<String, mentions::Mentions>,
 }
 
 /// The local package cache.
@@ -80,6 +83,7 @@ impl Packages {
             shares_files: isolation_min >= Isolation::Namespaces,
             fetch_locks: Mutex::default(),
             source_turns: Semaphore::new(source::TURNS_MAX),
+            mentions: moka::sync::Cache::new(mentions::PACKAGES_MAX),
         })))
     }
 

@@ -120,6 +120,10 @@ impl VersionConfig {
     pub(crate) fn is_server(&self) -> bool {
         self.member.is_empty()
     }
+
+    pub(crate) fn has_triggers(&self) -> bool {
+        !self.timers.is_empty() || !self.changes.is_empty()
+    }
 }
 
 /// A version. It is never changed.

@@ -14,6 +14,7 @@ use yunbase_base::collections::VERSIONS;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::paths::{PathRecord, Paths};
 use yunbase_base::system_store::{Scope, SystemStore, record};
+use yunbase_docdb_core::op::FindOp;
 use yunbase_functions::Version;
 
 use crate::record::{FUNCTIONS, FunctionRecord, VersionRecord};
@@ -80,6 +81,17 @@ impl Registry {
         }
     }
 
+    /// Reads from the local replica, if there is one.
+    pub(crate) async fn documents(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        find: FindOp,
+    ) -> Result<Vec<RawDocumentBuf>, Failure> {
+        let level = self.read_level(scope);
+        Ok(self.store.find(scope, collection, find, level).await?.0)
+    }
+
     /// The longest path of a function that matches `path`.
     pub(crate) async fn route(
         &self,
@@ -106,7 +118,7 @@ impl Registry {
             found = lookup(ReadLevel::Linearizable).await?;
         }
         let document = found.ok_or_else(|| no_function(function))?;
-        if let Some(number) = qualifier.filter(|text| !matches!(*text, "" | "$LATEST")) {
+        if let Some(number) = named_version(qualifier) {
             let number = number.parse().map_err(|_| no_version(function, number))?;
             return self.runnable(scope, &record(&document)?, number).await;
         }
@@ -188,6 +200,11 @@ impl Registry {
 
 /// The region reported to the SDKs. It has no meaning here, but without it they warn on every call.
 pub(crate) const REGION: &str = "ap-shanghai";
+
+/// The version that a qualifier names; `None` for the live one.
+pub(crate) fn named_version(qualifier: Option<&str>) -> Option<&str> {
+    qualifier.filter(|text| !matches!(*text, "" | "$LATEST"))
+}
 
 /// The `_id` of a version.
 pub(crate) fn version_id(function: &str, number: i64) -> String {

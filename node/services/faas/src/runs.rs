@@ -66,7 +66,10 @@ pub(crate) fn id_of(call: &FunctionCall) -> String {
         Caller::System => "system".to_owned(),
         // Administrators have equal rights, and a retrying function has a new key.
         Caller::Administrator { .. } => "administrator".to_owned(),
-        Caller::User(user) if user.is_visitor() => user.openid.clone(),
+        // All visitors on one network have the same id, so only the event tells their calls apart.
+        Caller::User(user) if user.is_visitor() => {
+            format!("{}:{}", user.openid, blake3::hash(&call.event).to_hex())
+        }
         Caller::User(user) => format!("user:{}:{}", user.uid.len(), user.uid),
     };
     format!("{who}/{}/{}", call.function, call.request_id)

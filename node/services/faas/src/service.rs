@@ -30,7 +30,8 @@ use crate::config::refused;
 use crate::deploy::{Deployer, Live};
 use crate::logs::{LogCursor, LogQuery};
 use crate::record::LogRecord;
-use wire::{shown_call, shown_version, status_of};
+use crate::timers::{self, TimerAhead};
+use wire::{show_timers_ahead, shown_call, shown_version, status_of};
 
 /// Largest message: an event, a result or a zipped function, plus overhead.
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
@@ -127,8 +128,16 @@ impl FunctionService {
         outcome.map_err(|failure| status_of(failure, &admitted.scope.request_id))
     }
 
+    async fn timers_ahead(&self, scope: &Scope, now_ms: i64) -> Result<Vec<TimerAhead>, Status> {
+        let found = timers::ahead(&self.calls.parts().registry, scope, now_ms).await;
+        found.map_err(|failure| status_of(failure, &scope.request_id))
+    }
+
     fn shown(&self, live: Live, reads_data: bool) -> proto::FunctionInfo {
-        let now_ms = self.calls.parts().clock.now_unix_ms();
+        Self::shown_at(live, reads_data, self.calls.parts().clock.now_unix_ms())
+    }
+
+    fn shown_at(live: Live, reads_data: bool, now_ms: i64) -> proto::FunctionInfo {
         let Live { function, version } = live;
         proto::FunctionInfo {
             name: function.name,
@@ -239,9 +248,13 @@ impl Functions for FunctionService {
             .await?;
         let lives = self.deployer.list(&admitted.scope).await;
         let lives = lives.map_err(|failure| status_of(failure, &admitted.scope.request_id))?;
-        let shown = lives
-            .into_iter()
-            .map(|live| self.shown(live, admitted.reads_data));
+        let now_ms = self.calls.parts().clock.now_unix_ms();
+        let ahead = self.timers_ahead(&admitted.scope, now_ms).await?;
+        let shown = lives.into_iter().map(|live| {
+            let mut function = Self::shown_at(live, admitted.reads_data, now_ms);
+            show_timers_ahead(&mut function, &ahead);
+            function
+        });
         let mut response = Response::new(proto::ListFunctionsResponse {
             functions: shown.collect(),
         });
@@ -270,11 +283,15 @@ impl Functions for FunctionService {
         let (live, versions) =
             described.map_err(|failure| status_of(failure, &admitted.scope.request_id))?;
         let now_ms = self.calls.parts().clock.now_unix_ms();
+        let ahead = self.timers_ahead(&admitted.scope, now_ms).await?;
+        let mut function = Self::shown_at(live, admitted.reads_data, now_ms);
+        show_timers_ahead(&mut function, &ahead);
+        // These keep the times of the schedule. `deploy` finds a timer that is ahead by the difference.
         let versions = versions
             .into_iter()
             .map(|version| shown_version(version, now_ms));
         Ok(Response::new(proto::DescribeFunctionResponse {
-            function: Some(self.shown(live, admitted.reads_data)),
+            function: Some(function),
             versions: versions.collect(),
         }))
     }

@@ -12,13 +12,14 @@ use tokio::task::JoinHandle;
 use yunbase_auth::Auth;
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::admission::Admission;
-use yunbase_base::call::Execute;
+use yunbase_base::call::{Execute, Failure};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::functions::call::{CallFunctions, FunctionBackend};
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::functions::paths::Paths;
 use yunbase_base::leadership::Lead;
+use yunbase_base::system_store::Scope;
 use yunbase_files::Files;
 use yunbase_functions::Gateway;
 use yunbase_insight::Recorder;
@@ -33,6 +34,7 @@ use crate::cluster_clock::ClusterClock;
 use crate::deploy::{self, Deployer};
 use crate::engine::{Engine, EngineOptions};
 use crate::first_attempts::FirstAttempts;
+use crate::handlers::{self, Exposure};
 use crate::hosts::{self, Hosts};
 use crate::identity::Identities;
 use crate::logs::CallLog;
@@ -43,7 +45,7 @@ use crate::permissions::Permissions;
 use crate::registry::Registry;
 use crate::runs::Runs;
 use crate::secrets::Secrets;
-use crate::{FunctionService, PeerFunctions, changes, store, timers};
+use crate::{FunctionService, PeerFunctions, TimerAhead, changes, store, timers};
 
 /// The components that [`NodeFunctions`] is built from.
 pub struct FunctionDependencies {
@@ -175,6 +177,7 @@ impl NodeFunctions {
             others: others.clone(),
             clock,
             node,
+            triggered: handlers::Recent::default(),
             admission: OnceLock::new(),
         });
         let cluster_clock = ClusterClock::new(Arc::new(Earliest(steps)), others.clone());
@@ -262,6 +265,27 @@ impl NodeFunctions {
     #[doc(hidden)]
     pub fn use_python(&self, interpreter: PathBuf) {
         self.engine.use_python(interpreter);
+    }
+
+    /// Describes the live functions of an environment for `doctor`. `with_openid` also searches their code.
+    #[doc(hidden)]
+    pub async fn exposures(
+        &self,
+        scope: &Scope,
+        with_openid: bool,
+    ) -> Result<Vec<Exposure>, Failure> {
+        let (parts, mut exposures) = (self.calls.parts(), Vec::new());
+        for live in self.deployer.list(scope).await? {
+            exposures.push(parts.exposure(scope, &live.version, with_openid).await?);
+        }
+        Ok(exposures)
+    }
+
+    /// The timers of an environment that a wrong clock has moved into the future.
+    #[doc(hidden)]
+    pub async fn timers_ahead(&self, scope: &Scope) -> Result<Vec<TimerAhead>, Failure> {
+        let now_ms = self.background.clock.now_unix_ms();
+        timers::ahead(&self.calls.parts().registry, scope, now_ms).await
     }
 
     /// The gRPC service.

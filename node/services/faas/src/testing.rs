@@ -117,6 +117,7 @@ impl Kit {
             others: others.clone(),
             clock: documents.clone(),
             node: 1,
+            triggered: crate::handlers::Recent::default(),
             admission: std::sync::OnceLock::new(),
         });
         let deployer = Deployer::new(deploy::Parts {

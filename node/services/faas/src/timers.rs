@@ -12,7 +12,7 @@
 //! * A failed run counts as a run. If the function could not be run because no leader or worker was available, it is
 //!   retried.
 //! * The current time is that of the majority of nodes. Setting clocks back delays a timer and never repeats a run.
-//!   Setting them forward takes effect after half a minute.
+//!   Setting them forward takes effect after half a minute. If that is undone later, a deployment resets the timer.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -26,15 +26,63 @@ mod turn;
 
 use std::sync::Arc;
 
-use bson::DateTime;
+use bson::{DateTime, rawdoc};
 use tokio::sync::watch;
 
 pub(super) use self::schedule::DEFAULT_ZONE;
-use yunbase_base::functions::limits::{LOOK_PAUSE, TIMER_MESSAGE_BYTES_MAX};
+use yunbase_base::call::Failure;
+use yunbase_base::functions::limits::{LATE, LOOK_PAUSE, TIMER_MESSAGE_BYTES_MAX};
+use yunbase_base::system_store::{self, Scope};
+use yunbase_docdb_core::op::FindOp;
 
 use self::schedule::Schedule;
 use crate::background::{Background, Tasks, check_name};
-use crate::record::{Timer, TimerRecord};
+use crate::record::{TIMERS, Timer, TimerRecord};
+use crate::registry::Registry;
+
+/// Differences between clocks up to this size do not make a timer count as ahead.
+const AHEAD_MIN_MS: i64 = LATE.as_millis() as i64;
+
+/// A timer that skips scheduled times, because it last ran while the clock was ahead.
+#[derive(Debug)]
+pub struct TimerAhead {
+    /// Its function.
+    pub function: String,
+    /// Its name.
+    pub timer: String,
+    /// When it runs next, in milliseconds since 1970.
+    pub due_ms: i64,
+}
+
+fn is_ahead(record: &TimerRecord, now_ms: i64) -> bool {
+    let expected = next(&record.timer, now_ms.saturating_add(AHEAD_MIN_MS), 1);
+    (expected.first()).is_some_and(|expected| *expected < record.due.timestamp_millis())
+}
+
+/// The timers of an environment that are ahead at `now_ms`.
+pub(crate) async fn ahead(
+    registry: &Registry,
+    scope: &Scope,
+    now_ms: i64,
+) -> Result<Vec<TimerAhead>, Failure> {
+    let soon = DateTime::from_millis(now_ms.saturating_add(AHEAD_MIN_MS));
+    let find = FindOp {
+        filter: rawdoc! { "due": { "$gt": soon } },
+        ..FindOp::default()
+    };
+    let mut found = Vec::new();
+    for document in registry.documents(scope, TIMERS, find).await? {
+        let record: TimerRecord = system_store::record(&document)?;
+        if is_ahead(&record, now_ms) {
+            found.push(TimerAhead {
+                function: record.function,
+                timer: record.timer.name,
+                due_ms: record.due.timestamp_millis(),
+            });
+        }
+    }
+    Ok(found)
+}
 
 /// Validates a timer.
 pub(crate) fn check(timer: &Timer) -> Result<(), String> {
@@ -67,7 +115,7 @@ pub(crate) fn next(timer: &Timer, after_ms: i64, count: usize) -> Vec<i64> {
 }
 
 /// The record that a deployment writes for a timer; `None` if it never runs again. A timer with an unchanged schedule
-/// continues from `before`.
+/// continues from `before`, unless that is ahead.
 pub(crate) fn record(
     function: &str,
     timer: &Timer,
@@ -75,7 +123,8 @@ pub(crate) fn record(
     now_ms: i64,
 ) -> Option<TimerRecord> {
     let times = |timer: &Timer| (timer.cron.clone(), timer.time_zone.clone());
-    let before = before.filter(|before| times(&before.timer) == times(timer));
+    let before =
+        before.filter(|before| times(&before.timer) == times(timer) && !is_ahead(before, now_ms));
     Some(TimerRecord {
         id: format!("{function}/{}", timer.name),
         function: function.to_owned(),

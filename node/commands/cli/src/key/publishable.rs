@@ -70,6 +70,7 @@ pub(super) async fn create(
     let key = PublishableKeysClient::new(management.channel())
         .create_publishable_key(request)
         .await?;
+    management.warn_of_open_functions(env).await;
     Ok(Printed::Value(shown(env, key.get_ref())))
 }
 

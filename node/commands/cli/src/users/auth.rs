@@ -95,6 +95,7 @@ async fn ticket_key(
             }
             let request = CreateTicketKeyRequest { env: env.clone() };
             let key = connection.create_ticket_key(request).await?;
+            crate::doctor::warn_of_open_functions(connection, &env).await;
             // The file that the server-side packages read, whatever the form of other results is.
             shared.output.value(&json!({
                 "private_key_id": key.private_key_id,

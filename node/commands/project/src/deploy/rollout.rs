@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use yunbase_base::functions::limits::DEPLOYED_MAX;
 use yunbase_client::Client;
-use yunbase_client::functions::{DeployedFunction, FunctionInfo};
+use yunbase_client::functions::{DeployedFunction, FunctionInfo, FunctionVersion};
 
 use super::activation::{Activation, Due};
 use super::broken::{self, Broken};
@@ -181,7 +181,20 @@ impl Rollout<'_> {
         } = function;
         let live = self.live.get(&name);
         let digest = &package.summary.digest;
-        let change = Change::between(digest, &settings.config, &settings.variables, live);
+        let mut change = Change::between(digest, &settings.config, &settings.variables, live);
+        if change == Change::None && !settings.config.timers.is_empty() {
+            let detail = self.client.functions().describe(&name).await?;
+            let live = detail.function.and_then(|function| function.version);
+            // Only the times of a timer that is ahead differ from those in the list of versions. A deploy resets it.
+            let is_ahead = |listed: &FunctionVersion| {
+                (live.as_ref()).is_some_and(|live| {
+                    live.number == listed.number && live.config != listed.config
+                })
+            };
+            if detail.versions.iter().any(is_ahead) {
+                change = Change::Settings;
+            }
+        }
         self.steps.push(Step {
             name: name.clone(),
             change,
@@ -309,10 +322,7 @@ fn by_name(functions: Vec<FunctionInfo>) -> BTreeMap<String, FunctionInfo> {
 }
 
 /// The next times at which timers call a version, at most `count`.
-pub(crate) fn next_runs(
-    version: &yunbase_client::functions::FunctionVersion,
-    count: usize,
-) -> Vec<String> {
+pub(crate) fn next_runs(version: &FunctionVersion, count: usize) -> Vec<String> {
     let timers = version.config.iter().flat_map(|config| &config.timers);
     let mut times: Vec<i64> = timers
         .flat_map(|timer| timer.next_ms.iter().copied())

@@ -339,6 +339,7 @@ impl Action {
             Self::UpdatePolicy(request) => {
                 let management = Management::of(&environment.cluster).await?;
                 management.update_policy(request.clone()).await?;
+                management.warn_of_open_functions(&environment.env).await;
             }
             Self::SetRules(name, access) => collection(name).set_access(access).await?,
         }

@@ -25,6 +25,7 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
       return { to: ['wechat', 'notices'], env };
     case 'notices_refused':
       return { to: ['wechat', 'refused'], env };
+    case 'timer_ahead':
     case 'function_failing':
       return { to: ['functions', subject, 'logs'], env };
     default:

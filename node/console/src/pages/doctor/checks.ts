@@ -18,6 +18,9 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'no_user_quota':
     case 'triggers_paused':
     case 'pay_callback_open':
+    case 'code_sender_open':
+    case 'push_handler_open':
+    case 'openid_function_open':
       return ['policy'];
     case 'writable_collection':
       return subject === FILE_RULES ? ['files'] : ['data', subject, 'rules'];
@@ -46,6 +49,8 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
 const DETAILED = [
   'cluster_degraded',
   'functions_unavailable',
+  'functions_unknown',
+  'timer_ahead',
   'config_mistake',
   'data_dir_open',
   'secret_key_in_browser',

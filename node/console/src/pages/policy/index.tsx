@@ -10,6 +10,7 @@ import { Button } from '@/ui/Button';
 import { CopyAs } from '@/ui/Copy';
 import { ErrorNote, Note } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
+import { OpenFunctions } from '../doctor/OpenFunctions';
 import { Presets } from './Presets';
 import styles from './policy.module.css';
 import { SettingRow } from './SettingRow';
@@ -42,6 +43,7 @@ function Content({ env, policy }: { env: string; policy: Policy }) {
   return (
     <>
       {refusal && <Note>{refusal}</Note>}
+      <OpenFunctions env={env} />
       <Presets env={env} policy={policy} refusal={refusal} />
       {GROUPS.map((group) => {
         const settings = policy.settings.filter(({ name }) => groupOf(name) === group);

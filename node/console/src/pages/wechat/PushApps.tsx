@@ -17,6 +17,7 @@ import { EmptyState, ErrorNote, Note } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
+import { OpenFunctions } from '../doctor/OpenFunctions';
 import styles from './wechat.module.css';
 
 type Question = { for: 'settings'; app?: PushApp } | { for: 'removal'; app: PushApp };
@@ -40,6 +41,7 @@ export function PushApps({ env }: { env: string }) {
           </Button>
         </Space>
       </Toolbar>
+      <OpenFunctions env={env} />
       {error && <ErrorNote error={error} onRetry={refetch} />}
       {!data && !error && <Skeleton />}
       {data &&
@@ -114,7 +116,7 @@ function PushForm({ env, app, onClose }: { env: string; app: PushApp | undefined
   });
   const isComplete = appid && routes.length > 0 && (app || (token && aesKey));
   const save = useChange(() => call('MessagePush/SetPushApp', { env, appid, token, aesKey, routes }, { repeatable: true }), {
-    refreshes: ['MessagePush/ListPushApps'],
+    refreshes: ['MessagePush/ListPushApps', 'Doctor/Diagnose'],
     onDone: () => notify(t('push.saved', { appid })),
     quiet: true,
   });

@@ -30,6 +30,7 @@ if (isMainThread && process.env.YUNBASE_SERVER) {
   for (const name of PROXY_VARIABLES) if (process.env[name] === `http://127.0.0.1:${network.proxyPort}`) delete process.env[name];
   load('./legacy').start();
   load('./network').start(network);
+  load('./openid').startForRequests();
   if (preload !== null) load('./packages').offer({ ...preload, isAhead: false });
   if (port !== VENDOR_PORT) movePort(port);
 }

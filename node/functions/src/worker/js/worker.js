@@ -13,6 +13,7 @@ const frames = require('./frames');
 const legacy = require('./legacy');
 const { load } = require('./load');
 const network = require('./network');
+const openid = require('./openid');
 const packages = require('./packages');
 const printing = require('./printing');
 const sdk = require('./sdk');
@@ -41,6 +42,7 @@ function start(options) {
   network.start(options.network);
   direct.start();
   sdk.start();
+  openid.startForCalls(calls.current);
   compiled.start(options.network.proxyPort !== null, resultBytesMax);
   const loaded = compiled.begin();
   if (options.preload !== null) packages.offer(options.preload);

@@ -1,58 +1,18 @@
 //! Checks of one environment's payments.
 
-use yunbase_base::call::ReadLevel;
-use yunbase_base::policy::{INVOKE_PREFIX, Policy};
-use yunbase_base::system_store::Scope;
-use yunbase_faas::record::FUNCTIONS;
+use yunbase_cluster::node_report::Issue;
 use yunbase_proto::PayStatus;
 use yunbase_wechat::Result;
 
-use super::DoctorService;
-use yunbase_cluster::node_report::Issue;
-
-pub(super) async fn check(
-    doctor: &DoctorService,
-    env: &str,
-    policy: &Policy,
-    status: Result<PayStatus>,
-) -> Vec<Issue> {
-    match (status, doctor.wechat.callbacks(env).await) {
-        (Ok(status), Ok(callbacks)) => {
-            let (scope, mut issues) = (
-                Scope {
-                    env: env.to_owned(),
-                    request_id: "doctor".to_owned(),
-                },
-                Vec::new(),
-            );
-            for name in &callbacks {
-                let function =
-                    doctor
-                        .environments
-                        .document(&scope, FUNCTIONS, name, ReadLevel::Linearizable);
-                if !matches!(function.await, Ok(None)) {
-                    issues.extend(of_callback(env, policy, name));
-                }
-            }
-            issues.extend(of_status(env, &status));
-            issues
-        }
-        (Err(error), _) | (_, Err(error)) => vec![Issue::new(
+pub(super) fn check(env: &str, status: Result<PayStatus>) -> Vec<Issue> {
+    match status {
+        Ok(status) => of_status(env, &status),
+        Err(error) => vec![Issue::new(
             "pay_unknown",
             format!("the payments could not be checked: {error}"),
             "retry",
         )],
     }
-}
-
-/// Reports a callback that is open only by default. A rule of its own is a decision of the operator.
-fn of_callback(env: &str, policy: &Policy, name: &str) -> Option<Issue> {
-    let (setting, rule) = policy.invoke_rule(name, false);
-    (rule != "false" && !setting.starts_with(INVOKE_PREFIX)).then(|| {
-        let problem = format!("users can call the payment callback `{name}` with a forged event");
-        let fix = format!("run `yunbase policy set invoke.{name}=false --env {env}`; if it checks SOURCE, give it a rule of its own");
-        Issue::new("pay_callback_open", problem, fix).about(name)
-    })
 }
 
 fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {

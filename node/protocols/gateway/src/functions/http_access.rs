@@ -14,15 +14,16 @@ use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::system_store::Scope;
 use yunbase_net::{head, own_cors};
 use yunbase_proxy::headers::{self, CREDENTIALS};
-use yunbase_proxy::{Route, check_path};
+use yunbase_proxy::{Route, check_path, visitor_refused};
 
+use super::caller::{Callee, Verified, verify};
 use super::http_event::{event, response};
 use super::{address_of, door, wait_longer};
 use crate::environment::Named;
 use crate::function_hosts::AtRoot;
 use crate::handler::Trace;
 use crate::streams::{Server, Stream, with_query};
-use crate::{Backends, GatewayState, bearer, rest};
+use crate::{Backends, GatewayState, bearer, operator, rest};
 
 /// Where such paths begin.
 pub(crate) const ROOT: &str = "/http/";
@@ -37,6 +38,8 @@ pub(crate) struct Resolved {
     /// What the function sees.
     path: String,
     pub(crate) is_server: bool,
+    /// Whether `Authorization` holds a secret of the cluster, which the function must not learn.
+    has_secret: bool,
 }
 
 /// Finds the function of a request, and its caller.
@@ -65,28 +68,25 @@ pub(crate) async fn resolve(
     };
     let path = format!("/{path}");
     let route = route(state, parts, &scope, &path).await?;
-    let caller = match caller(state, parts, &scope, deadline).await {
-        Err(failure) if route.needs_credentials => return Err(failure),
-        Ok(caller) if route.needs_credentials => caller,
-        // An open path may use the header for purposes of its own.
-        Ok(user @ Caller::User(_)) => user,
-        _ => Caller::System,
-    };
-    let call = FunctionCall {
-        env: scope.env,
-        function: route.record.function.clone(),
-        qualifier: None,
-        event: bytes::Bytes::new(),
-        source: Source::Http,
-        caller,
-        depth: 0,
-        address: address_of(parts),
-        request_id: scope.request_id,
-        once: false,
+    let callee = Callee {
+        env,
+        name: &route.record.function,
+        request_id,
         deadline,
     };
+    let verified = match (caller(state, parts, callee).await, route.needs_credentials) {
+        (Ok(verified), true) => match verified.caller() {
+            Caller::User(user) if user.is_visitor() => return Err(visitor_refused()),
+            _ => verified,
+        },
+        (Err(failure), true) => return Err(failure),
+        (Ok(verified), false) if matches!(verified.caller(), Caller::User(_)) => verified,
+        // An open path may use the header for purposes of its own.
+        (_, false) => Verified::stranger(callee),
+    };
     Ok(Resolved {
-        call: door(state)?.on_behalf(call),
+        call: verified.into_call(state, Source::Http, address_of(parts))?,
+        has_secret: bearer::has_secret(state, parts),
         path: route.record.event_path(&path),
         is_server: route.is_server,
     })
@@ -121,22 +121,21 @@ async fn route(
 }
 
 /// The user or the key whose bearer token is in the request.
-async fn caller(
+async fn caller<'a>(
     state: &GatewayState,
     parts: &Parts,
-    scope: &Scope,
-    deadline: Instant,
-) -> Result<Caller, Failure> {
+    callee: Callee<'a>,
+) -> Result<Verified<'a>, Failure> {
     let credentials =
         head::text(&parts.headers, CREDENTIALS).map_or_else(|| rest::credentials(parts), Ok)?;
     let token = credentials
         .strip_prefix("Bearer ")
         .unwrap_or(credentials)
         .trim();
-    let named = Named::stating(scope.env.clone(), parts);
-    let caller = bearer::identify(state, token, named, state.clock.now_unix_ms())?.caller;
-    (state.check_session(&caller, &scope.env, &scope.request_id, deadline)).await?;
-    Ok(caller)
+    let named = Named::stating(callee.env.to_owned(), parts);
+    let identity = bearer::identify(state, token, named, state.clock.now_unix_ms())?;
+    let gate = operator::gate(state, parts, identity.access);
+    verify(state, &gate, identity.caller, callee).await
 }
 
 impl Resolved {
@@ -149,7 +148,7 @@ impl Resolved {
     ) -> Result<Response<Body>, Failure> {
         let (env, request_id) = (self.call.env.clone(), self.call.request_id.clone());
         let mut event = event(parts, &self.path, body, &env, &request_id)?;
-        if self.has_key() {
+        if self.has_secret {
             for member in ["headers", "multiValueHeaders"] {
                 event[member]
                     .as_object_mut()
@@ -179,16 +178,11 @@ impl Resolved {
         }
         Stream {
             server: Server::Function,
-            has_own_authorization: self.has_key() && !parts.headers.contains_key(CREDENTIALS),
+            has_own_authorization: self.has_secret,
             prefix: seen.strip_suffix(&self.path).unwrap_or(seen).to_owned(),
             target: with_query(self.path, parts.uri.query().unwrap_or_default()),
             call: self.call,
         }
-    }
-
-    /// Whether the caller has presented a secret key, which the function must not learn.
-    fn has_key(&self) -> bool {
-        matches!(self.call.caller, Caller::Administrator { .. }) || self.call.depth > 0
     }
 }
 

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_auth::operators::records::{OPERATORS, OperatorRecord};
 use yunbase_base::call::{Failure, KeyDirectory as _};
-use yunbase_base::clock::now_ms;
+use yunbase_base::clock::{Clock, now_ms};
 use yunbase_base::cluster::aliases::{ALIASES, AliasRecord, PINNED_ALIASES, PinnedAlias};
 use yunbase_base::cluster::lifecycle::{
     DELETED, DeletedEnv, Deletion, OpenRestore, RESTORED, RESTORES,
@@ -85,15 +85,17 @@ pub struct Purger {
     pub map: SharedMap,
     /// Whether this node leads group 0.
     pub lead: Arc<dyn Lead>,
+    /// The time by which retention ends.
+    pub clock: Arc<dyn Clock>,
 }
 
-fn is_over(since_ms: i64) -> bool {
-    now_ms().saturating_sub(since_ms) > DROPPED_LIFE_MS
+fn is_over(since_ms: i64, clock: &dyn Clock) -> bool {
+    clock.now_unix_ms().saturating_sub(since_ms) > DROPPED_LIFE_MS
 }
 
-fn is_due(deleted: &DeletedEnv) -> bool {
+fn is_due(deleted: &DeletedEnv, clock: &dyn Clock) -> bool {
     match deleted.state {
-        Deletion::Retained => is_over(deleted.deleted_at_ms),
+        Deletion::Retained => is_over(deleted.deleted_at_ms, clock),
         Deletion::Purging => true,
         Deletion::Purged => false,
     }
@@ -121,14 +123,14 @@ impl Purger {
     async fn pass(&self) {
         let lifecycle = self.map.lifecycle();
         for (env, deleted) in &lifecycle.deleted {
-            if is_due(deleted)
+            if is_due(deleted, &*self.clock)
                 && let Err(error) = self.purge(env).await
             {
                 tracing::debug!(env, %error, "failed to purge a deleted environment");
             }
         }
         for (env, restore) in &lifecycle.restores {
-            if is_over(restore.began_at_ms)
+            if is_over(restore.began_at_ms, &*self.clock)
                 && !restore.holds_name()
                 && let Err(error) = self.abandon(env).await
             {
@@ -141,7 +143,7 @@ impl Purger {
     async fn purge(&self, env: &str) -> Result<(), Failure> {
         let contents = Contents::of(&self.documents, env).await?;
         let kept = self.store.kept_one::<DeletedEnv>(DELETED, env).await?;
-        let Some(kept) = kept.filter(|kept| is_due(&kept.record)) else {
+        let Some(kept) = kept.filter(|kept| is_due(&kept.record, &*self.clock)) else {
             return Ok(());
         };
         let (mut changes, mut record) = (Changes::default(), kept.record.clone());

@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 use axum::body::Body;
 use axum::http::{HeaderMap, Request, Response};
 use futures::future::BoxFuture;
-use yunbase_base::call::{Failure, Retry};
+use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{FunctionAnswer, FunctionCall};
+use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::paths::AUTH_PREFIX;
 use yunbase_base::system_store::Scope;
 use yunbase_functions::{Ended, Runner};
-use yunbase_proxy::{Forwarded, HttpFunctions, Route, Upstream, headers};
+use yunbase_proxy::{Forwarded, HttpFunctions, Route, Upstream, headers, visitor_refused};
 
 use super::{Calls, completed, ended_call, failure_of, scope_of};
 use crate::logs::OK;
@@ -174,6 +174,18 @@ impl HttpFunctions for Calls {
                     "`{name}` is not an HTTP function; call it with callFunction, or deploy it with an scf_bootstrap script"
                 );
                 return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
+            }
+            // `/v1/functions/NAME/PATH` reaches the same page as the function's own path.
+            let is_visitor = matches!(&call.caller, Caller::User(user) if user.is_visitor());
+            if is_visitor && call.depth == 0 && call.source == Source::Call {
+                let (scope, path) = (scope_of(&call), request.uri().path().to_owned());
+                let is_closed = |route: Route| {
+                    let is_same_page = route.record.event_path(&path) == path;
+                    route.needs_credentials && route.record.function == *name && is_same_page
+                };
+                if self.route(&scope, &path).await?.is_some_and(is_closed) {
+                    return Err(visitor_refused());
+                }
             }
             let runner = self.0.engine.runner().await.map_err(|why| {
                 let message = format!("this node cannot run HTTP function `{name}`: {why}");

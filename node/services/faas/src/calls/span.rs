@@ -4,7 +4,7 @@ use yunbase_base::call::{Caller, Failure};
 use yunbase_base::functions::call::{Arrival, CODE_SENDER, FunctionAnswer, FunctionCall, Source};
 use yunbase_insight::traces::{self, Span};
 
-use super::Parts;
+use super::{Code, Parts};
 
 pub(super) fn record(
     parts: &Parts,
@@ -47,5 +47,6 @@ pub(super) fn record(
 /// Whether the node itself puts cookies, tokens or a sign-in code into the event.
 fn has_credentials(call: &FunctionCall) -> bool {
     call.source == Source::Http
+        || (call.depth > 0 && Code::of(call).is_some())
         || matches!(&call.caller, Caller::Administrator { key_id } if key_id == CODE_SENDER)
 }

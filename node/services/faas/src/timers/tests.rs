@@ -270,3 +270,17 @@ fn a_timer_that_can_never_run_is_refused() {
         );
     }
 }
+
+#[test]
+fn a_deployment_resets_only_a_timer_that_is_ahead() {
+    let timer = timer("t", "*/5 * * * * * *", Missed::Once);
+    let due_after = |ahead_ms: i64| {
+        let before = record("f", &timer, None, START_MS + ahead_ms);
+        let after = record("f", &timer, before.as_ref(), START_MS).unwrap();
+        after.due.timestamp_millis() - START_MS
+    };
+    assert_eq!(
+        [-60_000, 30_000, 8 * 3_600_000].map(due_after),
+        [-55_000, 35_000, 5000]
+    );
+}

@@ -37,17 +37,20 @@ impl Wechat {
         let (placed_at, due_ms) = (bson::DateTime::from_millis(now_ms), now_ms + PAUSE_MIN_MS);
         let update =
             doc! { "$set": { "appid": &key.appid, "function": &function, "placed_at": placed_at } };
-        let order = Order {
-            id: id.clone(),
-            appid: key.appid.clone(),
-            function,
-            placed_at,
-            reported: Vec::new(),
-            payer: None,
-        };
-        self.collection(context, ORDERS)
-            .upsert(&id, &order, update)
-            .await?;
+        // The first record tells `yunbase-faas` that the function is a callback, and expires with its last order.
+        for id in [format!("callback/{function}"), id.clone()] {
+            let order = Order {
+                id: id.clone(),
+                appid: key.appid.clone(),
+                function: function.clone(),
+                placed_at,
+                reported: Vec::new(),
+                payer: None,
+            };
+            self.collection(context, ORDERS)
+                .upsert(&id, &order, update.clone())
+                .await?;
+        }
         let update = doc! { "$set": { "placed_at": placed_at, "due_ms": due_ms }, "$inc": { "requests": 1 } };
         let lookup = Lookup {
             id: id.clone(),

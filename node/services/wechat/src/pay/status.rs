@@ -1,7 +1,6 @@
 //! Counts the notices and orders that need attention. The counts come from the records, so every node gives the same
 //! ones, and they also reveal a job that has stopped.
 
-use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
@@ -15,7 +14,7 @@ use super::refusals::UNVERIFIED;
 use super::undelivered::is_set;
 use crate::error::Result;
 use crate::records::{
-    ABANDONED_MS, LOOKUPS, MERCHANTS, NOTICES, ORDERS, Order, PUSH_APPS, REFUSALS, RefusedNotice,
+    ABANDONED_MS, LOOKUPS, MERCHANTS, NOTICES, ORDERS, PUSH_APPS, REFUSALS, RefusedNotice,
 };
 use crate::{Context, Wechat};
 
@@ -29,8 +28,6 @@ const FAILURES_MIN: i32 = 3;
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Environments that are read at a time.
 const READS_MAX: usize = 16;
-/// Orders that are read to find the callbacks in use.
-const ORDERS_READ_MAX: usize = 200;
 
 impl Wechat {
     /// The status of each environment that has a merchant or an order, or why it could not be read. Any node answers,
@@ -48,22 +45,6 @@ impl Wechat {
                 .filter_map(std::future::ready)
                 .collect(),
         )
-    }
-
-    /// The functions that the orders of the last day name as their callback.
-    pub async fn callbacks(&self, env: &str) -> Result<BTreeSet<String>> {
-        let orders = self.collection(&Context::of_node(env, Instant::now() + TIMEOUT), ORDERS);
-        let since = bson::DateTime::from_millis(self.clock.now_unix_ms() - RECENT_MS);
-        let recent = doc! { "placed_at": { "$gt": since }, "function": { "$ne": "" } };
-        let recent = orders
-            .find::<Order>(
-                recent,
-                "placed_at",
-                ORDERS_READ_MAX,
-                ReadLevel::Linearizable,
-            )
-            .await?;
-        Ok(recent.into_iter().map(|order| order.function).collect())
     }
 
     async fn status_if_used(&self, context: &Context) -> Result<Option<PayStatus>> {

@@ -12,7 +12,7 @@ use yunbase_proto::{
 use crate::connection::Connection;
 use crate::environment::Environment;
 use crate::failure::CliError;
-use crate::output::{Printed, print_note};
+use crate::output::Printed;
 use crate::users::{Shared, secret};
 
 const CHANNELS: [&str; 2] = ["email", "sms"];
@@ -144,12 +144,7 @@ pub(super) async fn run(
             if shared.only_say(target, &format!("set the {} sender", sender.channel)) {
                 return Ok(());
             }
-            if sender.provider == "function" {
-                print_note(format_args!(
-                    "keep apps from calling the function with `yunbase policy set invoke.{}=false`",
-                    sender.function
-                ));
-            }
+            crate::doctor::warn_of_open_functions(connection, &target.env).await;
             Printed::Value(shown(&sender))
         }
         Verb::List => Printed::Rows(

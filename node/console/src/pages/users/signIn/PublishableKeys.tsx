@@ -16,7 +16,7 @@ import { Text } from '@/ui/Text';
 import { Method } from './Method';
 import { publishableKeyCode } from './snippets';
 
-const REFRESHES = ['PublishableKeys/ListPublishableKeys', 'Audit/ReadAudit'] as const;
+const REFRESHES = ['PublishableKeys/ListPublishableKeys', 'Doctor/Diagnose', 'Audit/ReadAudit'] as const;
 
 /** Keys for web pages. They are not secret, so the list shows them in full. */
 export function PublishableKeys() {

@@ -45,6 +45,7 @@ export function SenderForm({ channel, stored, onClose }: SenderFormProps) {
   const save = async () => {
     await call('CodeSenders/SetCodeSender', requestOf(env, channel, provider, draft), { repeatable: true });
     void queryClient.invalidateQueries({ queryKey: ['Audit/ReadAudit'] });
+    void queryClient.invalidateQueries({ queryKey: ['Doctor/Diagnose'] });
     await queryClient.invalidateQueries({ queryKey: ['CodeSenders/ListCodeSenders'] });
     notify(t('senders.saved'));
   };

@@ -1,5 +1,6 @@
 import { useTranslation } from 'react-i18next';
 import { usePlace } from '@/app/place';
+import { OpenFunctions } from '../../doctor/OpenFunctions';
 import { CodeSenders } from './CodeSenders';
 import { Method } from './Method';
 import { PublishableKeys } from './PublishableKeys';
@@ -16,6 +17,7 @@ export function SignInMethods() {
   const url = new URL(location.origin);
   return (
     <div className={styles.methods}>
+      <OpenFunctions env={env} />
       <Wechat />
       <CodeSenders />
       <Method

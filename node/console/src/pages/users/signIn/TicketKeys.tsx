@@ -27,7 +27,7 @@ export function TicketKeys() {
   const [leaving, setLeaving] = useState<string>();
   const { data, error, refetch } = useCall('Auth/ListTicketKeys', { env });
   const create = useChange(() => call('Auth/CreateTicketKey', { env }), {
-    refreshes: ['Auth/ListTicketKeys', 'Audit/ReadAudit'],
+    refreshes: ['Auth/ListTicketKeys', 'Doctor/Diagnose', 'Audit/ReadAudit'],
     onDone: (key) => setFile(keyFile(env, key)),
   });
   const keys = data?.keys ?? [];
@@ -104,7 +104,7 @@ function DeleteKey({ id, isLast, onClose }: { id: string; isLast: boolean; onClo
   const { t } = useTranslation(['users', 'common']);
   const { env } = usePlace();
   const remove = useChange(() => call('Auth/DeleteTicketKey', { env, privateKeyId: id }), {
-    refreshes: ['Auth/ListTicketKeys', 'Audit/ReadAudit'],
+    refreshes: ['Auth/ListTicketKeys', 'Doctor/Diagnose', 'Audit/ReadAudit'],
     onDone: () => notify(t('signIn.ticket.deleted')),
     quiet: true,
   });

@@ -71,6 +71,7 @@ pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Re
             }
             let url = service.list_push_apps(list).await?.url;
             service.set_push_app(request).await?;
+            crate::doctor::warn_of_open_functions(&service, &target.env).await;
             if url.is_empty() {
                 print_warning(
                     "`public_url` is not set; enter the cluster's HTTPS address, followed by /wechat/push/ENV, at WeChat",

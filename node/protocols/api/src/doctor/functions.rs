@@ -1,0 +1,131 @@
+//! Checks of one environment's functions: who can call those that were written for other callers, and whether timers run.
+
+use bson::{RawDocumentBuf, rawdoc};
+use yunbase_auth::records::{IDENTITIES, TICKET_KEYS};
+use yunbase_base::call::{Failure, LoginType, ReadLevel};
+use yunbase_base::collections::SESSIONS;
+use yunbase_base::policy::{INVOKE_PREFIX, Policy, names};
+use yunbase_base::system_store::Scope;
+use yunbase_cluster::node_report::Issue;
+use yunbase_docdb_core::op::FindOp;
+use yunbase_faas::{Handler, TimerAhead};
+
+use super::DoctorService;
+
+const SENDERS: &str = "_sys.code_senders";
+
+pub(super) async fn check(doctor: &DoctorService, env: &str, policy: &Policy) -> Vec<Issue> {
+    let scope = Scope {
+        env: env.to_owned(),
+        request_id: "doctor".to_owned(),
+    };
+    let checked = issues(doctor, &scope, policy).await;
+    checked.unwrap_or_else(|failure| {
+        let problem = format!("the functions could not be checked: {failure}");
+        vec![Issue::new("functions_unknown", problem, "retry")]
+    })
+}
+
+/// Reports the functions that are open only by default. A rule of its own is a decision of the operator.
+async fn issues(
+    doctor: &DoctorService,
+    scope: &Scope,
+    policy: &Policy,
+) -> Result<Vec<Issue>, Failure> {
+    let env = &scope.env;
+    let others = users_without_openid(doctor, scope, policy).await?;
+    let mut issues = Vec::new();
+    for exposure in (doctor.functions.exposures(scope, !others.is_empty())).await? {
+        let name = &exposure.function;
+        let (setting, rule) = policy.invoke_rule(name, exposure.is_triggered);
+        if rule == "false" || setting.starts_with(INVOKE_PREFIX) {
+            continue;
+        }
+        if let Some(handler) = exposure.handler {
+            issues.push(of_handler(env, name, handler));
+        } else if exposure.reads_openid && doctor.enforcer.admits_any(scope, rule, &others).await? {
+            issues.push(of_openid_reader(env, name));
+        }
+    }
+    let timers = doctor.functions.timers_ahead(scope).await?;
+    issues.extend(timers.iter().map(of_timer));
+    Ok(issues)
+}
+
+/// The ways other than WeChat in which somebody can be signed in.
+async fn users_without_openid(
+    doctor: &DoctorService,
+    scope: &Scope,
+    policy: &Policy,
+) -> Result<Vec<LoginType>, Failure> {
+    let mut types = Vec::new();
+    let has = |collection, filter| has_record(doctor, scope, collection, filter);
+    // A publishable key is a session without a user.
+    if policy.allows(names::ANONYMOUS) || has(SESSIONS, rawdoc! { "uid": "" }).await? {
+        types.push(LoginType::Anonymous);
+    }
+    let user_names = rawdoc! { "_id": { "$gte": "name:", "$lt": "name;" } };
+    if policy.allows(names::PASSWORD)
+        && (policy.allows(names::SIGN_UP) || has(IDENTITIES, user_names).await?)
+    {
+        types.push(LoginType::Username);
+    }
+    if policy.allows(names::CUSTOM) && has(TICKET_KEYS, rawdoc! {}).await? {
+        types.push(LoginType::Custom);
+    }
+    for (channel, login_type) in [("email", LoginType::Email), ("sms", LoginType::Phone)] {
+        if policy.allows(names::CODE_SIGN_UP)
+            || (policy.allows(names::CODE) && has(SENDERS, rawdoc! { "_id": channel }).await?)
+        {
+            types.push(login_type);
+        }
+    }
+    Ok(types)
+}
+
+async fn has_record(
+    doctor: &DoctorService,
+    scope: &Scope,
+    collection: &str,
+    filter: RawDocumentBuf,
+) -> Result<bool, Failure> {
+    let find = FindOp {
+        filter,
+        limit: Some(1),
+        ..FindOp::default()
+    };
+    let found = (doctor.environments).find(scope, collection, find, ReadLevel::Linearizable);
+    Ok(!found.await?.0.is_empty())
+}
+
+fn of_handler(env: &str, name: &str, handler: Handler) -> Issue {
+    let (check, role) = match handler {
+        Handler::CodeSender => ("code_sender_open", "code sender"),
+        Handler::Push => ("push_handler_open", "push handler"),
+        Handler::Payment => ("pay_callback_open", "payment callback"),
+    };
+    let problem = format!("users can call the {role} `{name}` with a forged event");
+    let fix = format!(
+        "run `yunbase policy set invoke.{name}=false --env {env}`; if it checks SOURCE, give it a rule of its own"
+    );
+    Issue::new(check, problem, fix).about(name)
+}
+
+fn of_openid_reader(env: &str, name: &str) -> Issue {
+    let problem = format!("function `{name}` reads OPENID, but users who have none can call it");
+    let fix = format!(
+        "run `yunbase policy set \"invoke.{name}=auth.loginType == 'WECHAT'\" --env {env}`; if it handles such users, give it a rule of its own"
+    );
+    Issue::new("openid_function_open", problem, fix).about(name)
+}
+
+fn of_timer(ahead: &TimerAhead) -> Issue {
+    let (name, timer) = (&ahead.function, &ahead.timer);
+    let due = bson::DateTime::from_millis(ahead.due_ms);
+    let due = due.try_to_rfc3339_string().unwrap_or_default();
+    let problem = format!(
+        "timer `{timer}` of function `{name}` does not run before {due}, because the clock was ahead"
+    );
+    let fix = "check the clock, then deploy the function again";
+    Issue::new("timer_ahead", problem, fix).about(name)
+}

@@ -1,0 +1,185 @@
+'use strict';
+// Who reaches which function under the production preset, and what a function and its traces get to see.
+
+const assert = require('node:assert/strict');
+const { after, before, test } = require('node:test');
+const { Cluster } = require('../internet/cluster');
+const { write } = require('../internet/programs');
+const { until } = require('../mini-program/client-phone');
+const { startStandIn } = require('../wechat/stand-in');
+
+const PORT = 23500;
+const APPID = 'wx00000000000001';
+const url = `http://127.0.0.1:${PORT + 10}`;
+const cluster = new Cluster(PORT, url, { public_url: url });
+const KEY = `${cluster.secretId}.${cluster.secretKey}`;
+const ECHO = 'exports.main = async (event) => event';
+const pathsOf = (name) => [{ type: 'http', path: `/${name}/open` }, { type: 'http', path: `/${name}/member`, auth: true }];
+const ORDERING = `const cloud = require('wx-server-sdk');
+  cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
+  exports.main = async ({ order }) => order ? (await cloud.cloudPay.unifiedOrder(order)).resultCode : 'called'`;
+
+let wechat, ann, visitor;
+
+async function post(route, token, body = {}, headers = {}) {
+  const own = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  const response = await fetch(url + route, { method: 'POST', headers: { ...own, ...headers }, body: JSON.stringify(body) });
+  return { status: response.status, body: await response.json() };
+}
+const call = (name, ...rest) => post(`/v1/functions/${name}`, ...rest);
+const auth = async (route, body, token) => (await post(`/auth/v1/${route}?client_id=prod`, token, body)).body;
+const invoke = async (token, members) => (await post('/web?env=prod', undefined,
+  { action: 'functions.invokeFunction', env: 'prod', access_token: token, request_data: '{}', ...members })).body;
+
+async function signIn(openid) {
+  const { provider_token } = await auth('provider/token', { provider_id: APPID, provider_code: openid, provider_params: { provider_code_type: 'open_id', appid: APPID } });
+  return (await auth('signin/with/provider', { provider_token })).access_token;
+}
+
+/** Runs a command that must succeed, and returns its warnings. */
+async function warningsOf(...words) {
+  const { status, stderr } = await cluster.attempt(words);
+  assert.equal(status, 0, stderr);
+  return stderr;
+}
+
+async function openFunctions() {
+  const findings = JSON.parse((await cluster.attempt(['doctor', '-o', 'json'])).stdout);
+  return findings.filter(({ env, check }) => env === 'prod' && /_open$|^functions_/.test(check)).map(({ check, subject }) => `${check} ${subject}`).sort();
+}
+
+const serverOf = (version) => `require('http').createServer((request, response) => response.end(JSON.stringify({ version: ${version}, headers: request.headers }))).listen(9000)`;
+
+before(async () => {
+  wechat = await startStandIn({ apps: { [APPID]: 'secret' } });
+  await cluster.bootstrap();
+  write('functions/server/scf_bootstrap', '#!/bin/bash\nnode index.js\n');
+  await cluster.deploy({
+    coupon: { source: 'exports.main = async () => 1' },
+    server: { source: serverOf(1), triggers: pathsOf('server') },
+    page: { source: ECHO, triggers: pathsOf('page') },
+    counter: { source: 'let runs = 0; exports.main = async ({ who }) => [who, ++runs]' },
+    sender: { source: 'exports.main = async (event) => { if (event.code) throw new Error(JSON.stringify(event)); }' },
+    receiver: { source: ECHO },
+    paid: { source: ECHO },
+    checkout: { source: ORDERING },
+    orders: { source: "exports.main = async () => require('wx-server-sdk').getWXContext().OPENID" },
+  });
+  await cluster.deploy({ coupon: { source: 'exports.main = async () => 2' }, server: { source: serverOf(2), triggers: pathsOf('server') } });
+  await cluster.cli('auth', 'wechat', 'set', APPID, '--secret-file', write('secret', 'secret'), '--base-url', wechat.url);
+  await cluster.cli('policy', 'set', ...['coupon', 'server', 'page', 'counter'].map((name) => `invoke.${name}=true`));
+  visitor = JSON.parse(await cluster.cli('key', 'create', '--publishable', '--env', 'prod', '-o', 'json')).key;
+  ann = await signIn('o-ann');
+});
+after(() => wechat.close());
+
+test('users and visitors get only the live version', async () => {
+  for (const route of ['/v1/functions/coupon', '/v1/functions/server?webfn=true', '/v1/cloudrun/server/']) {
+    const outcome = async (token, qualifier) => {
+      const { status, body } = await post(route, token, {}, { 'x-qualifier': qualifier });
+      return status === 200 ? body.version ?? body : `${status} ${body.code}`;
+    };
+    for (const token of [ann, visitor]) {
+      const outcomes = await Promise.all(['1', '99', '2', '$LATEST'].map((qualifier) => outcome(token, qualifier)));
+      assert.deepEqual(outcomes, ['403 PERMISSION_DENIED', '403 PERMISSION_DENIED', 2, 2], route);
+    }
+    assert.equal(await outcome(KEY, '1'), 1, route);
+  }
+  assert.equal((await invoke(ann, { function_name: 'coupon', qualifier: '1' })).code, 'PERMISSION_DENIED');
+});
+
+test('a publishable key does not pass `auth`', async () => {
+  const statuses = (route) => Promise.all([undefined, visitor, ann, KEY].map(async (token) => (await post(route, token)).status));
+  for (const name of ['page', 'server']) {
+    assert.deepEqual(await statuses(`/http/prod/${name}/member`), [401, 401, 200, 200]);
+    assert.deepEqual(await statuses(`/http/prod/${name}/open`), [200, 200, 200, 200]);
+  }
+  assert.equal((await post('/http/prod/page/member', undefined, {}, { 'x-yunbase-authorization': `Bearer ${visitor}` })).status, 401);
+  for (const route of ['/v1/functions/server/server/member/a?webfn=true', '/v1/cloudrun/server/server/member']) {
+    assert.deepEqual(await statuses(route), [401, 401, 200, 200]);
+  }
+  assert.deepEqual(await statuses('/v1/cloudrun/server/server/open'), [401, 200, 200, 200]);
+});
+
+test('every entry refuses a user who has signed out', async () => {
+  const bob = await signIn('o-bob');
+  const routes = ['/v1/functions/coupon', '/v1/functions/server?webfn=true', '/v1/cloudrun/server/', '/http/prod/page/member', '/http/prod/server/member'];
+  const outcomes = () => Promise.all([...routes.map(async (route) => (await post(route, bob)).status), invoke(bob, { function_name: 'coupon' }).then(({ code }) => code)]);
+  assert.deepEqual(await outcomes(), [200, 200, 200, 200, 200, undefined]);
+  await auth('user/signout', {}, bob);
+  assert.deepEqual(await outcomes(), [401, 401, 401, 401, 401, 'INVALID_ACCESS_TOKEN']);
+});
+
+test('a secret key never reaches a function, and a token of its own does', async () => {
+  await cluster.cli('env', 'create', 'other');
+  const made = JSON.parse(await cluster.cli('key', 'create', '--env', 'other', '-o', 'json'));
+  const otherKey = `${made.secret_id}.${made.secret_key}`;
+  assert.equal((await post('/v1/functions/absent?env=other', otherKey)).status, 404);
+  const seen = async (route, token, headers) => {
+    const { status, body } = await post(route, token, {}, headers);
+    assert.equal(status, 200);
+    return body.headers.authorization ?? body.multiValueHeaders?.authorization;
+  };
+  const asAnn = { 'x-yunbase-authorization': `Bearer ${ann}` };
+  for (const [route, headers] of [['/http/prod/page/open'], ['/http/prod/server/open'], ['/http/prod/server/member', asAnn], ['/v1/cloudrun/server/', asAnn]]) {
+    assert.deepEqual(await Promise.all([KEY, otherKey, 'own.token'].map((token) => seen(route, token, headers))), [undefined, undefined, 'Bearer own.token'], route);
+  }
+});
+
+test('visitors share a stored outcome only for the same event', async () => {
+  const results = [];
+  for (const who of ['ann', 'bob', 'ann']) results.push((await call('counter', visitor, { who }, { 'idempotency-key': 'k1' })).body);
+  assert.deepEqual(results, [['ann', 1], ['bob', 2], ['ann', 1]]);
+});
+
+test('enabling another sign-in method, and doctor, name the open functions that read OPENID', async () => {
+  assert.deepEqual(await openFunctions(), []);
+  assert.match(await warningsOf('policy', 'set', 'sign_up_by_code=true'), /`orders` reads OPENID.*auth\.loginType == 'WECHAT'/);
+  assert.deepEqual(await openFunctions(), ['openid_function_open orders']);
+  assert.match(await warningsOf('policy', 'set', 'sign_up_by_code=false', 'sign_up=true'), /`orders` reads OPENID/);
+  const { access_token } = await auth('signup', { username: 'carol', password: 'a long password 1' });
+  assert.match(await warningsOf('auth', 'ticket-key', 'create'), /`orders` reads OPENID/);
+
+  await cluster.cli('policy', 'set', "invoke_default=auth.loginType == 'WECHAT'");
+  assert.deepEqual(await openFunctions(), []);
+  await cluster.cli('policy', 'unset', 'invoke_default');
+  await cluster.cli('policy', 'set', "invoke.orders=auth.loginType == 'WECHAT'");
+  assert.deepEqual(await openFunctions(), []);
+  assert.deepEqual([(await call('orders', access_token)).status, (await call('orders', ann)).body], [403, 'o-ann']);
+});
+
+test('code senders, push handlers and payment callbacks are closed to users', async () => {
+  const statuses = (token) => Promise.all(['sender', 'receiver', 'paid', 'checkout'].map(async (name) => (await call(name, token)).status));
+  assert.deepEqual(await statuses(ann), [200, 200, 200, 200]);
+  const setSender = ['auth', 'sender', 'set', 'sms', '--function', 'sender'];
+  const setPush = ['auth', 'wechat', 'push', 'set', APPID, '--token-file', write('token', 'token1'), '--aes-key-file', write('aes', 'A'.repeat(43)), '--route', '*=receiver'];
+  for (const words of [setSender, setPush]) assert.doesNotMatch(await warningsOf(...words), /forged/);
+  const merchant = wechat.pay.credentials;
+  await cluster.cli('auth', 'wechat', 'pay', 'set', merchant.mchId, '--private-key-file', write('key.pem', merchant.privateKey), '--certificate-serial', merchant.certificateSerial,
+    '--api-v3-key-file', write('v3', merchant.apiV3Key), '--public-key-file', write('pub.pem', merchant.publicKey), '--public-key-id', merchant.publicKeyId, '--base-url', wechat.url);
+  for (const functionName of ['paid', 'checkout']) {
+    const order = { subMchId: merchant.mchId, body: 'tea', outTradeNo: `no-${functionName}`, totalFee: 990, spbillCreateIp: '127.0.0.1', envId: 'prod', functionName };
+    assert.equal((await call('checkout', ann, { order })).body, 'SUCCESS');
+  }
+  // A function that takes the notices of its own orders must stay open.
+  await until(async () => assert.deepEqual(await statuses(ann), [403, 403, 403, 200]));
+  assert.deepEqual(await statuses(KEY), [200, 200, 200, 200]);
+  assert.deepEqual(await openFunctions(), ['pay_callback_open checkout']);
+
+  await cluster.cli('policy', 'set', 'invoke_triggered=true');
+  assert.match(await warningsOf(...setSender), /users can call the code sender `sender`/);
+  assert.match(await warningsOf(...setPush), /users can call the push handler `receiver`/);
+  assert.deepEqual(await openFunctions(), ['code_sender_open sender', 'pay_callback_open checkout', 'pay_callback_open paid', 'push_handler_open receiver']);
+  await cluster.cli('policy', 'unset', 'invoke_triggered');
+  await cluster.cli('policy', 'set', 'invoke.receiver=true');
+  assert.deepEqual(await statuses(ann), [403, 200, 403, 200]);
+});
+
+test('the error of a code sender shows no code in its trace or its log', async () => {
+  await cluster.cli('policy', 'set', 'sign_up_by_code=true');
+  await post('/auth/v1/verification?client_id=prod', undefined, { phone_number: '13800000000' }, { 'x-request-id': 'sends-a-code' });
+  for (const words of [['fn', 'logs', 'sender'], ['trace', 'sends-a-code']]) {
+    await until(async () => assert.match(await cluster.cli(...words), /"code":"\*{6}"/));
+    assert.doesNotMatch(await cluster.cli(...words, '-o', 'json'), /code[\\":]+\d{6}/);
+  }
+});
