@@ -74,6 +74,7 @@ const defaults: Answers = {
   'Policies/GetPolicy': () => policy('open'),
   'Policies/UpdatePolicy': ({ preset }) => policy(preset || 'open'),
   'Forms/ListForms': () => ({ forms: [] }),
+  'UserAddresses/ListUserAddresses': ({ user = '' }) => ({ uid: user, addresses: [] }),
   'Visits/GetLastVisits': () => ({ visits: [] }),
   'Visits/ListActiveUsers': () => ({ days: [] }),
   'WechatSignIn/GetWechatSignIn': () => ({ problem: '', links: [] }),

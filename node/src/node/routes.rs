@@ -188,6 +188,8 @@ fn routes(
         yunbase_auth::publishable::grpc_routes(services.auth.clone(), authenticator.clone());
     let visits =
         yunbase_auth::visits::service::grpc_routes(services.auth.clone(), authenticator.clone());
+    let addresses =
+        yunbase_auth::addresses::grpc_routes(services.auth.clone(), authenticator.clone());
     let scans =
         operators::wechat_sign_in::grpc_routes(authenticator.clone(), services.wechat.clone());
     let forms = FormService {
@@ -211,6 +213,7 @@ fn routes(
                 .merge(publishable)
                 .merge(trials)
                 .merge(visits)
+                .merge(addresses)
                 .merge(scans)
                 .merge(forms.into_routes())
                 .merge(traces.into_routes())

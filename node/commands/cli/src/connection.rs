@@ -17,6 +17,7 @@ use yunbase_proto::message_push_client::MessagePushClient;
 use yunbase_proto::payments_client::PaymentsClient;
 use yunbase_proto::traces_client::TracesClient;
 use yunbase_proto::upstreams_client::UpstreamsClient;
+use yunbase_proto::user_addresses_client::UserAddressesClient;
 use yunbase_proto::visits_client::VisitsClient;
 use yunbase_proto::wechat_sign_in_client::WechatSignInClient;
 
@@ -212,6 +213,12 @@ calls! {
     set_form("SetForm"): SetFormRequest => Form;
     list_forms("ListForms"): ListFormsRequest => ListFormsResponse;
     remove_form("RemoveForm"): RemoveFormRequest => FormResponse;
+}
+
+calls! {
+    Connection, pub(crate), CliError, "UserAddresses", UserAddressesClient, yunbase_proto;
+    list_user_addresses("ListUserAddresses"): ListUserAddressesRequest => UserAddressList;
+    set_user_address("SetUserAddress"): SetUserAddressRequest => UserAddressList;
 }
 
 calls! {

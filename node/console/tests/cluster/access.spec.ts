@@ -115,7 +115,7 @@ test('a key is made, shown once and revoked', async ({ page }) => {
 test('the audit log is filtered, read back to its beginning and exported', async ({ page }) => {
   test.slow();
   const call = await apiOf();
-  await expect(call('Auth/CreateUser', { env, username: HOSTILE, password: 'right-horse-1' })).rejects.toThrow();
+  await call('Auth/DeleteTicketKey', { env, privateKeyId: HOSTILE });
   const { user } = await call('Auth/CreateUser', { env, username: newName('u'), password: 'right-horse-1' });
   // More than one page of the log.
   const [rounds, atOnce] = [23, 10];
@@ -128,8 +128,8 @@ test('the audit log is filtered, read back to its beginning and exported', async
   await signIn(page);
   await page.goto(`${env}/access/audit`);
   const grid = page.getByRole('grid', { name: 'Audit log' });
-  await page.getByLabel('Action', { exact: true }).selectOption('user.create');
-  await expect(page).toHaveURL(/action=user\.create/);
+  await page.getByLabel('Action', { exact: true }).selectOption('login.delete_ticket_key');
+  await expect(page).toHaveURL(/action=login\.delete_ticket_key/);
   await expect(grid.getByText('<img src=x onerror=alert(1)>').first()).toBeVisible();
   await expect(grid.locator('[data-point="U+202E"]').first()).toBeVisible();
   await expectAccessible(page);

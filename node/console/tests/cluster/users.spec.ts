@@ -54,6 +54,23 @@ test('a user is found, signed out, disabled and enabled again', async ({ page })
   await expect(panel.getByText('Enabled a user')).toBeVisible();
 });
 
+test('a former address finds its user and is restored', async ({ page }) => {
+  const call = await apiOf();
+  const { uid, username, password } = await addUser(call);
+  const [own, other] = [`${username}@example.com`, `${username}@example.org`];
+  for (const address of [own, other]) await call('UserAddresses/SetUserAddress', { env, user: uid, address });
+
+  await signIn(page);
+  await page.goto(`${env}/users`);
+  await page.getByRole('searchbox').fill(own);
+  await page.getByRole('link', { name: username }).click();
+  await page.getByRole('button', { name: 'Restore this address' }).click();
+  await expectAccessible(page);
+  await page.getByRole('dialog').getByRole('button', { name: 'Set address' }).click();
+  await expect(page.getByRole('row').filter({ hasText: other })).toContainText('Replaced');
+  expect([await enter({ username: own, password }), await enter({ username: other, password })]).toEqual([200, 400]);
+});
+
 test('a user is created, gets another password and is deleted', async ({ page }) => {
   const username = newName('u');
   await signIn(page);

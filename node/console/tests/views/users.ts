@@ -68,6 +68,7 @@ const mailSender: CodeSender = {
   user: 'noreply@example.com',
   template: 'Your code is {code}.',
   subject: 'Verification code',
+  notice: 'An address of your account has changed.',
   appId: '',
   variables: [],
   function: '',
@@ -92,6 +93,13 @@ export const answers: Answers = {
       refreshedAtMs: now - minutes * MINUTE,
       expiresAtMs: now + 31 * 24 * 60 * MINUTE,
     })),
+  }),
+  'UserAddresses/ListUserAddresses': ({ user = '' }) => ({
+    uid: user,
+    addresses: [
+      { address: 'lin@example.com', isFormer: false, changedAtMs: now - 90 * MINUTE },
+      { address: 'lin@example.org', isFormer: true, changedAtMs: now - 90 * MINUTE },
+    ],
   }),
   'Auth/ListTicketKeys': () => ({
     keys: [{ privateKeyId: '6f1c9b0e2d7a4c5388e1f0a9d3b2c764', createdAtMs: now - 40_000 * MINUTE }],

@@ -5,6 +5,8 @@
 //! first of which is a base64-encoded JSON object. A token names its environment, but that is only a hint until the
 //! [`TokenVerifier`](yunbase_base::call::TokenVerifier) has verified it.
 
+use std::time::Instant;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use yunbase_auth::operators::access::Access;
@@ -140,6 +142,24 @@ pub(super) fn has_secret(state: &GatewayState, parts: &axum::http::request::Part
     tokens.any(|token| {
         yunbase_auth::operators::is_access_token(token)
             || (!is_access_token(token) && prove_api_key(token, &*state.keys).is_ok())
+    })
+}
+
+/// The holder of a token that should be refreshed but that its session still vouches for; see [`yunbase_auth::Auth::end_user`].
+pub(super) async fn identify_by_session(
+    state: &GatewayState,
+    token: &str,
+    named: Named,
+    (request_id, deadline): (&str, Instant),
+) -> Option<Identity> {
+    let auth = state.auth.as_ref()?;
+    let env = named.settle(state, audience(token)).ok()?;
+    let left = deadline.saturating_duration_since(Instant::now());
+    let scope = auth.scope(&env, request_id, left, None).ok()?;
+    Some(Identity {
+        caller: Caller::User(auth.end_user(&scope, token).await.ok()?),
+        env,
+        access: Access::User,
     })
 }
 

@@ -65,15 +65,29 @@ pub(super) async fn answer(
         let message = "the request has no access token; sign in first";
         Failure::new(ErrorCode::CheckLoginFailed, message, Retry::Never)
     })?;
-    let identity = bearer::identify(state, &token, named, now_unix_ms)?;
-    identity.note_browser(state, parts);
-    trace.identify(&identity);
-    // A function call verifies its own caller.
-    if !functions::is_action(&action) {
-        state
-            .check_session(&identity.caller, &identity.env, request_id, deadline)
-            .await?;
-    }
+    let checked = async {
+        let identity = bearer::identify(state, &token, named, now_unix_ms)?;
+        identity.note_browser(state, parts);
+        trace.identify(&identity);
+        // A function call verifies its own caller.
+        if !functions::is_action(&action) {
+            state
+                .check_session(&identity.caller, &identity.env, request_id, deadline)
+                .await?;
+        }
+        Ok::<_, Failure>(identity)
+    };
+    let identity = match checked.await {
+        // js-sdk 2 does not refresh its token after an error from this endpoint.
+        Err(failure) if failure.code == ErrorCode::AccessTokenExpired => {
+            let named = Named::of(state, parts, params.text("env")?);
+            let found = bearer::identify_by_session(state, &token, named, (request_id, deadline));
+            let identity = Box::pin(found).await.ok_or(failure)?;
+            trace.identify(&identity);
+            identity
+        }
+        checked => checked?,
+    };
     if let (Some(auth), true) = (&state.auth, is_login_action(&action)) {
         let scope = scope(auth, &identity.env, parts, request_id, deadline)?;
         let user = match &identity.caller {

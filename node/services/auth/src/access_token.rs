@@ -5,14 +5,17 @@
 
 use std::sync::Arc;
 
+use bson::doc;
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::{EndUser, Failure, TokenVerifier, login_type_of};
 use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::collections::SESSIONS;
 
 use crate::Auth;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
 use crate::records::{SessionRecord, UserRecord};
+use crate::sessions::{equal, session_ended, token_hash};
 use crate::store::Scope;
 use crate::verified_tokens::VerifiedTokens;
 
@@ -65,14 +68,49 @@ impl Auth {
         if token.len() > self.limits.access_token_bytes_max {
             return Err(AuthError::internal("the access token is too long"));
         }
+        // For `restored_claims`.
+        let issued = doc! { "access_hash": token_hash(&token) };
+        let filter = doc! { "_id": &session.id };
+        self.store.set_all(scope, SESSIONS, filter, issued).await?;
         Ok(token)
     }
 
     /// The user that holds `token`, if its session is valid. Handlers call this before they serve an end user.
+    ///
+    /// It also accepts two kinds of token that the [`verifier`](Self::verifier) and [`Self::check_session`] ask to be
+    /// refreshed: one with a former `_openid`, and one from the cluster that a restore has replaced.
     pub async fn end_user(&self, scope: &Scope, token: &str) -> AuthResult<Arc<EndUser>> {
-        let user = self.verifier().verify(&scope.env, token, scope.now_ms)?;
-        self.check_session(scope, &user).await?;
-        Ok(user)
+        let verifier = self.verifier();
+        let claims = match verifier.prove(&scope.env, token) {
+            Err(error) if error.reason == Reason::TokenExpired => {
+                self.restored_claims(scope, token).await?.ok_or(error)?
+            }
+            proved => proved?,
+        };
+        verifier.check_time(&claims, scope.now_ms)?;
+        let session = self.live_session(scope, &claims.sid).await?;
+        let session = session.filter(|session| session.uid == claims.sub);
+        let session = session.ok_or_else(session_ended)?;
+        Ok(Arc::new(EndUser {
+            uid: session.uid,
+            openid: session.openid,
+            login_type: login_type_of(&session.login_type),
+            session: session.id,
+        }))
+    }
+
+    /// The claims of a token whose signing key was lost, if a restored session has the token's hash. No backup holds that key.
+    async fn restored_claims(&self, scope: &Scope, token: &str) -> AuthResult<Option<Claims>> {
+        // A rotation withdraws the first key, and must revoke these tokens too.
+        let keys = self.published_keys(&scope.env);
+        let is_rotated = keys.first().is_some_and(|key| key.number > 1);
+        let Some(claims) = unproven(token).filter(|_| !is_rotated) else {
+            return Ok(None);
+        };
+        let session: Option<bson::Document> = self.store.get(scope, SESSIONS, &claims.sid).await?;
+        let session = session.unwrap_or_default();
+        let known = session.get_str("access_hash").unwrap_or_default();
+        Ok(equal(known.as_bytes(), token_hash(token).as_bytes()).then_some(claims))
     }
 
     /// Checks tokens by what this node knows of the cluster.
@@ -109,16 +147,38 @@ impl AccessTokens {
             return Err(refused());
         }
         let map = self.map.get();
-        let keys = map.signing_keys.get(env).ok_or_else(refused)?;
-        let claims = self.verified.claims(token, keys).ok_or_else(refused)?;
+        let keys = map.signing_keys.get(env);
+        let claims = keys.and_then(|keys| self.verified.claims(token, keys));
+        let claims = claims.ok_or_else(|| self.unverified(env, token))?;
         if claims.iss != ISSUER || claims.aud != env {
             return Err(refused());
         }
         Ok(claims)
     }
 
-    fn check(&self, env: &str, token: &str, now_ms: i64) -> AuthResult<Claims> {
-        let claims = self.prove(env, token)?;
+    /// The refusal of a token that none of the keys has signed. One from before a restore may be from the cluster that made the
+    /// backup, and clients use their refresh tokens only if it counts as expired.
+    fn unverified(&self, env: &str, token: &str) -> AuthError {
+        let restored_ms = self
+            .map
+            .lifecycle()
+            .restored
+            .get(env)
+            .map(|last| last.at_ms);
+        match (unproven(token), restored_ms) {
+            (Some(claims), Some(restored_ms))
+                if claims.aud == env
+                    && claims.iat <= (restored_ms + self.limits.clock_skew_ms) / 1000 =>
+            {
+                let message =
+                    "the access token was issued before the environment was restored; refresh it";
+                AuthError::new(Reason::TokenExpired, message)
+            }
+            _ => refused(),
+        }
+    }
+
+    fn check_time(&self, claims: &Claims, now_ms: i64) -> AuthResult<()> {
         let skew_s = self.limits.clock_skew_ms / 1000;
         let now_s = now_ms / 1000;
         if claims.iat > now_s + skew_s {
@@ -130,13 +190,14 @@ impl AccessTokens {
                 "the access token has expired: refresh it",
             ));
         }
-        Ok(claims)
+        Ok(())
     }
 }
 
 impl TokenVerifier for AccessTokens {
     fn verify(&self, env: &str, token: &str, now_ms: i64) -> Result<Arc<EndUser>, Failure> {
-        let claims = self.check(env, token, now_ms)?;
+        let claims = self.prove(env, token)?;
+        self.check_time(&claims, now_ms)?;
         Ok(Arc::new(EndUser {
             uid: claims.sub,
             openid: claims.openid,
@@ -148,6 +209,11 @@ impl TokenVerifier for AccessTokens {
 
 fn refused() -> AuthError {
     AuthError::unauthenticated("the access token is not valid in this environment: sign in again")
+}
+
+/// What a token says; nothing of it is proved.
+fn unproven(token: &str) -> Option<Claims> {
+    jsonwebtoken::dangerous::insecure_decode_claims(token).ok()
 }
 
 /// The environment that a token claims to be for; nothing of it is proved.

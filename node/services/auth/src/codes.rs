@@ -18,7 +18,7 @@ use yunbase_base::policy::names;
 pub(crate) use self::accounts::contact_of;
 use crate::contact::Contact;
 use crate::error::{AuthError, AuthResult, Reason};
-use crate::sessions::{equal, hash};
+use crate::sessions::{equal, token_hash};
 use crate::store::Scope;
 use crate::throttle::keyed_hash;
 use crate::users::{Identity, no_user};
@@ -51,6 +51,16 @@ pub trait CodeSender: Send + Sync {
         to: &'a Contact,
         code: &'a str,
     ) -> BoxFuture<'a, AuthResult<()>>;
+
+    /// Tells `to` that an address of its account has changed.
+    fn send_notice<'a>(
+        &'a self,
+        _scope: &'a Scope,
+        _to: &'a Contact,
+    ) -> BoxFuture<'a, AuthResult<()>> {
+        let error = AuthError::new(Reason::Unimplemented, "the sender delivers only codes");
+        Box::pin(async { Err(error) })
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -86,10 +96,6 @@ pub(crate) struct Sent {
 
 fn refused(message: &str) -> AuthError {
     AuthError::new(Reason::InvalidVerificationCode, message)
-}
-
-fn token_hash(secret: &str) -> String {
-    hex::encode(hash(secret.as_bytes()))
 }
 
 impl Auth {

@@ -5,6 +5,7 @@ use yunbase_base::call::{EndUser, LoginType, login_type_of};
 use yunbase_base::collections::SESSIONS;
 
 use crate::error::{AuthError, AuthResult};
+use crate::owners::{openids, other_method};
 use crate::records::SessionRecord;
 use crate::store::Scope;
 use crate::{Auth, random};
@@ -22,10 +23,21 @@ impl Auth {
                 format!("user `{name:.64}` is disabled; enable the user, or choose another");
             return Err(AuthError::argument(message));
         }
+        let identities = self.identities(scope, &user.uid).await?;
+        let linked = openids(&identities);
+        let is_named_by_wechat = linked.contains(&name) || user.unionid.as_deref() == Some(name);
         let login_type = match login_type_of(&user.created_from) {
-            // The user has since chosen a name or verified an address.
-            LoginType::Anonymous if !user.anonymous => LoginType::Username,
+            LoginType::Anonymous if user.anonymous => LoginType::Anonymous,
+            LoginType::Anonymous | LoginType::Wechat if linked.is_empty() => {
+                other_method(&identities)
+            }
+            LoginType::Anonymous => LoginType::Wechat,
+            _ if is_named_by_wechat && !linked.is_empty() => LoginType::Wechat,
             login_type => login_type,
+        };
+        let user = match login_type {
+            LoginType::Wechat => self.adopt_openid(scope, &user.uid).await?,
+            _ => user,
         };
         let session = SessionRecord {
             id: random::hex::<16>(&*self.random),

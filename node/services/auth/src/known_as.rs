@@ -1,12 +1,12 @@
 //! A user's external identities, for the functions that run on the user's behalf.
 
-use bson::doc;
 use yunbase_base::call::EndUser;
 
 use crate::Auth;
 use crate::error::AuthResult;
-use crate::records::{IDENTITIES, IdentityRecord, USERS, UserRecord};
-use crate::store::{Scope, Search};
+use crate::records::{USERS, UserRecord};
+use crate::store::Scope;
+use crate::users::OPENID_PREFIX;
 
 /// Ids of a user that an access token does not carry.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -19,25 +19,21 @@ pub struct KnownAs {
     pub custom_id: Option<String>,
 }
 
-/// Ways to sign in that one user may have: more are not looked at.
-const IDENTITIES_MAX: u64 = 20;
-
 impl Auth {
     /// What else a user is known as.
     pub async fn known_as(&self, scope: &Scope, user: &EndUser) -> AuthResult<KnownAs> {
         let record: Option<UserRecord> = self.store.get(scope, USERS, &user.uid).await?;
-        let search = Search {
-            filter: doc! { "uid": &user.uid },
-            limit: IDENTITIES_MAX,
-            ..Search::default()
-        };
-        let identities: Vec<IdentityRecord> = self.store.find(scope, IDENTITIES, search).await?;
+        let identities = self.identities(scope, &user.uid).await?;
+        let mut apps: Vec<_> = identities
+            .into_iter()
+            .filter(|identity| identity.id.starts_with(OPENID_PREFIX))
+            .collect();
+        // An openid is valid only together with its own appid.
+        apps.sort_by_key(|identity| identity.provider_user_id.as_ref() != Some(&user.openid));
         let (unionid, custom_id) =
             record.map_or((None, None), |record| (record.unionid, record.custom_id));
         Ok(KnownAs {
-            appid: identities
-                .into_iter()
-                .find_map(|identity| identity.provider),
+            appid: apps.into_iter().find_map(|identity| identity.provider),
             unionid,
             custom_id,
         })

@@ -11,12 +11,17 @@
 //! | `sign_in`, `tickets`, `wechat`, `wechat_apps` | anonymous, password, custom and WeChat sign-in |
 //! | `passwords`, `throttle` | argon2id with bounded concurrency; delays after wrong passwords |
 //! | `codes`, `contact` | codes by e-mail and SMS |
+//! | `account_changes`, `addresses` | who may change how an account signs in; undoing a changed address |
+//! | `owners` | a user's `_openid`, and moving documents when it changes |
 //! | `visits` | last visits and active users by day |
 //! | `publishable` | keys for web pages |
 //! | `rest`, `web_actions` | `/auth/v1`, `/auth/v2`, and the login actions of js-sdk 1 |
 //! | `admin`, `resolve`, `service` | user administration and its gRPC service |
 
 mod access_token;
+mod account_changes;
+#[doc(hidden)]
+pub mod addresses;
 pub mod admin;
 pub mod audit;
 mod codes;
@@ -29,6 +34,7 @@ pub mod keys;
 mod known_as;
 mod limits;
 pub mod operators;
+mod owners;
 mod passwords;
 #[doc(hidden)]
 pub mod publishable;

@@ -50,7 +50,7 @@ pub struct UserRecord {
     /// The id that the developer's own server knows the user by.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub custom_id: Option<String>,
-    /// The openid of a user who came from WeChat: the owner of its documents for good.
+    /// The openid of the user's WeChat account, which is the `_openid` of the user's documents.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub openid: Option<String>,
     /// The id across the Mini Programs of one owner.

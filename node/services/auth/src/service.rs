@@ -187,7 +187,11 @@ impl AuthRpc for AuthService {
         } else {
             let found = self.auth.users_known_as(&scope, &asked.username).await;
             let found = found.map_err(status_of)?.into_iter();
-            (found.map(|(user, _)| user).collect(), false)
+            let mut users: Vec<UserRecord> = found.map(|(user, _)| user).collect();
+            // Whoever has lost an account knows only its former address.
+            let former = self.auth.users_formerly_at(&scope, &asked.username).await;
+            users.extend(former.map_err(status_of)?);
+            (users, false)
         };
         let named = self.auth.name_by_contact(&scope, &mut users);
         named.await.map_err(status_of)?;

@@ -89,6 +89,10 @@ pub(crate) fn hash(bytes: &[u8]) -> Vec<u8> {
     Sha256::digest(bytes).to_vec()
 }
 
+pub(crate) fn token_hash(token: &str) -> String {
+    hex::encode(hash(token.as_bytes()))
+}
+
 /// The secret after `secret`. It cannot be computed from the stored hash and seed alone.
 fn next_secret(seed: &[u8], secret: &[u8; 32]) -> [u8; 32] {
     keyed(seed, &[secret])
@@ -116,7 +120,7 @@ fn invalid_grant() -> AuthError {
     )
 }
 
-fn session_ended() -> AuthError {
+pub(super) fn session_ended() -> AuthError {
     AuthError::unauthenticated("the session has ended; sign in again")
 }
 
@@ -265,6 +269,7 @@ impl Auth {
         session: &SessionRecord,
         secret: &[u8; 32],
     ) -> AuthResult<Credentials> {
+        let session = &self.with_current_owner(scope, user, session).await?;
         let access_token = self.access_token(scope, user, session).await?;
         self.note_visit(scope, user).await;
         Ok(Credentials {
@@ -283,7 +288,11 @@ impl Auth {
         ends_at_ms.map_or(by_itself, |ends| ends.min(by_itself))
     }
 
-    async fn live_session(&self, scope: &Scope, id: &str) -> AuthResult<Option<SessionRecord>> {
+    pub(super) async fn live_session(
+        &self,
+        scope: &Scope,
+        id: &str,
+    ) -> AuthResult<Option<SessionRecord>> {
         let session: Option<SessionRecord> = self.store.get(scope, SESSIONS, id).await?;
         Ok(session.filter(|session| session.expires_at_ms > scope.now_ms))
     }
@@ -306,19 +315,25 @@ impl Auth {
     }
 
     /// Whether the session of `user` is valid at this moment, on whatever node it may have been ended: one linearizable
-    /// read by `_id`. Refuses with `INVALID_ACCESS_TOKEN`.
+    /// read by `_id`. Refuses with `INVALID_ACCESS_TOKEN`, or with `ACCESS_TOKEN_EXPIRED` if the user's `_openid` has changed.
     pub async fn check_session(&self, scope: &Scope, user: &EndUser) -> AuthResult<()> {
         /// The fields of a [`SessionRecord`] that every request needs.
         #[derive(Deserialize)]
         struct Validity {
             uid: String,
+            openid: String,
             expires_at_ms: i64,
         }
 
         let session: Option<Validity> = self.store.get(scope, SESSIONS, &user.session).await?;
         match session {
             Some(session) if session.uid == user.uid && session.expires_at_ms > scope.now_ms => {
-                Ok(())
+                if session.openid == user.openid || user.is_visitor() {
+                    return Ok(());
+                }
+                let message =
+                    "the user has linked or unlinked a WeChat account; refresh the access token";
+                Err(AuthError::new(Reason::TokenExpired, message))
             }
             _ if user.is_visitor() => Err(AuthError::unauthenticated(
                 "the publishable key does not exist in this environment; see `yunbase key list --publishable`",

@@ -344,6 +344,12 @@ impl Auth {
         let user = match known {
             Some(user) => user,
             None => {
+                // One who began anonymously with this WeChat account has never unlinked it.
+                for former in self.former_holders(scope, &openid).await? {
+                    if former.created_from != LoginType::Anonymous.as_str() {
+                        self.give_up_openid(scope, &former).await?;
+                    }
+                }
                 self.user_by_or_new(scope, &first, || UserRecord {
                     openid: Some(openid.clone()),
                     unionid: unionid.clone(),

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use yunbase_base::call::{Execute, Failure, ReadLevel};
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::system_store::{self, Index, Layout, or_empty, record};
-use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 
 use crate::codes::{CODES, COUNTS};
 use crate::error::{AuthError, AuthResult};
@@ -133,6 +133,26 @@ impl AuthStore {
         )?)
     }
 
+    /// Sets fields in all records that match.
+    pub(super) async fn set_all(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        filter: Document,
+        set: Document,
+    ) -> AuthResult<()> {
+        let op = Op::Update {
+            collection: collection.to_owned(),
+            update: UpdateOp {
+                filter: raw(&filter)?,
+                update: raw(&bson::doc! { "$set": set })?,
+                multi: true,
+                ..UpdateOp::default()
+            },
+        };
+        Ok(or_empty(self.run(scope, &scope.env, op).await.map(drop))?)
+    }
+
     /// Puts a record in the place of the one with its `_id`, or adds it.
     pub(super) async fn put<T: Serialize>(
         &self,
@@ -182,6 +202,12 @@ fn layout(collection: &str) -> Layout {
         },
         total: None,
     }
+}
+
+/// The condition that an id begins with `prefix`, which ends with a colon.
+pub(super) fn with_prefix(prefix: &str) -> Document {
+    let end = format!("{};", prefix.trim_end_matches(':'));
+    bson::doc! { "$gte": prefix, "$lt": end }
 }
 
 pub(super) fn raw<T: Serialize>(record: &T) -> AuthResult<RawDocumentBuf> {

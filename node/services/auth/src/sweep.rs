@@ -1,10 +1,10 @@
-//! Removes expired sessions, provider tokens, codes and counters.
+//! Removes expired sessions, provider tokens, codes and counters, and completes the moves of users' documents.
 //!
 //! Expired records are rejected whether or not they have been removed, so a late sweep only costs disk space. Each
 //! environment is swept by the leader of its group.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bson::doc;
 use futures::future::BoxFuture;
@@ -20,6 +20,8 @@ use crate::store::Scope;
 
 /// Longest that one environment may take.
 const ENV_TIMEOUT: Duration = Duration::from_secs(10);
+/// Longest that its moves of documents may take. Each reads all collections.
+const MOVES_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs until `stop` says so.
 pub fn run(
@@ -48,6 +50,16 @@ pub fn run(
                 if let Err(error) = auth.sweep(&scope).await {
                     tracing::warn!(env, %error, "failed to remove expired sessions");
                 }
+                let scope = Scope {
+                    deadline: Instant::now() + MOVES_TIMEOUT,
+                    ..scope
+                };
+                tokio::select! {
+                    moved = auth.continue_moves(&scope) => if let Err(error) = moved {
+                        tracing::warn!(env, %error, "failed to move users' documents to their openids; the next sweep continues");
+                    },
+                    _ = stop.wait_for(|stopping| *stopping) => return,
+                }
             }
         }
     })
@@ -66,6 +78,7 @@ impl Auth {
         let old = doc! { "last_ms": { "$lt": forgotten } };
         self.store.remove(scope, THROTTLE, old, true).await?;
         self.remove_old_days(scope).await?;
+        self.forget_former_addresses(scope).await?;
         self.encrypt_signing_keys(scope).await?;
         self.encrypt_app_secrets(scope).await
     }

@@ -17,6 +17,9 @@ use crate::throttle::keyed_hash;
 use crate::visits::VISITS;
 use crate::{Auth, random};
 
+pub(super) const OPENID_PREFIX: &str = "wechat:";
+pub(super) const CUSTOM_PREFIX: &str = "custom:";
+
 /// What a user signs in with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Identity {
@@ -52,8 +55,8 @@ impl Identity {
             Self::Contact(contact) => contact.id(),
             Self::Name(name) => format!("name:{}", name.to_lowercase()),
             Self::Device(hash) => format!("device:{hash}"),
-            Self::Custom(id) => format!("custom:{id}"),
-            Self::Openid { appid, openid } => format!("wechat:{appid}:{openid}"),
+            Self::Custom(id) => format!("{CUSTOM_PREFIX}{id}"),
+            Self::Openid { appid, openid } => format!("{OPENID_PREFIX}{appid}:{openid}"),
             Self::Unionid { unionid, .. } => format!("wechat_union:{unionid}"),
             Self::AnonymousOpenid { appid, openid } => {
                 format!("wechat_anonymous:{appid}:{openid}")

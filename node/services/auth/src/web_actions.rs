@@ -3,9 +3,12 @@
 //! js-sdk 1 keeps the refresh token from its sign-in, so its sessions do not rotate tokens. The `uuid` of an anonymous
 //! user is the secret that restores that user; it is unrelated to the user id.
 
+use std::sync::Arc;
+
 use serde_json::{Map, Value, json};
 use yunbase_base::call::{EndUser, Failure};
 
+use crate::account_changes::Change;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::records::{Profile, UserRecord};
 use crate::sign_in::NewUser;
@@ -245,8 +248,13 @@ impl Action<'_> {
     }
 
     async fn update_username(&self) -> AuthResult<Members> {
-        let (_, user) = self.owner().await?;
+        let (caller, user) = self.owner().await?;
         let username = self.required("username")?;
+        if user.username.as_deref() != Some(username) {
+            self.auth
+                .authorize_change(self.scope, (&user, &caller.session), Change::Name, None)
+                .await?;
+        }
         self.auth.rename_user(self.scope, &user, username).await?;
         Ok(Members::new())
     }
@@ -254,6 +262,10 @@ impl Action<'_> {
     async fn update_password(&self) -> AuthResult<Members> {
         let (caller, user) = self.owner().await?;
         let new = self.required("newPassword")?;
+        let (who, old) = ((&user, &*caller.session), self.text("oldPassword")?);
+        self.auth
+            .authorize_change(self.scope, who, Change::Password, old)
+            .await?;
         if user.password.is_some() {
             let old = self.required("oldPassword")?;
             self.auth.prove_password(self.scope, &user, old).await?;
@@ -268,14 +280,20 @@ impl Action<'_> {
     /// Links the caller, an anonymous user above all, to the custom id of a ticket.
     async fn link(&self) -> AuthResult<Members> {
         let ticket = self.required("ticket")?;
-        let uid = match self.caller {
-            Some(caller) => caller.uid.clone(),
+        let caller = match self.caller {
+            Some(caller) => Arc::new(caller.clone()),
             // js-sdk 1 sends the refresh token of the anonymous user here, and sometimes no access token.
             None => {
                 let token = self.required("refresh_token")?;
-                self.auth.refresh(self.scope, token).await?.sub
+                let token = self.auth.refresh(self.scope, token).await?.access_token;
+                self.auth.end_user(self.scope, &token).await?
             }
         };
+        let user = self.auth.require_user(self.scope, &caller.uid).await?;
+        self.auth
+            .authorize_change(self.scope, (&user, &caller.session), Change::CustomId, None)
+            .await?;
+        let uid = user.uid;
         let custom_id = self.auth.ticket_owner(self.scope, ticket).await?;
         let identity = Identity::Custom(custom_id.clone());
         if !self.auth.claim(self.scope, &identity, &uid).await? {

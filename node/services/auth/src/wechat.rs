@@ -13,14 +13,16 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
+use yunbase_base::call::LoginType;
 use yunbase_net::outbound::{Outbound, OutboundError};
 
 use crate::contact::Contact;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
-use crate::records::{GRANTS, GrantRecord, WechatRecord};
+use crate::owners::{openids, other_method};
+use crate::records::{GRANTS, GrantRecord, IdentityRecord, UserRecord, WechatRecord};
 use crate::store::Scope;
-use crate::users::Identity;
+use crate::users::{Identity, OPENID_PREFIX};
 use crate::{Auth, random};
 
 /// Asks WeChat for the phone number that a user has chosen with a button.
@@ -313,7 +315,7 @@ impl Auth {
         Ok((grant, phone.as_deref().map(Contact::phone).transpose()?))
     }
 
-    /// Links the WeChat identity of `grant` to a user. What `_openid` of the user's documents is stays as it was.
+    /// Links the WeChat identity of `grant` to a user. Its openid becomes the `_openid` of the user's documents.
     pub(super) async fn bind_wechat(
         &self,
         scope: &Scope,
@@ -353,7 +355,36 @@ impl Auth {
             set.insert("unionid", unionid);
         }
         self.change_user(scope, uid, set).await?;
-        self.forget_devices(scope, uid).await
+        self.forget_devices(scope, uid).await?;
+        self.change_method(scope, uid, LoginType::Anonymous, LoginType::Wechat)
+            .await?;
+        self.adopt_openid(scope, uid).await.map(drop)
+    }
+
+    /// Takes the identities of one provider away from a user, who keeps the documents.
+    pub(super) async fn unlink(
+        &self,
+        scope: &Scope,
+        user: &UserRecord,
+        linked: &[&IdentityRecord],
+    ) -> AuthResult<()> {
+        let is_owner = |identity: &&IdentityRecord| {
+            identity.id.starts_with(OPENID_PREFIX) && identity.provider_user_id == user.openid
+        };
+        if linked.iter().any(is_owner) {
+            self.give_up_openid(scope, user).await?;
+        }
+        for identity in linked {
+            self.release(scope, &identity.id, &user.uid).await?;
+        }
+        let left = self.identities(scope, &user.uid).await?;
+        if openids(&left).is_empty() {
+            let method = other_method(&left);
+            return self
+                .change_method(scope, &user.uid, LoginType::Wechat, method)
+                .await;
+        }
+        self.adopt_openid(scope, &user.uid).await.map(drop)
     }
 }
 

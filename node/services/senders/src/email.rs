@@ -1,4 +1,4 @@
-//! Sends a code by SMTP, on a connection of its own.
+//! Sends a message by SMTP, on a connection of its own.
 
 use lettre::message::Mailbox;
 use lettre::message::header::ContentType;
@@ -6,8 +6,8 @@ use lettre::transport::smtp::AsyncSmtpTransportBuilder;
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::{AsyncSmtpTransport, AsyncTransport as _, Tokio1Executor};
 
-use crate::Message;
-use crate::record::{CODE, Sender};
+use crate::record::{CODE, NOTICE_SUBJECT, Sender};
+use crate::{Content, Message};
 
 type Transport = AsyncSmtpTransport<Tokio1Executor>;
 
@@ -46,9 +46,16 @@ pub(crate) async fn send(
         sender,
         secret,
         to,
-        code,
+        content,
     }: &Message<'_>,
 ) -> Result<(), String> {
+    let (subject, text) = match *content {
+        Content::Code(code) => (
+            sender.subject.replace(CODE, code),
+            sender.template.replace(CODE, code),
+        ),
+        Content::Notice(text) => (NOTICE_SUBJECT.to_owned(), text.to_owned()),
+    };
     let from = mailbox(&sender.from)?;
     // Some receivers refuse a message without an id.
     let id = format!(
@@ -60,9 +67,9 @@ pub(crate) async fn send(
         .from(from)
         .to(mailbox(&to.to_string())?)
         .message_id(Some(id))
-        .subject(sender.subject.replace(CODE, code))
+        .subject(subject)
         .header(ContentType::TEXT_PLAIN)
-        .body(sender.template.replace(CODE, code));
+        .body(text);
     let mut server = server(&sender.url)?;
     if !sender.user.is_empty() {
         server = server.credentials(Credentials::new(sender.user.clone(), (*secret).to_owned()));

@@ -219,7 +219,7 @@ impl CodeSenders for Rpc {
             .admit(&request, "TestCodeSender", Action::ClusterChange, env)
             .await?;
         let to = Contact::parse(to).map_err(|error| Status::invalid_argument(error.message))?;
-        let outcome = self.senders.deliver(&call.0, &to, TEST_CODE).await;
+        let outcome = self.senders.deliver(&call.0, &to, Some(TEST_CODE)).await;
         self.finish(
             &call,
             Some(Act::new("login.test_sender", to.channel())),

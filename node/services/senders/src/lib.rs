@@ -1,4 +1,4 @@
-//! Delivers verification codes: by SMTP, by the SMS services of Tencent and Aliyun, or through a function.
+//! Delivers verification codes and the notice of a changed address: by SMTP, by the SMS services of Tencent and Aliyun, or through a function.
 //!
 //! An environment has one sender for each channel, as a system document with its secret encrypted. A secret or a code must never
 //! appear in a response, an error or a log. `yunbase-auth` makes the codes and limits how many are sent.
@@ -39,12 +39,19 @@ pub struct Senders {
     http: Outbound,
 }
 
-/// One code on its way.
+/// One code or notice on its way.
 struct Message<'a> {
     sender: &'a Sender,
     secret: &'a str,
     to: &'a Contact,
-    code: &'a str,
+    content: Content<'a>,
+}
+
+#[derive(Clone, Copy)]
+enum Content<'a> {
+    Code(&'a str),
+    /// Its text, or the id of its SMS template.
+    Notice(&'a str),
 }
 
 impl Senders {
@@ -70,11 +77,22 @@ impl Senders {
         Ok(kept.map(|kept| kept.record))
     }
 
-    /// The error of a provider is `UPSTREAM_FAILED`, and is meant for operators.
-    async fn deliver(&self, scope: &Scope, to: &Contact, code: &str) -> Result<(), Failure> {
+    /// Sends `code`, or else the notice. The error of a provider is `UPSTREAM_FAILED`, and is meant for operators.
+    async fn deliver(
+        &self,
+        scope: &Scope,
+        to: &Contact,
+        code: Option<&str>,
+    ) -> Result<(), Failure> {
         let sender = self.sender(scope, to.channel()).await?;
         let sender = sender.ok_or_else(|| no_sender(to.channel()))?;
         sender.check_country(to)?;
+        let content = code
+            .map(Content::Code)
+            .or(sender.notice().map(Content::Notice));
+        let content = content.ok_or_else(|| {
+            invalid("the sender has no notice; set one with `yunbase auth sender set --notice`")
+        })?;
         let secret = sender.encrypted_secret.as_ref();
         let secret = secret.map(|secret| {
             self.secrets
@@ -85,7 +103,7 @@ impl Senders {
             sender: &sender,
             secret: &secret,
             to,
-            code,
+            content,
         };
         let sending = async {
             match sender.provider {
@@ -98,7 +116,7 @@ impl Senders {
         let outcome = outcome
             .unwrap_or_else(|_| Err(format!("no response within {} s", SEND_TIMEOUT.as_secs())));
         outcome.map_err(|why| {
-            let why = why.replace(code, "******");
+            let why = code.map(|code| why.replace(code, "******")).unwrap_or(why);
             let message = format!(
                 "the {} sender `{}` failed: {why:.400}",
                 sender.channel,
@@ -110,15 +128,21 @@ impl Senders {
 
     async fn call(&self, scope: &Scope, message: &Message<'_>) -> Result<(), String> {
         let Message {
-            sender, to, code, ..
+            sender,
+            to,
+            content,
+            ..
         } = message;
+        let mut event = json!({ "channel": to.channel(), "to": to.to_string() });
+        match content {
+            Content::Code(code) => event["code"] = json!(code),
+            Content::Notice(text) => event["notice"] = json!(text),
+        }
         let call = FunctionCall {
             env: scope.env.clone(),
             function: sender.function.clone(),
             qualifier: None,
-            event: json!({ "channel": to.channel(), "to": to.to_string(), "code": code })
-                .to_string()
-                .into(),
+            event: event.to_string().into(),
             source: Source::Invoke,
             caller: Caller::Administrator {
                 key_id: yunbase_base::functions::call::CODE_SENDER.to_owned(),
@@ -167,13 +191,24 @@ impl CodeSender for Senders {
         code: &'a str,
     ) -> BoxFuture<'a, AuthResult<()>> {
         Box::pin(async move {
-            let outcome = self.deliver(&scope_of(scope), to, code).await;
+            let outcome = self.deliver(&scope_of(scope), to, Some(code)).await;
             outcome.map_err(|failure| {
                 let (env, request_id) = (&scope.env, &scope.request_id);
                 tracing::warn!(env, request_id, %failure, "failed to send a verification code");
                 let message = "the code could not be sent; check the address and retry in a minute. An administrator finds the cause with `yunbase auth sender test`";
                 AuthError::new(Reason::FailedPrecondition, message)
             })
+        })
+    }
+
+    fn send_notice<'a>(
+        &'a self,
+        scope: &'a yunbase_auth::Scope,
+        to: &'a Contact,
+    ) -> BoxFuture<'a, AuthResult<()>> {
+        Box::pin(async move {
+            let outcome = self.deliver(&scope_of(scope), to, None).await;
+            outcome.map_err(|failure| AuthError::new(Reason::FailedPrecondition, failure.message))
         })
     }
 }

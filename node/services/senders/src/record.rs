@@ -14,6 +14,8 @@ pub(crate) const CODE: &str = "{code}";
 const DAILY_LIMIT: u32 = 1000;
 const SUBJECT: &str = "验证码 / Verification code";
 const TEXT: &str = "您的验证码是 {code}，10 分钟内有效。请勿告诉他人。\n\nYour verification code is {code}. It expires in 10 minutes. Do not share it.";
+pub(crate) const NOTICE_SUBJECT: &str = "登录方式已更改 / Your sign-in details have changed";
+const NOTICE: &str = "您账号的邮箱或手机号已更改。如非本人操作，请立即联系客服。\n\nThe e-mail address or phone number of your account has changed. If you did not change it, contact support now.";
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -78,6 +80,8 @@ pub(crate) struct Sender {
     pub(crate) encrypted_secret: Option<String>,
     pub(crate) template: String,
     pub(crate) subject: String,
+    #[serde(default)]
+    notice: String,
     pub(crate) app_id: String,
     pub(crate) variables: Vec<String>,
     pub(crate) function: String,
@@ -108,6 +112,7 @@ impl Sender {
             encrypted_secret: None,
             template: given.template,
             subject: given.subject,
+            notice: given.notice,
             app_id: given.app_id,
             variables: given.variables,
             function: given.function,
@@ -127,6 +132,15 @@ impl Sender {
             Provider::Function => require(sender.provider, &[("function", &sender.function)])?,
             Provider::Smtp => sender.complete_smtp()?,
             _ => sender.complete_sms()?,
+        }
+        match (sender.provider, sender.notice.is_empty()) {
+            (Provider::Function, true) => NOTICE.clone_into(&mut sender.notice),
+            (Provider::AliyunVerify, false) => {
+                return Err(invalid(
+                    "the provider `aliyun-verify` sends only codes; omit `notice`",
+                ));
+            }
+            _ => {}
         }
         if sender.channel == "sms" && sender.countries.is_empty() {
             sender.countries.push("86".to_owned());
@@ -200,6 +214,16 @@ impl Sender {
         Ok(())
     }
 
+    /// The text or the template of the notice of a changed address. A function that an earlier release has set expects a code
+    /// in every event, so it has none.
+    pub(crate) fn notice(&self) -> Option<&str> {
+        match (self.provider, self.notice.as_str()) {
+            (Provider::Smtp, "") => Some(NOTICE),
+            (_, "") => None,
+            (_, notice) => Some(notice),
+        }
+    }
+
     /// Whether it cannot send without a secret.
     pub(crate) fn needs_secret(&self) -> bool {
         self.provider != Provider::Function && !self.user.is_empty()
@@ -226,6 +250,7 @@ impl Sender {
 impl From<Sender> for proto::CodeSender {
     fn from(sender: Sender) -> Self {
         Self {
+            notice: sender.notice().unwrap_or_default().to_owned(),
             channel: sender.channel,
             provider: sender.provider.name().to_owned(),
             url: sender.url,

@@ -1,4 +1,4 @@
-//! Sends a code through the SMS service of Tencent (TC3 signatures) or Aliyun (ACS3 signatures).
+//! Sends a message through the SMS service of Tencent (TC3 signatures) or Aliyun (ACS3 signatures).
 
 use bytes::Bytes;
 use hmac::{Hmac, Mac as _};
@@ -9,8 +9,8 @@ use sha2::{Digest as _, Sha256};
 use yunbase_auth::{CODE_MINUTES, Contact};
 use yunbase_net::outbound::{Outbound, OutboundError};
 
-use crate::Message;
 use crate::record::Provider;
+use crate::{Content, Message};
 
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// What RFC 3986 escapes.
@@ -43,15 +43,21 @@ impl Message<'_> {
         url.parse().map_err(|_| "its URL is not valid".to_owned())
     }
 
+    fn template(&self) -> &str {
+        match self.content {
+            Content::Code(_) => &self.sender.template,
+            Content::Notice(template) => template,
+        }
+    }
+
     /// The names and values of the template's variables.
     fn variables(&self) -> impl Iterator<Item = (String, Value)> {
-        self.sender
-            .variables
-            .iter()
-            .map(|name| match name.as_str() {
-                "code" => (name.clone(), json!(self.code)),
-                _ => (name.clone(), json!(CODE_MINUTES.to_string())),
-            })
+        let names = self.sender.variables.iter();
+        names.filter_map(|name| match (self.content, name.as_str()) {
+            (Content::Code(code), "code") => Some((name.clone(), json!(code))),
+            (Content::Code(_), _) => Some((name.clone(), json!(CODE_MINUTES.to_string()))),
+            (Content::Notice(_), _) => None,
+        })
     }
 }
 
@@ -67,7 +73,7 @@ fn tencent(
     let values: Vec<Value> = message.variables().map(|(_, value)| value).collect();
     let body = json!({
         "PhoneNumberSet": [format!("+{country}{number}")], "SmsSdkAppId": sender.app_id, "SignName": sender.from,
-        "TemplateId": sender.template, "TemplateParamSet": values,
+        "TemplateId": message.template(), "TemplateParamSet": values,
     });
     let (body, host) = (body.to_string(), uri.host().unwrap_or_default());
     let canonical = format!(
@@ -129,7 +135,7 @@ fn aliyun(
     // The signature needs them in the order of their names.
     pairs.extend([
         ("SignName", sender.from.clone()),
-        ("TemplateCode", sender.template.clone()),
+        ("TemplateCode", message.template().to_owned()),
         (
             "TemplateParam",
             Value::Object(message.variables().collect::<Map<_, _>>()).to_string(),

@@ -9,7 +9,10 @@ use yunbase_client::proto::{
     CreateUserRequest, DeleteUserRequest, EndUser, ListSessionsRequest, ListUsersRequest,
     ResetPasswordRequest, RevokeSessionsRequest, SetUserDisabledRequest,
 };
-use yunbase_proto::{GetLastVisitsRequest, LastVisit, ListActiveUsersRequest};
+use yunbase_proto::{
+    GetLastVisitsRequest, LastVisit, ListActiveUsersRequest, ListUserAddressesRequest,
+    SetUserAddressRequest,
+};
 
 use super::{Shared, secret};
 use crate::connection::Connection;
@@ -50,6 +53,8 @@ enum Verb {
     Delete(Who),
     /// Set a new password and end all sessions
     ResetPassword(ResetArgs),
+    /// List the present and former addresses of a user, or set or remove one
+    Address(AddressArgs),
     /// List the active sessions of a user
     Sessions(Who),
     /// End the sessions of a user
@@ -58,7 +63,7 @@ enum Verb {
 
 #[derive(Debug, Args)]
 struct ListArgs {
-    /// List only the users who have this id, username, address, openid, unionid or custom id
+    /// List only the users who have this id, username, address, openid, unionid or custom id, or who had this address
     #[arg(long, value_name = "USER")]
     username: Option<String>,
     /// Continue after the user with this id
@@ -88,6 +93,18 @@ struct ResetArgs {
     /// File whose first line is the password, `-` for standard input; if omitted, a password is generated and printed
     #[arg(long)]
     password_file: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+struct AddressArgs {
+    /// User id, username, e-mail address, phone number, openid, unionid or custom id
+    user: String,
+    /// Give the user this e-mail address or phone number, in place of the one of its kind, and end all sessions
+    #[arg(long, value_name = "ADDRESS", conflicts_with = "remove")]
+    set: Option<String>,
+    /// Take this address away from the user, and end all sessions
+    #[arg(long, value_name = "ADDRESS")]
+    remove: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -142,6 +159,7 @@ impl UserCommand {
             Verb::Enable(who) => session.set_disabled(who, false).await,
             Verb::Delete(who) => session.delete(who).await,
             Verb::ResetPassword(args) => session.reset_password(args).await,
+            Verb::Address(args) => session.address(args).await,
             Verb::Sessions(who) => session.sessions(who).await,
             Verb::Revoke(args) => session.revoke(args).await,
         }
@@ -280,6 +298,34 @@ impl Session {
             result["password"] = json!(password);
         }
         self.shared.output.value(&result)
+    }
+
+    async fn address(&mut self, args: AddressArgs) -> Result<(), CliError> {
+        let (env, user, remove) = (self.env(), args.user, args.remove.is_some());
+        let list = match args.set.or(args.remove) {
+            Some(address) => {
+                let verb = if remove { "remove" } else { "set" };
+                let what = format!("{verb} the address {address} of the user {user}");
+                if self.shared.only_say(&self.target, &what) {
+                    return Ok(());
+                }
+                let request = SetUserAddressRequest {
+                    env,
+                    user,
+                    address,
+                    remove,
+                };
+                self.connection.set_user_address(request).await?
+            }
+            None => {
+                let request = ListUserAddressesRequest { env, user };
+                self.connection.list_user_addresses(request).await?
+            }
+        };
+        let rows = list.addresses.iter().map(|one| {
+            json!({ "uid": list.uid, "address": one.address, "former": one.is_former, "changed": time(one.changed_at_ms) })
+        });
+        self.shared.output.printed(Printed::Rows(rows.collect()))
     }
 
     async fn sessions(&mut self, who: Who) -> Result<(), CliError> {

@@ -4,14 +4,13 @@
 
 use bson::doc;
 use yunbase_base::call::LoginType;
-use yunbase_base::collections::SESSIONS;
 use yunbase_base::policy::names;
 
 use crate::contact::{Contact, EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::records::{IDENTITIES, IdentityRecord, Profile, UserRecord};
 use crate::sessions::{Credentials, SignIn, blocked};
-use crate::store::{PAGE_MAX, Scope, Search};
+use crate::store::{PAGE_MAX, Scope, Search, with_prefix};
 use crate::users::{Identity, check_username, no_user};
 use crate::{Auth, passwords};
 
@@ -98,10 +97,10 @@ impl Auth {
         };
         self.spend_token(scope, token, &[contact.id()]).await?;
         let user = match anonymous {
-            Some(user) => self
-                .attach(scope, &user.uid, contact)
-                .await
-                .map(|()| user)?,
+            Some(user) => {
+                let attached = self.attach(scope, &user.uid, contact).await?;
+                attached.map(|_| user).ok_or_else(taken)?
+            }
             None => {
                 let (user, identity) = (
                     self.new_user(scope, method_of(contact)),
@@ -147,7 +146,8 @@ impl Auth {
         self.spend_token(scope, token, &ids).await
     }
 
-    /// Gives the user an address that `token` proves, or else that the user has just verified.
+    /// Gives the user a new address that `token` proves, or else that the user has just verified. The change must be
+    /// [authorized](Self::authorize_change).
     pub(crate) async fn change_contact(
         &self,
         scope: &Scope,
@@ -155,49 +155,44 @@ impl Auth {
         contact: &Contact,
         token: Option<&str>,
     ) -> AuthResult<()> {
-        let owner = self
-            .user_by(scope, &Identity::Contact(contact.clone()))
-            .await?;
-        if owner.is_some_and(|owner| owner.uid == uid) {
-            return Ok(());
-        }
-        // Otherwise an anonymous user would get an account without signing up.
-        if self.require_user(scope, uid).await?.anonymous {
-            self.require_enabled(scope, names::CODE_SIGN_UP)?;
-        }
         match token {
             Some(token) => self.spend_token(scope, token, &[contact.id()]).await?,
             None => self.spend_own_code(scope, uid, contact).await?,
         }
-        self.attach(scope, uid, contact).await
+        let before = self.attach(scope, uid, contact).await?.ok_or_else(taken)?;
+        self.announce_address(scope, uid, contact, &before).await;
+        Ok(())
     }
 
-    /// Replaces the user's address of the same kind.
-    async fn attach(&self, scope: &Scope, uid: &str, contact: &Contact) -> AuthResult<()> {
-        if !self
-            .claim(scope, &Identity::Contact(contact.clone()), uid)
-            .await?
-        {
-            return Err(taken());
-        }
-        for old in self.identities(scope, uid).await? {
-            if old.id.starts_with(contact.prefix()) && old.id != contact.id() {
-                self.release(scope, &old.id, uid).await?;
-            }
-        }
+    /// Like [`Self::replace_address`], and ends the user's anonymity.
+    pub(crate) async fn attach(
+        &self,
+        scope: &Scope,
+        uid: &str,
+        contact: &Contact,
+    ) -> AuthResult<Option<Vec<Contact>>> {
+        let Some(before) = self.replace_address(scope, uid, contact).await? else {
+            return Ok(None);
+        };
         self.change_user(scope, uid, doc! { "anonymous": false })
             .await?;
-        // The next access token of an anonymous session names the new method.
-        for session in self.sessions(scope, uid).await? {
-            if session.login_type == LoginType::Anonymous.as_str() {
-                let set = doc! { "$set": { "login_type": method_of(contact).as_str() } };
-                let filter = doc! { "_id": session.id };
-                self.store
-                    .update::<bson::Document>(scope, SESSIONS, filter, set)
-                    .await?;
-            }
-        }
-        self.forget_devices(scope, uid).await
+        self.change_method(scope, uid, LoginType::Anonymous, method_of(contact))
+            .await?;
+        self.forget_devices(scope, uid).await?;
+        Ok(Some(before))
+    }
+
+    /// Whether `contact` is an address of the user.
+    pub(crate) async fn has_contact(
+        &self,
+        scope: &Scope,
+        uid: &str,
+        contact: &Contact,
+    ) -> AuthResult<bool> {
+        let owner = self
+            .user_by(scope, &Identity::Contact(contact.clone()))
+            .await?;
+        Ok(owner.is_some_and(|owner| owner.uid == uid))
     }
 
     /// Gives a WeChat user the number that WeChat has confirmed, unless the user has one, or the number has an owner.
@@ -222,8 +217,8 @@ impl Auth {
         // One page must hold both addresses of every user.
         for users in users.chunks_mut(PAGE_MAX as usize / 3) {
             let uids: Vec<&str> = users.iter().map(|user| &*user.uid).collect();
-            let kinds = [EMAIL_PREFIX, PHONE_PREFIX]
-                .map(|prefix| doc! { "_id": { "$gte": prefix, "$lt": prefix.replace(':', ";") } });
+            let kinds =
+                [EMAIL_PREFIX, PHONE_PREFIX].map(|prefix| doc! { "_id": with_prefix(prefix) });
             let search = Search {
                 filter: doc! { "uid": { "$in": uids }, "$or": kinds.to_vec() },
                 limit: PAGE_MAX,

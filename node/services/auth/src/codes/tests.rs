@@ -212,3 +212,24 @@ async fn sending_is_limited_per_address_client_and_day() {
     assert_eq!(bed.inbox.0.lock().len(), DAILY_LIMIT as usize);
     assert_eq!(wait_s(bed.at(86_400), "a").await, None);
 }
+
+#[tokio::test]
+async fn the_first_former_address_finds_its_user_for_thirty_days() {
+    let bed = Bed::new();
+    let uid = bed.auth.newcomer(ENV, "ann_1").await.sub;
+    for n in 0..15 {
+        let attached = bed
+            .auth
+            .attach(&bed.at(0), &uid, &email(&format!("a{n}")))
+            .await;
+        assert!(attached.unwrap().is_some());
+    }
+    for (days, name, count) in [(29, "a0", 1), (29, "a12", 0), (30, "a0", 0)] {
+        let scope = bed.at(days * 86_400);
+        bed.auth.sweep(&scope).await.unwrap();
+        let address = format!("{name}@example.com");
+        let found = bed.auth.users_formerly_at(&scope, &address).await.unwrap();
+        assert_eq!(found.len(), count, "{name} after {days} days");
+        assert!(bed.auth.resolve_user(&scope, &address).await.is_err());
+    }
+}

@@ -7,6 +7,7 @@ use yunbase_base::call::EndUser;
 use super::codes;
 use super::request::Request;
 use crate::access_token::ANONYMOUS;
+use crate::account_changes::Change;
 use crate::codes::contact_of;
 use crate::contact::{EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult};
@@ -108,14 +109,33 @@ pub(super) async fn edit(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let scope = &request.scope;
     let caller = request.caller(auth).await?;
     let user = owner(auth, scope, &caller).await?;
-    if let Some(contact) = codes::contact(request)? {
-        auth.change_contact(
-            scope,
-            &user.uid,
-            &contact,
-            request.text("verification_token")?,
-        )
-        .await?;
+    // Pages send the unchanged name and address along with a profile.
+    let contact = match codes::contact(request)? {
+        Some(own) if auth.has_contact(scope, &user.uid, &own).await? => None,
+        contact => contact,
+    };
+    let username = request.text("username")?;
+    let username = username.filter(|name| user.username.as_deref() != Some(*name));
+    let new_password = request.text("new_password")?;
+    // An address comes first, because a sign-up by code may bring a name and a password.
+    let change = match (&contact, username, new_password) {
+        (Some(_), ..) => Some(Change::Address),
+        (None, Some(_), _) => Some(Change::Name),
+        (None, None, new) => new.map(|_| Change::Password),
+    };
+    if let Some(change) = change {
+        let password = request.text("password")?;
+        auth.authorize_change(scope, (&user, &caller.session), change, password)
+            .await?;
+    }
+    if new_password.is_some() && user.password.is_some() {
+        let old = request.required("password")?;
+        auth.prove_password(scope, &user, old).await?;
+    }
+    if let Some(contact) = &contact {
+        let token = request.text("verification_token")?;
+        auth.change_contact(scope, &user.uid, contact, token)
+            .await?;
     }
     let profile = Profile {
         name: owned(request.text("nickname")?),
@@ -124,15 +144,11 @@ pub(super) async fn edit(auth: &Auth, request: &Request) -> AuthResult<Value> {
         description: owned(request.text("description")?),
         ..Profile::default()
     };
-    if let Some(new) = request.text("new_password")? {
-        if user.password.is_some() {
-            let old = request.required("password")?;
-            auth.prove_password(scope, &user, old).await?;
-        }
+    if let Some(new) = new_password {
         let keep = Some(caller.session.as_str());
         auth.set_password(scope, &user.uid, new, keep).await?;
     }
-    if let Some(username) = request.text("username")? {
+    if let Some(username) = username {
         auth.rename_user(scope, &user, username).await?;
     }
     auth.edit_profile(scope, &user.uid, &profile).await?;
@@ -198,6 +214,8 @@ pub(super) async fn set_password(auth: &Auth, request: &Request) -> AuthResult<V
     let (sudo, old) = (request.text("sudo_token")?, request.text("old_password")?);
     let new = request.required("new_password")?;
     prove_again(auth, scope, &user, &session, sudo, old).await?;
+    auth.authorize_change(scope, (&user, &caller.session), Change::Password, old)
+        .await?;
     auth.set_password(scope, &user.uid, new, Some(&caller.session))
         .await?;
     Ok(json!({}))
@@ -221,6 +239,11 @@ pub(super) async fn set_contact(auth: &Auth, request: &Request) -> AuthResult<Va
         None,
     )
     .await?;
+    if auth.has_contact(scope, &user.uid, &contact).await? {
+        return Ok(json!({}));
+    }
+    auth.authorize_change(scope, (&user, &caller.session), Change::Address, None)
+        .await?;
     auth.change_contact(scope, &user.uid, &contact, Some(token))
         .await?;
     Ok(json!({}))

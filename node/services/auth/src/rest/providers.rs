@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::account::provider_list;
 use super::request::Request;
+use crate::account_changes::Change;
 use crate::error::{AuthError, AuthResult};
 use crate::records::IdentityRecord;
 use crate::{Auth, Reason};
@@ -69,6 +70,9 @@ pub(super) async fn list(auth: &Auth, request: &Request) -> AuthResult<Value> {
 pub(super) async fn bind(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let scope = &request.scope;
     let caller = request.caller(auth).await?;
+    let user = auth.require_user(scope, &caller.uid).await?;
+    auth.authorize_change(scope, (&user, &caller.session), Change::Wechat, None)
+        .await?;
     let (grant, phone) = auth
         .take_grant_with_phone(scope, request.required("provider_token")?)
         .await?;
@@ -103,8 +107,8 @@ pub(super) async fn unbind(auth: &Auth, request: &Request, provider: &str) -> Au
             "this is the user's only sign-in method; set a user name and password first",
         ));
     }
-    for identity in linked {
-        auth.release(scope, &identity.id, &caller.uid).await?;
-    }
+    auth.authorize_change(scope, (&user, &caller.session), Change::Wechat, None)
+        .await?;
+    auth.unlink(scope, &user, &linked).await?;
     Ok(json!({}))
 }

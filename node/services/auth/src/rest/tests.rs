@@ -1,5 +1,7 @@
 //! HTTP tests of the login endpoints: response and error formats for each form of request.
 
+mod account_changes;
+
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -496,7 +498,7 @@ async fn wechat_is_linked_to_a_user_and_taken_away_again() {
     assert_eq!(
         json!(caller.openid),
         alice["sub"],
-        "its documents stay its own"
+        "its `_openid` stays until the upgrade is finalized"
     );
     let unbind = "/v1/user/provider/wx1";
     let done = client.call("DELETE", unbind, Some(token(&alice)), "").await;

@@ -23,6 +23,12 @@ fn wrong(name: &str, expected: &str) -> Error {
     Error::Argument(format!("`{}` must be {expected}", camel_case(name)))
 }
 
+/// Whether `id` is the `_openid` of a user or a visitor without WeChat. A uid has 32 hexadecimal digits, an openid 28 characters.
+fn is_own_id(id: &str) -> bool {
+    let is_uid = id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_uid || id.starts_with(yunbase_base::call::VISITOR_PREFIX)
+}
+
 impl Arguments {
     pub(super) fn parse(json: &[u8]) -> Result<Self> {
         serde_json::from_slice(json).map(Self).map_err(|_| {
@@ -152,6 +158,11 @@ impl Arguments {
         let named = self.text("sub_openid")?.or(self.text("openid")?);
         let payer = (named.as_deref().or(caller))
             .ok_or_else(|| wrong("openid", "given when the caller is not a WeChat user"))?;
+        if is_own_id(payer) {
+            let expected =
+                "an openid at WeChat, not the id of a user who has not signed in with WeChat";
+            return Err(wrong("openid", expected));
+        }
         let description = self.text("body")?;
         let sharing = self.flag("profit_sharing")?;
         if sharing == Some(true) {
@@ -247,6 +258,14 @@ mod tests {
             (json!({ "time_expire": "20261301000000" }), "timeExpire"),
             (json!({ "profit_sharing": "Y" }), "profitSharing"),
             (json!({ "attach": {} }), "attach"),
+            (
+                json!({ "openid": yunbase_base::ids::document_id(1) }),
+                "openid",
+            ),
+            (
+                json!({ "sub_openid": "visitor:0011223344556677" }),
+                "openid",
+            ),
         ] {
             let message = order(&changes).unwrap_err().to_string();
             assert!(message.starts_with(&format!("`{name}`")), "{message}");

@@ -62,13 +62,16 @@ pub(super) struct SetArgs {
     /// The subject of an e-mail
     #[arg(long)]
     subject: Option<String>,
+    /// What a user is told when an address changes: a text, or the id of an SMS template without variables
+    #[arg(long)]
+    notice: Option<String>,
     /// Tencent's SmsSdkAppId
     #[arg(long, value_name = "ID")]
     app_id: Option<String>,
     /// The variables of the SMS template, in order: code, and min for its minutes [default: code; for aliyun-verify: code,min]
     #[arg(long, value_delimiter = ',', value_name = "NAMES")]
     variables: Vec<String>,
-    /// The function that gets {channel, to, code}
+    /// The function that gets {channel, to, code}, or {channel, to, notice}
     #[arg(long, value_name = "NAME")]
     function: Option<String>,
     /// A calling code that gets SMS; can be repeated [default: 86]
@@ -99,6 +102,7 @@ impl SetArgs {
             user: self.user.unwrap_or_default(),
             template: self.template.unwrap_or_default(),
             subject: self.subject.unwrap_or_default(),
+            notice: self.notice.unwrap_or_default(),
             app_id: self.app_id.unwrap_or_default(),
             variables: self.variables,
             function: self.function.unwrap_or_default(),
@@ -126,6 +130,7 @@ fn shown(sender: &CodeSender) -> Value {
         "channel": sender.channel, "provider": sender.provider, "url": sender.url, "from": sender.from, "user": sender.user,
         "has_secret": sender.has_secret, "template": sender.template, "subject": sender.subject, "app_id": sender.app_id,
         "variables": sender.variables, "function": sender.function, "countries": sender.countries, "daily_limit": sender.daily_limit,
+        "notice": sender.notice,
     })
 }
 
@@ -145,6 +150,11 @@ pub(super) async fn run(
                 return Ok(());
             }
             crate::doctor::warn_of_open_functions(connection, &target.env).await;
+            if sender.notice.is_empty() {
+                print_note(format_args!(
+                    "without --notice, a phone is not told when an address of its user changes"
+                ));
+            }
             Printed::Value(shown(&sender))
         }
         Verb::List => Printed::Rows(

@@ -69,6 +69,13 @@ test('a small environment takes one question', async () => {
   expect(asked).toHaveLength(1);
 });
 
+test('a user whom the cluster finds by an address matches', async () => {
+  const wanted = { ...everybody, text: 'ann@example.com' };
+  const list: ListUsers = async ({ username }) => ({ users: username ? [user(NOW, { username: 'ann_1' })] : [], more: false });
+  const { rows } = await searchUsers(list, 'demo', wanted)(undefined, signal);
+  expect(rows.map((row) => matches(wanted, row))).toEqual([true]);
+});
+
 test('names and ids are found at once, however old', async () => {
   const old = user(NOW - 900 * 24 * HOUR, { username: 'old.ann' });
   const crowd = Array.from({ length: 3000 }, (_, at) => user(NOW - 30 * HOUR + at));

@@ -1,11 +1,10 @@
-// Looking for users. The cluster finds them by id and by user name; everything else is compared here, newest first.
+// Looking for users. The cluster finds them by any whole id, name or address; everything else is compared here, newest first.
 import type { EndUser, ListUsersRequest, ListUsersResponse } from '@/api/types';
 import type { FetchPart } from '@/ui/grid/growingRows';
 import { type Cursor, newestFirst, PAGE_USERS } from './newestFirst';
 
 const ID = /^[0-9a-f]{32}$/;
 const BEGIN_OF_ID = /^[0-9a-f]{6,31}$/;
-const USERNAME = /^[\w.-]{5,24}$/;
 /** Users whose ids begin alike. */
 const ALIKE_MAX = 20;
 
@@ -21,12 +20,15 @@ export interface Wanted {
 
 export type ListUsers = (request: ListUsersRequest, signal: AbortSignal) => Promise<ListUsersResponse>;
 
+/** Rows that the cluster has found by the text of their search. It may be an address, which a row does not show. */
+const namedExactly = new WeakSet<EndUser>();
+
 /** Whether a user is one of those that are wanted. */
 export function matches({ text, from, onlyDisabled, sinceMs }: Wanted, user: EndUser): boolean {
   if ((from && user.createdFrom !== from) || (onlyDisabled && !user.disabled) || user.createdAtMs < sinceMs) return false;
   const query = text.trim().toLowerCase();
   const texts = [user.username, user.name, user.uid, user.customId, user.openid, user.unionid];
-  return !query || texts.some((one) => one.toLowerCase().includes(query));
+  return !query || namedExactly.has(user) || texts.some((one) => one.toLowerCase().includes(query));
 }
 
 /** The request for the one user with this id; the answer may hold the next one instead. */
@@ -36,12 +38,13 @@ export function requestOf(env: string, uid: string): ListUsersRequest {
 
 /** Users whom the cluster itself finds by `text`, however old they are. */
 async function direct(list: ListUsers, env: string, text: string, signal: AbortSignal): Promise<EndUser[]> {
-  const requests: ListUsersRequest[] = [];
-  if (USERNAME.test(text)) requests.push({ env, username: text });
+  const requests: ListUsersRequest[] = [{ env, username: text }];
   if (ID.test(text)) requests.push(requestOf(env, text));
   if (BEGIN_OF_ID.test(text)) requests.push({ env, after: text, limit: ALIKE_MAX });
   const found = await Promise.all(requests.map((request) => list(request, signal)));
-  return found.flatMap(({ users }) => users);
+  for (const user of found[0]?.users ?? []) namedExactly.add(user);
+  // Of two rows of one user, the later is kept.
+  return found.reverse().flatMap(({ users }) => users);
 }
 
 /** Reads users part by part: first those that the cluster finds by itself, then all others, newest first. */

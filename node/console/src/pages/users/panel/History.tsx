@@ -12,13 +12,13 @@ import { Table } from '@/ui/Table';
 const LOOKED_MAX = 1000;
 const SHOWN_MAX = 10;
 
-/** What operators have done to the user, by the audit log; nothing when that was nothing. */
+/** What was done to the account, by the audit log; nothing when that was nothing. */
 export function History({ user }: { user: EndUser }) {
   const { t } = useTranslation('users');
   const { env } = usePlace();
   const actText = useActText();
   const { data } = useCall('Audit/ReadAudit', { env, action: 'user', limit: LOOKED_MAX });
-  // The log names users as whoever asked did.
+  // Entries of earlier releases may have the user name.
   const isAbout = (target: string) => target === user.uid || (target !== '' && target === user.username);
   const entries = (data?.entries ?? []).filter(({ target, outcome }) => outcome === 'ok' && isAbout(target));
   if (!entries.length) return null;

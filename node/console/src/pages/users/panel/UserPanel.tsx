@@ -16,6 +16,7 @@ import { Text } from '@/ui/Text';
 import { requestOf } from '../find/search';
 import { ResetPassword } from '../ResetPassword';
 import { signedUpByCode } from '../rules';
+import { Addresses } from './Addresses';
 import { DeleteUser } from './DeleteUser';
 import { History } from './History';
 import { Sessions } from './Sessions';
@@ -53,6 +54,7 @@ export function UserPanel({ uid, onClose, onChanged }: UserPanelProps) {
           <Section title={t('identities')}>
             <Identities user={user} />
           </Section>
+          <Addresses uid={uid} />
           <Sessions user={user} />
           <History user={user} />
         </>

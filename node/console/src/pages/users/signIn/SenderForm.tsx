@@ -66,6 +66,12 @@ export function SenderForm({ channel, stored, onClose }: SenderFormProps) {
         options={providers.map((id) => ({ id, label: t(`senders.providers.${id}`) }))}
       />
       <Fields provider={provider} field={field} secretHint={secretHint} />
+      {(provider === 'smtp' || provider === 'function') && (
+        <TextField {...field('notice')} rows={3} label={t('senders.notice')} hint={t('senders.noticeHint')} />
+      )}
+      {(provider === 'tencent' || provider === 'aliyun') && (
+        <TextField {...field('notice')} code label={t('senders.notice')} hint={t('senders.noticeTemplateHint')} />
+      )}
       {channel === 'sms' && (
         <TextField
           {...field('countries')}

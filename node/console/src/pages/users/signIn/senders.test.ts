@@ -10,6 +10,7 @@ const stored: CodeSender = {
   user: 'AKID',
   template: '7',
   subject: '',
+  notice: '8',
   appId: '14',
   variables: ['code', 'min'],
   function: '',

@@ -13,7 +13,7 @@ export type Provider = (typeof PROVIDERS)[Channel][number];
 
 /** The text of each field of the form. */
 export type Draft = Record<
-  'url' | 'from' | 'user' | 'secret' | 'template' | 'subject' | 'appId' | 'variables' | 'function' | 'countries' | 'dailyLimit',
+  'url' | 'from' | 'user' | 'secret' | 'template' | 'subject' | 'notice' | 'appId' | 'variables' | 'function' | 'countries' | 'dailyLimit',
   string
 >;
 
@@ -29,6 +29,7 @@ export function draftOf(stored: CodeSender | undefined, provider: Provider): Dra
     secret: '',
     template: same?.template ?? '',
     subject: same?.subject ?? '',
+    notice: same?.notice ?? '',
     appId: same?.appId ?? '',
     variables: same?.variables.join(', ') ?? '',
     function: same?.function ?? '',
@@ -49,6 +50,7 @@ export function requestOf(env: string, channel: Channel, provider: Provider, dra
     user: draft.user.trim(),
     template: draft.template.trim(),
     subject: draft.subject.trim(),
+    notice: draft.notice.trim(),
     appId: draft.appId.trim(),
     variables: listOf(draft.variables),
     function: draft.function.trim(),

@@ -1,0 +1,283 @@
+//! Where a user's documents are after linking and unlinking a WeChat account.
+
+use std::sync::Arc;
+
+use bson::{Document, rawdoc};
+use yunbase_base::cluster::lifecycle::{self, LevelRecord};
+use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::collections::FILES;
+use yunbase_base::testing::{ENV, Fixture};
+use yunbase_docdb_core::op::{IndexField, IndexSpec, Op};
+
+use super::*;
+use crate::Credentials;
+use crate::records::GrantRecord;
+use crate::testing::auth_node;
+
+const OPENID: &str = "o-1";
+
+struct Shop {
+    fixture: Arc<Fixture>,
+    auth: Auth,
+    alice: Credentials,
+}
+
+impl Shop {
+    /// A user without WeChat, in a cluster whose upgrade is not finalized.
+    async fn new() -> Self {
+        let fixture = Fixture::new();
+        let auth = auth_node(&fixture);
+        let alice = auth.newcomer(ENV, "alice").await;
+        Self {
+            fixture,
+            auth,
+            alice,
+        }
+    }
+
+    fn at(&self) -> Scope {
+        self.auth.at(ENV)
+    }
+
+    async fn finalize_upgrade(&self) {
+        let cluster = Scope {
+            env: CLUSTER_ENV.to_owned(),
+            ..self.at()
+        };
+        let record = LevelRecord {
+            id: lifecycle::FEATURE_LEVEL.to_owned(),
+            level: FEATURE_LEVEL,
+        };
+        let inserted = self
+            .auth
+            .store
+            .insert(&cluster, lifecycle::FEATURE_LEVEL, &record)
+            .await;
+        assert!(inserted.unwrap());
+    }
+
+    async fn add(&self, collection: &str, document: Document) {
+        let inserted = self
+            .auth
+            .store
+            .insert(&self.at(), collection, &document)
+            .await;
+        assert!(inserted.unwrap());
+    }
+
+    async fn run(&self, op: Op) {
+        self.auth.store.run(&self.at(), ENV, op).await.unwrap();
+    }
+
+    async fn link(&self) {
+        let grant = GrantRecord {
+            id: String::new(),
+            appid: "wx1".to_owned(),
+            openid: OPENID.to_owned(),
+            unionid: None,
+            by_union: false,
+            expires_at_ms: 0,
+        };
+        self.auth
+            .bind_wechat(&self.at(), &self.alice.sub, grant)
+            .await
+            .unwrap();
+    }
+
+    async fn sign_in_by_wechat(&self) -> Credentials {
+        let scope = self.at();
+        let signed_in =
+            self.auth
+                .sign_in_with_wechat(&scope, "wx1".into(), OPENID.into(), None, false, true);
+        signed_in.await.unwrap()
+    }
+
+    /// The `_openid` in an access token, if it needs no refresh.
+    async fn openid_of(&self, credentials: &Credentials) -> Result<String, Reason> {
+        use yunbase_base::call::TokenVerifier as _;
+        let scope = self.at();
+        let user = self
+            .auth
+            .verifier()
+            .verify(ENV, &credentials.access_token, scope.now_ms)
+            .unwrap();
+        let checked = self.auth.check_session(&scope, &user).await;
+        checked
+            .map(|()| user.openid.clone())
+            .map_err(|error| error.reason)
+    }
+
+    fn owners(&self, collection: &str) -> Vec<String> {
+        let documents = self.fixture.documents(ENV, collection);
+        documents
+            .iter()
+            .map(|one| one.get_str("_openid").unwrap().to_owned())
+            .collect()
+    }
+
+    /// Returns whether a move is left.
+    async fn sweep_after(&self, ms: i64) -> bool {
+        self.fixture.pass(ms);
+        self.auth.continue_moves(&self.at()).await.unwrap();
+        let identities = self
+            .auth
+            .identities(&self.at(), &self.alice.sub)
+            .await
+            .unwrap();
+        identities.iter().any(|one| one.id.starts_with(MOVE_PREFIX))
+    }
+}
+
+#[tokio::test]
+async fn documents_and_files_follow_a_link_and_an_unlink() {
+    let shop = Shop::new().await;
+    shop.finalize_upgrade().await;
+    let uid = shop.alice.sub.as_str();
+    for n in 0..150 {
+        shop.add("orders", doc! { "_id": n, "_openid": uid }).await;
+    }
+    shop.add(FILES, doc! { "_id": "a.png", "_openid": uid })
+        .await;
+    let team = |me: &str| {
+        doc! {
+            "_id": "t", "_openid": "other", "openid": me, "members": ["other", me], "lead": { "id": me }, "uid": uid,
+        }
+    };
+    shop.add("teams", team(uid)).await;
+    let rule = "auth.openid in doc.members || doc.lead.id == auth.openid || doc.uid == auth.uid";
+    let access = rawdoc! { "mode": "CUSTOM", "rule": { "read": rule } };
+    shop.run(Op::SetAccess {
+        collection: "teams".to_owned(),
+        access,
+    })
+    .await;
+
+    shop.link().await;
+    assert_eq!(shop.owners("orders"), [OPENID; 150]);
+    assert_eq!(shop.owners(FILES), [OPENID]);
+    assert_eq!(shop.fixture.documents(ENV, "teams"), [team(OPENID)]);
+    assert_eq!(shop.openid_of(&shop.alice).await, Err(Reason::TokenExpired));
+    let renewed = shop
+        .auth
+        .refresh(&shop.at(), &shop.alice.refresh_token)
+        .await
+        .unwrap();
+    assert_eq!(shop.openid_of(&renewed).await.unwrap(), OPENID);
+    let acting = shop
+        .auth
+        .begin_impersonation(&shop.at(), OPENID)
+        .await
+        .unwrap();
+    assert_eq!(
+        (&*acting.uid, &*acting.openid, acting.login_type),
+        (uid, OPENID, LoginType::Wechat)
+    );
+
+    let by_wechat = shop.sign_in_by_wechat().await;
+    let user = shop.auth.require_user(&shop.at(), uid).await.unwrap();
+    let identities = shop.auth.identities(&shop.at(), uid).await.unwrap();
+    let linked: Vec<_> = identities
+        .iter()
+        .filter(|one| one.provider.is_some())
+        .collect();
+    shop.auth.unlink(&shop.at(), &user, &linked).await.unwrap();
+    let still = shop
+        .auth
+        .end_user(&shop.at(), &by_wechat.access_token)
+        .await
+        .unwrap();
+    assert_eq!(
+        (&*still.openid, still.login_type),
+        (uid, LoginType::Username)
+    );
+    assert_ne!(shop.sign_in_by_wechat().await.sub, uid);
+    shop.add("later", doc! { "_id": 1, "_openid": OPENID })
+        .await;
+    assert!(!shop.sweep_after(SETTLE_MS).await);
+    assert_eq!(shop.owners("orders"), [uid; 150]);
+    assert_eq!(shop.fixture.documents(ENV, "teams"), [team(uid)]);
+    assert_eq!(shop.owners("later"), [OPENID], "it is the next user's");
+}
+
+#[tokio::test]
+async fn a_link_from_before_the_upgrade_gets_its_openid_at_the_next_refresh() {
+    let shop = Shop::new().await;
+    let uid = shop.alice.sub.as_str();
+    shop.add("orders", doc! { "_id": 1, "_openid": uid }).await;
+    shop.link().await;
+    let earlier = shop.sign_in_by_wechat().await;
+    assert_eq!(shop.openid_of(&earlier).await.unwrap(), uid);
+
+    shop.finalize_upgrade().await;
+    let renewed = shop
+        .auth
+        .refresh(&shop.at(), &earlier.refresh_token)
+        .await
+        .unwrap();
+    assert_eq!(shop.openid_of(&renewed).await.unwrap(), OPENID);
+    assert_eq!(shop.owners("orders"), [OPENID]);
+}
+
+#[tokio::test]
+async fn the_sweep_moves_late_and_refused_documents() {
+    let shop = Shop::new().await;
+    shop.finalize_upgrade().await;
+    let uid = shop.alice.sub.as_str();
+    shop.add("cards", doc! { "_id": 1, "_openid": uid }).await;
+    shop.add("cards", doc! { "_id": 2, "_openid": OPENID })
+        .await;
+    let fields = vec![IndexField {
+        path: "_openid".to_owned(),
+        descending: false,
+    }];
+    let index = IndexSpec {
+        name: "one_each".to_owned(),
+        fields,
+        unique: true,
+    };
+    shop.run(Op::CreateIndex {
+        collection: "cards".to_owned(),
+        index,
+    })
+    .await;
+    shop.fixture.finish_builds();
+    shop.link().await;
+    shop.add("orders", doc! { "_id": 1, "_openid": uid }).await;
+
+    assert!(shop.sweep_after(SETTLE_MS).await);
+    assert_eq!(shop.owners("orders"), [OPENID]);
+    assert_eq!(shop.owners("cards"), [uid, OPENID]);
+    let removed = shop
+        .auth
+        .store
+        .remove(&shop.at(), "cards", doc! { "_id": 2 }, false)
+        .await;
+    assert_eq!(removed.unwrap(), 1);
+    assert!(!shop.sweep_after(SETTLE_MS).await);
+    assert_eq!(shop.owners("cards"), [OPENID]);
+}
+
+#[tokio::test]
+async fn the_next_user_of_an_openid_gains_nothing_of_one_who_has_lost_the_link() {
+    let shop = Shop::new().await;
+    shop.finalize_upgrade().await;
+    let uid = shop.alice.sub.as_str();
+    shop.link().await;
+    shop.add("orders", doc! { "_id": 1, "_openid": OPENID })
+        .await;
+    // As an earlier release unlinks, and as a restore to a time before the unlink leaves it.
+    shop.auth
+        .release(&shop.at(), "wechat:wx1:o-1", uid)
+        .await
+        .unwrap();
+
+    let next = shop.sign_in_by_wechat().await;
+    assert_eq!(shop.openid_of(&next).await.unwrap(), OPENID);
+    assert_eq!(shop.owners("orders"), [uid]);
+    let alice = shop
+        .auth
+        .end_user(&shop.at(), &shop.alice.access_token)
+        .await
+        .unwrap();
+    assert_eq!(alice.openid, uid);
+}
