@@ -101,7 +101,7 @@ pub(super) fn serve(
     } else {
         monitoring.clone()
     };
-    let web = routes(node, services, on_http_port)?;
+    let web = gateway::with_no_store(routes(node, services, on_http_port)?);
     let mut jobs = vec![serve("http-port", ports.http, web, port("http"))];
     if let Some(listener) = ports.s3 {
         let (files, keys) = (services.files.clone(), services.keys.clone());
@@ -121,6 +121,7 @@ pub(super) fn serve(
             tls: None,
             ..port("metrics")
         };
+        let monitoring = gateway::with_no_store(monitoring);
         jobs.push(serve("metrics-port", listener, monitoring, port));
     }
     Ok(tokio::spawn(async move {

@@ -164,6 +164,22 @@ test('a picture is stored as a file that users can read, and stays when it is re
   assert.equal(await files(), 2);
 });
 
+test('a row gives an editor no picture that the rules keep from other users', async () => {
+  const { collection, save, use } = await createForm();
+  const { cloud, wx } = launch();
+  const upload = async (cloudPath) => (await cloud.uploadFile({ cloudPath, filePath: wx.phone.tempFile(Buffer.from(PNG, 'base64')) })).fileID;
+  const photos = { passport: await upload('passport.png'), planted: await upload(`forms/${collection}/planted.png`) };
+  await cli('db', 'insert', collection, JSON.stringify(Object.entries(photos).map(([_id, photo]) => ({ _id, photo }))));
+  await save({ _id: 'a' }, {}, [{ field: 'photo', content: PNG }]);
+  const readable = (as) => Promise.all(['a', 'passport', 'planted'].map((_id) =>
+    use('ReadFormImage', { row: { _id }, field: 'photo' }, as).then(({ content }) => content === PNG, ({ code }) => code)));
+  assert.deepEqual(await readable(editor), [true, true, true]);
+  await cli('rules', 'set', '_sys.files', 'private');
+  assert.deepEqual(await readable(editor), [true, DENIED.code, DENIED.code]);
+  assert.deepEqual(await readable(await addOperator(`developer@${env}`)), [true, true, true]);
+  await cli('rules', 'set', '_sys.files', 'readonly');
+});
+
 test('access ends with the place in the form, and does not pass to a later operator of that name', async () => {
   const first = await addOperator('editor');
   const { ids, set } = await createForm([], { operator: first });

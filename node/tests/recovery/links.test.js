@@ -44,7 +44,7 @@ test('a link to a file that all may read has no expiry, can be cached, and accep
 test('a link with a maxAge expires, and accepts an appended query too', async () => {
   const limited = await linkTo('other.txt', { max_age: 60 });
   assert.ok(Number(new URL(limited).searchParams.get('t')) <= Date.now() / 1000 + 61);
-  assert.deepEqual(await read(`${limited}?t=1`), ['other', 'no-cache']);
+  assert.deepEqual(await read(`${limited}?t=1`), ['other', 'private, no-cache']);
 });
 
 test('a replaced file gets another link, and the stored one serves the new content', async () => {

@@ -158,6 +158,36 @@ test('who may not is told so, and why', async () => {
   assert.equal((await failure(as({ ...temporary, sessionToken: 'another' }))).code, 'InvalidToken');
 });
 
+test('a shared cache may keep no response', async () => {
+  const Key = `${newPrefix()}cached`;
+  await send('PutObject', { Key, Body: 'x', CacheControl: 'public, max-age=60' });
+  const url = await getSignedUrl(client(), new s3.GetObjectCommand({ Bucket, Key }));
+  for (const [target, headers, expected] of [
+    [url, {}, [200, 'private, max-age=60']],
+    [url, { 'if-none-match': '*' }, [304, 'private, max-age=60']],
+    [url.split('?')[0], {}, [403, 'no-store']],
+  ]) {
+    const response = await fetch(target, { headers });
+    assert.deepEqual([response.status, response.headers.get('cache-control')], expected);
+  }
+  const answered = async (Command, headers) => {
+    const command = new Command({ Bucket, Key });
+    let seen;
+    command.middlewareStack.add((next) => async (args) => {
+      Object.assign(args.request.headers, headers);
+      const result = await next(args);
+      seen = result.response.headers;
+      return result;
+    }, { step: 'build' });
+    await (await client().send(command)).Body?.transformToString();
+    return [seen['cache-control'], /authorization/.test(seen.vary)];
+  };
+  const proxied = { 'x-forwarded-for': '192.0.2.7' };
+  assert.deepEqual(await answered(s3.GetObjectCommand, proxied), ['private, max-age=60', false]);
+  assert.deepEqual(await answered(s3.GetObjectCommand, {}), ['public, max-age=60', true]);
+  assert.deepEqual(await answered(s3.HeadObjectCommand, proxied), ['public, max-age=60', true]);
+});
+
 test('a private object is not served unsigned on the HTTP port', async () => {
   const prefix = newPrefix();
   await send('PutObject', { Key: `${prefix}private`, Body: 'x', ACL: 'private' });

@@ -15,6 +15,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_net::outbound::root_cause;
 
 use crate::body::{BoxError, Outgoing, relay};
+use crate::ending::Ending;
 use crate::headers::{NODE_ERROR, is_websocket, remove_hop_by_hop};
 use crate::progress::Progress;
 use crate::tunnel;
@@ -46,6 +47,7 @@ impl Upstream<'_> {
     ) -> Result<Response<Body>, Failure> {
         let upgrade = is_websocket(request.version(), request.headers());
         let upgrade = upgrade.then(|| hyper::upgrade::on(&mut request));
+        let ending = request.extensions_mut().remove::<Ending>();
         remove_hop_by_hop(request.headers_mut(), upgrade.is_some());
         let mut response = self.send(request, send).await?;
         let is_switching = response.status() == StatusCode::SWITCHING_PROTOCOLS;
@@ -58,7 +60,7 @@ impl Upstream<'_> {
             let server = hyper::upgrade::on(&mut response);
             let idle_max = self.idle_max.max(WEBSOCKET_IDLE_MIN);
             tokio::spawn(async move {
-                tunnel::run(client, server, idle_max).await;
+                tunnel::run(client, server, idle_max, ending).await;
                 drop(held);
             });
             return Ok(response.map(|_| Body::empty()));

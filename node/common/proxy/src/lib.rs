@@ -4,6 +4,7 @@
 //! that may have reached the server is never repeated. This crate must never decide who a caller is or what it may call.
 
 mod body;
+mod ending;
 mod exchange;
 pub mod headers;
 mod progress;
@@ -20,6 +21,7 @@ use yunbase_base::system_store::Scope;
 use yunbase_net::connections::Slot;
 
 pub use self::body::{BoxError, Outgoing, relay};
+pub use self::ending::Ending;
 pub use self::exchange::{Upstream, check_path};
 
 /// An authenticated request on its way to a server.

@@ -3,17 +3,24 @@
 use std::io;
 use std::time::Duration;
 
+use futures::future::OptionFuture;
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, split};
 
+use crate::ending::Ending;
 use crate::progress::Progress;
 
 /// Of each direction. Messages are mostly small, and a node holds thousands of tunnels.
 const BUFFER_BYTES: usize = 8 << 10;
 
-/// Runs until either side closes, or no byte has passed for `idle_max`.
-pub(crate) async fn run(client: OnUpgrade, server: OnUpgrade, idle_max: Duration) {
+/// Runs until either side closes, no byte has passed for `idle_max`, or `ending` has come.
+pub(crate) async fn run(
+    client: OnUpgrade,
+    server: OnUpgrade,
+    idle_max: Duration,
+    ending: Option<Ending>,
+) {
     let progress = Progress::start();
     let carry = async {
         let (Ok(client), Ok(server)) = tokio::join!(client, server) else {
@@ -30,6 +37,7 @@ pub(crate) async fn run(client: OnUpgrade, server: OnUpgrade, idle_max: Duration
     tokio::select! {
         () = carry => {}
         () = progress.stalled(idle_max) => {}
+        Some(_) = OptionFuture::from(ending.as_ref().map(Ending::wait)) => {}
     }
 }
 

@@ -140,6 +140,9 @@ impl FormService {
                 form,
                 origin: admitted.origin(&yunbase_base::ids::request_id()),
                 caller: admitted.caller,
+                reads_all_files: admitted
+                    .access
+                    .allows(Action::DataRead, Place::Environment(env)),
             }),
             None if admitted
                 .access
@@ -217,6 +220,7 @@ impl Forms for FormService {
             form,
             origin,
             caller,
+            reads_all_files: false,
         };
         rows.check_collection().await?;
         let (form, shown) = (&rows.form, rows.form.shown());

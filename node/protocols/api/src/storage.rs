@@ -26,7 +26,8 @@ use yunbase_files::limits::{INLINE_CHUNKS_MAX, LIST_CHUNKS_MAX, LIST_FILES_MAX};
 use yunbase_files::links::Links;
 use yunbase_files::record::DeletedRecord;
 use yunbase_files::{
-    ChunkUpload, Condition, FilePath, FileRecord, Files, ListQuery, NewFile, StorageError, address,
+    ChunkUpload, Condition, FilePath, FileRecord, Files, ListQuery, NewFile, Reader, StorageError,
+    address,
 };
 use yunbase_net::head::PublicUrl;
 use yunbase_protocol::PUBLIC_URL;
@@ -106,8 +107,9 @@ impl StorageService {
         version: &str,
     ) -> Result<FileRecord, StorageError> {
         let path = FilePath::parse(path)?;
-        let found = self.files.stat(scope, &path).await?;
-        let record = found.ok_or_else(|| StorageError::NotFound(path.to_string()))?;
+        let record = Reader::Administrator
+            .open(&self.files, scope, &path)
+            .await?;
         if !version.is_empty() && record.version != version {
             return Err(StorageError::ConditionFailed(path.to_string()));
         }

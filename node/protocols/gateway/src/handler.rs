@@ -19,6 +19,7 @@ use bytes::Bytes;
 use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
+use yunbase_auth::lease::Polls;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::shared_barrier;
@@ -96,6 +97,8 @@ pub(super) struct Gateway {
     requests: Semaphore,
     body_memory: Arc<Semaphore>,
     outgoing: Outgoing,
+    /// The polls of the leases of open streams.
+    polls: Polls,
 }
 
 impl Gateway {
@@ -104,6 +107,7 @@ impl Gateway {
             requests: Semaphore::new(state.limits.requests_in_flight_max),
             body_memory: Arc::new(Semaphore::new(state.limits.body_bytes_in_flight_max)),
             outgoing: Outgoing::new(state.limits.answer_bytes_in_flight_max),
+            polls: Polls::default(),
             state,
         }
     }

@@ -17,6 +17,8 @@ mod form;
 mod function_hosts;
 mod functions;
 mod handler;
+mod leases;
+mod no_store;
 mod operator;
 mod outgoing;
 mod params;
@@ -52,6 +54,7 @@ use yunbase_realtime::Tickets;
 
 pub use self::function_hosts::with_function_hosts;
 pub use self::handler::with_traced_sign_ins;
+pub use self::no_store::with_no_store;
 pub use self::streams::Backends;
 pub use self::trials::trial_routes;
 pub use self::unknown::with_named_errors;
@@ -111,6 +114,9 @@ impl GatewayState {
 /// `/v1/cloudrun` and `/v1/ai`, and the paths of functions under `/http`. Calls to WeChat need an `Arc<yunbase_wechat::Wechat>` as
 /// a request extension, and streams an `Arc<Backends>`.
 pub fn router(state: GatewayState) -> Router {
+    if let Some(files) = &state.files {
+        yunbase_files::issuers::check_with(files, Arc::new(leases::FileLeases(state.leases())));
+    }
     let door = Arc::new(handler::Gateway::new(state));
     Router::new()
         .route("/admin", post(handler::admin))

@@ -1,7 +1,7 @@
 //! File operations shared by the actions of `/admin` and `/web` and the REST endpoints under `/v1/storages`.
 //!
 //! The endpoints issue URLs and tickets that are valid for one file and a limited time. [`yunbase_files::transfer`]
-//! serves any request that presents one, without further authorization. No file content passes through here, except that
+//! serves any request that presents one; a ticket ends with the credential that asked for it. No file content passes through here, except that
 //! of the js-sdk 3 bucket API, which this module forwards to the same place.
 //!
 //! Each file in a request has its own result. A request for URLs fails as a whole only if the database is unavailable, so
@@ -24,6 +24,8 @@ pub(super) use actions::{dispatch, is_action};
 pub(super) use bucket::{admit, is_content};
 pub(super) use rest::answer;
 
+use yunbase_auth::operators::access::Access;
+use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::Scope;
@@ -32,7 +34,7 @@ use yunbase_files::lasting::LastingLinks;
 use yunbase_files::links::{TicketCondition, UploadTicket};
 use yunbase_files::{
     Condition, FileId, FilePath, FileRecord, FileService, NewFile, StorageError, StorageResult,
-    address,
+    address, issuers,
 };
 use yunbase_net::head;
 use yunbase_rules::Action;
@@ -44,9 +46,11 @@ const FILES_MAX: usize = 50;
 
 /// What one request does with files.
 struct FileCalls<'a> {
+    state: &'a GatewayState,
     door: &'a FileService,
     scope: Scope,
     caller: &'a Caller,
+    access: &'a Access,
     /// What the client calls this node, such as `https://files.example.com`.
     origin: String,
     keys: &'a dyn KeyDirectory,
@@ -99,6 +103,7 @@ impl<'a> FileCalls<'a> {
         parts: &Parts,
         env: &str,
         caller: &'a Caller,
+        gate: &'a Gate,
         request_id: &str,
     ) -> Result<Self, Failure> {
         let door = state.files.as_deref().ok_or_else(no_files)?;
@@ -108,12 +113,14 @@ impl<'a> FileCalls<'a> {
         })?;
         let scheme = if secure { "https" } else { "http" };
         Ok(Self {
+            state,
             door,
             scope: Scope {
                 env: env.to_owned(),
                 request_id: request_id.to_owned(),
             },
             caller,
+            access: gate.access(),
             origin: format!("{scheme}://{host}"),
             keys: &*state.keys,
             now_s: state.clock.now_unix_ms().div_euclid(1000),
@@ -187,7 +194,7 @@ impl<'a> FileCalls<'a> {
         Ok(Upload {
             id: self.id_of(&path),
             url: address::plain(&self.origin, &self.scope.env, &path),
-            ticket: self.sealed(&ticket)?,
+            ticket: self.sealed(ticket).await?,
             download: self.after_upload(&path)?,
         })
     }
@@ -216,11 +223,10 @@ impl<'a> FileCalls<'a> {
     }
 
     /// A ticket as it travels.
-    fn sealed(&self, ticket: &UploadTicket) -> StorageResult<String> {
-        let links = &self.door.links;
-        links
-            .issue_upload(&self.scope.env, ticket)
-            .ok_or_else(not_yet)
+    async fn sealed(&self, ticket: UploadTicket) -> StorageResult<String> {
+        let env = &self.scope.env;
+        let holder = self.state.holder(env, self.caller, self.access).await?;
+        issuers::issue_upload(self.door, env, ticket, &holder).ok_or_else(not_yet)
     }
 
     /// Where a file can be read once it is there. A user gets no signature for it: rules that let the user write may not

@@ -5,6 +5,8 @@
 //! | `/v1/functions/NAME/PATH?webfn=true`, and the paths under `/http` | an HTTP function |
 //! | `/v1/cloudrun/NAME/PATH` | a service, or else an HTTP function |
 //! | `/v1/ai/PROVIDER/PATH` | an AI provider |
+//!
+//! A stream ends with its lease: within seconds after its caller has signed out, or its server has been deleted.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -13,14 +15,16 @@ use axum::body::Body;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, Request, Response, Uri, header};
 use serde_json::json;
-use yunbase_base::call::{Failure, Retry};
+use yunbase_auth::lease::{Holder, Lease, Polls, Target};
+use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_files::caching::make_private;
 use yunbase_net::body::Members;
 use yunbase_net::connections::{Connections, Slot};
 use yunbase_net::head;
 use yunbase_proxy::headers::{self, CREDENTIALS, NODE_ERROR};
-use yunbase_proxy::{Forwarded, HttpFunctions, check_path};
+use yunbase_proxy::{Ending, Forwarded, HttpFunctions, check_path};
 use yunbase_upstreams::Upstreams;
 
 use crate::bearer::{self, Identity};
@@ -29,6 +33,7 @@ use crate::functions::address_of;
 use crate::functions::caller::{Callee, verify};
 use crate::functions::http_access::confine;
 use crate::handler::Trace;
+use crate::leases::unless_function;
 use crate::rest::{self, Proving};
 use crate::{GatewayState, operator};
 
@@ -52,10 +57,30 @@ pub(crate) enum Server {
     Model,
 }
 
+impl Server {
+    /// The lease of a stream on which `holder` makes `call`.
+    pub(crate) fn lease(self, state: &GatewayState, call: &FunctionCall, holder: Holder) -> Lease {
+        let collections: &[&str] = match self {
+            Self::Function => &["_sys.functions"],
+            Self::Service => &["_sys.services", "_sys.functions"],
+            Self::Model => &["_sys.ai_providers"],
+        };
+        // A function calls with its own key, though on behalf of its user.
+        let holder = match call.depth {
+            0 => unless_function(holder),
+            _ => Holder::Nobody,
+        };
+        let name = call.function.clone();
+        let lease = state.leases().grant(&call.env, holder, Action::DataWrite);
+        lease.with_target(Target { collections, name })
+    }
+}
+
 /// An authenticated request for a server.
 pub(crate) struct Stream {
     pub(crate) server: Server,
     pub(crate) call: FunctionCall,
+    pub(crate) lease: Lease,
     /// The path and the query that the server is to see.
     pub(crate) target: String,
     /// The beginning of the client's path that `target` lacks.
@@ -94,6 +119,7 @@ pub(crate) async fn admit(
     };
     trace.name_action(action);
     let identity = identify(state, parts, body, trace).await?;
+    let holder = Holder::of(&identity.caller, identity.access.operator());
     let gate = operator::gate(state, parts, identity.access);
     let callee = Callee {
         env: &identity.env,
@@ -129,6 +155,7 @@ pub(crate) async fn admit(
     };
     Ok(Stream {
         server,
+        lease: server.lease(state, &call, holder),
         call,
         target,
         prefix: String::new(),
@@ -175,6 +202,27 @@ pub(crate) fn with_query(path: String, query: &str) -> String {
 impl Stream {
     /// Sends the request to its server, and returns the response as it begins. `read` is the body if that has been read.
     pub(crate) async fn open(
+        self,
+        mut parts: Parts,
+        body: Body,
+        read: &[u8],
+        polls: &Polls,
+    ) -> Result<Response<Body>, Failure> {
+        let ending = Ending::new(polls.clone().ended(self.lease.clone()));
+        parts.extensions.insert(ending.clone());
+        let has_credentials = self.call.caller != Caller::System;
+        let mut response = tokio::select! {
+            biased;
+            response = Box::pin(self.exchange(parts, ending.limit(body), read)) => response?,
+            failure = ending.wait() => return Err(failure),
+        };
+        if has_credentials {
+            make_private(response.headers_mut());
+        }
+        Ok(response.map(|body| ending.limit(body)))
+    }
+
+    async fn exchange(
         self,
         mut parts: Parts,
         body: Body,

@@ -16,6 +16,7 @@ use axum::http::request::Parts;
 use axum::http::{Method, Response, header};
 use bytes::Bytes;
 use serde_json::{Value, json};
+use yunbase_auth::lease::APPID_PREFIX;
 use yunbase_auth::operators::access::Access;
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, Retry};
@@ -222,7 +223,7 @@ impl Request<'_> {
         if let Some(issuer) = issuer_of(token) {
             let env = self.env(env, Some(issuer))?;
             let key_id = format!(
-                "appid:{}",
+                "{APPID_PREFIX}{}",
                 self.wechat()?
                     .check_token(&self.context(&env), token)
                     .await?

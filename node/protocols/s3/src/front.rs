@@ -17,6 +17,7 @@ use futures::{FutureExt as _, StreamExt as _};
 use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use yunbase_base::identity::random_id;
+use yunbase_files::caching::make_private;
 use yunbase_files::transfer::part_head::boundary_of;
 
 use crate::arrival::{Arrival, ArrivingBody, Timeouts};
@@ -35,6 +36,8 @@ const REQUEST_ID: &str = "x-amz-request-id";
 const SIGNATURE_V4: &[u8] = b"AWS4-HMAC-SHA256";
 /// The credential scope suffix of an STS signature.
 const STS: &[u8] = b"/sts/aws4_request";
+/// Proxies and CDNs add at least one of these to a request.
+const PROXY_HEADERS: [&str; 4] = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
 
 /// The outermost layer.
 pub(super) struct Front {
@@ -150,8 +153,9 @@ pub(super) async fn answer(State(front): State<Arc<Front>>, request: Request) ->
     let began = Instant::now();
     let request_id = random_id();
     let method = request.method().clone();
+    let shows_stored_caching = shows_stored_caching(&request);
     let guarded = AssertUnwindSafe(front.pass(request, &request_id)).catch_unwind();
-    let response = match guarded.await {
+    let mut response = match guarded.await {
         Ok(Ok(response)) => response,
         Ok(Err(error)) => refusal(error, &request_id),
         Err(_panic) => {
@@ -170,7 +174,29 @@ pub(super) async fn answer(State(front): State<Arc<Front>>, request: Request) ->
     } else {
         tracing::debug!(request_id = id, %method, status, duration_us, "S3 request completed");
     }
+    if shows_stored_caching && response.status().is_success() {
+        // For a cache that does not announce itself.
+        let headers = response.headers_mut();
+        headers.append(header::VARY, HeaderValue::from_static("authorization"));
+        headers.insert("x-accel-expires", HeaderValue::from_static("0"));
+    } else {
+        make_private(response.headers_mut());
+    }
     finished(response, &request_id)
+}
+
+/// Whether the response is to have an object's `Cache-Control` as it was stored, since S3 tools copy it as metadata. That never
+/// applies to a presigned URL, or to content that passes through a proxy.
+fn shows_stored_caching(request: &Request) -> bool {
+    let has = |name: &&str| request.headers().contains_key(*name);
+    let is_proxied = PROXY_HEADERS.iter().any(has);
+    let names_object = matches!(gate::target(request.uri()).0, Target::Object);
+    let is_shown = match *request.method() {
+        Method::HEAD => true,
+        Method::GET => !is_proxied,
+        _ => false,
+    };
+    is_shown && names_object && has(&"authorization")
 }
 
 /// An error response.

@@ -9,6 +9,7 @@ use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_files::files::Files;
 use yunbase_files::record::FileRecord;
+use yunbase_files::{Reader, StorageError};
 
 use crate::auth::{Keyring, RequestContext};
 use crate::error;
@@ -74,10 +75,11 @@ impl S3Service {
     ) -> S3Result<FileRecord> {
         error::check_version(version)?;
         let path = error::existing_path(key)?;
-        let found = self.files.stat(&context.scope(bucket), &path).await;
-        found
-            .map_err(error::to_s3_error)?
-            .ok_or_else(error::no_such_key)
+        let scope = context.scope(bucket);
+        match Reader::Administrator.open(&self.files, &scope, &path).await {
+            Err(StorageError::NotFound(_)) => Err(error::no_such_key()),
+            found => found.map_err(error::to_s3_error),
+        }
     }
 }
 

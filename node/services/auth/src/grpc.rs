@@ -8,7 +8,6 @@ use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Status};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
-use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
@@ -16,6 +15,7 @@ use yunbase_net::client_address::ClientAddress;
 use yunbase_protocol::auth::Authorization;
 
 use crate::audit::OK;
+use crate::lease::{self, Holder, Lapse, Lease, Leases};
 use crate::operators::access::Access;
 use crate::operators::{Operators, is_access_token};
 use crate::{AuthError, Reason};
@@ -133,22 +133,27 @@ impl Authenticator {
     pub async fn again(&self, admitted: &mut Admitted) -> Result<(), Failure> {
         match &admitted.access {
             Access::Operator(operator) => {
-                admitted.access = Access::Operator(self.operators.again(operator).await?);
+                let operator = self.operators.again(operator).await;
+                admitted.access = Access::Operator(operator.map_err(Lapse::from)?);
             }
             Access::Key { id, .. } => {
-                let key = self.keys.find(id);
-                if !key.is_some_and(|key| key.in_force(now_ms())) {
-                    let message = "the key has been revoked";
-                    return Err(Failure::new(
-                        ErrorCode::InvalidAccessToken,
-                        message,
-                        Retry::Never,
-                    ));
-                }
+                lease::key_in_force(&*self.keys, id).await?;
             }
             Access::User => {}
         }
         Ok(())
+    }
+
+    /// The lease of a stream on which the caller does `action` in `env`.
+    #[doc(hidden)]
+    pub fn lease(&self, admitted: &Admitted, action: Action, env: &str) -> Lease {
+        let leases = Leases {
+            keys: self.keys.clone(),
+            auth: None,
+            operators: Some(self.operators.clone()),
+        };
+        let holder = Holder::of(&admitted.caller, admitted.access.operator());
+        leases.grant(env, holder, action)
     }
 
     /// Whether the caller of a stream may still do `action` in `env`.

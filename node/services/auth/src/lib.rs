@@ -13,6 +13,7 @@
 //! | `codes`, `contact` | codes by e-mail and SMS |
 //! | `account_changes`, `addresses` | who may change how an account signs in; undoing a changed address |
 //! | `owners` | a user's `_openid`, and moving documents when it changes |
+//! | `lease` | whether watches, streams, jobs and upload URLs may go on |
 //! | `visits` | last visits and active users by day |
 //! | `publishable` | keys for web pages |
 //! | `rest`, `web_actions` | `/auth/v1`, `/auth/v2`, and the login actions of js-sdk 1 |
@@ -32,6 +33,8 @@ mod impersonation;
 mod jws;
 pub mod keys;
 mod known_as;
+#[doc(hidden)]
+pub mod lease;
 mod limits;
 pub mod operators;
 mod owners;

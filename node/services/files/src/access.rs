@@ -13,7 +13,7 @@
 //! A decision is valid only at the time of the check. Callers pass anything that must still be true when the file
 //! changes as a condition; see [`crate::links::UploadTicket`].
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use bson::{Bson, Document, RawDocumentBuf, doc};
@@ -33,7 +33,9 @@ use yunbase_rules::{Action, Documents, Principal, RuleCache, Rules};
 
 use crate::error::{StorageError, StorageResult};
 use crate::files::Files;
+use crate::issuers::Issuers;
 use crate::path::FilePath;
+use crate::reader::Reader;
 use crate::record::FileRecord;
 
 /// The rules of files of all environments.
@@ -47,6 +49,8 @@ pub struct StorageAccess {
     timeout: Duration,
     /// Has the policies of environments.
     map: SharedMap,
+    /// Checks the credentials behind upload tickets and view tokens.
+    pub(crate) issuers: Arc<OnceLock<Arc<dyn Issuers>>>,
 }
 
 impl StorageAccess {
@@ -58,6 +62,7 @@ impl StorageAccess {
             default: Arc::new(Rules::ReadOnly),
             timeout,
             map: SharedMap::default(),
+            issuers: Arc::default(),
         }
     }
 
@@ -94,11 +99,8 @@ impl StorageAccess {
         path: &FilePath,
         record: Option<&FileRecord>,
     ) -> StorageResult<()> {
-        let is_foreign = |record: &FileRecord| record.owner.as_ref() != Some(&user.openid);
-        if record.is_some_and(|record| record.is_private() && is_foreign(record)) {
-            return Err(StorageError::Denied(
-                "the file is private; create a signed URL for it with a secret key".to_owned(),
-            ));
+        if let Some(record) = record {
+            Reader::User(self, user).check_private(record)?;
         }
         let before = record.map(document_of).transpose()?;
         // What is announced of the new content is its place and whose it will be.
@@ -148,22 +150,6 @@ impl StorageAccess {
             "denied by the storage rules: {}",
             verdict.reason
         )))
-    }
-
-    /// Whether the sign-in session of `user` still exists.
-    pub(crate) async fn is_signed_in(&self, scope: &Scope, user: &EndUser) -> StorageResult<bool> {
-        let op = Op::Find {
-            collection: yunbase_base::collections::SESSIONS.to_owned(),
-            find: FindOp {
-                filter: bson::rawdoc! { "_id": user.session.as_str() },
-                limit: Some(1),
-                ..FindOp::default()
-            },
-        };
-        match self.run(scope, op).await? {
-            OpReply::Found { documents, .. } => Ok(!documents.is_empty()),
-            _ => Err(unexpected()),
-        }
     }
 
     /// Whether everyone reads every file, signed in or not.
@@ -223,9 +209,12 @@ impl StorageAccess {
 impl Files {
     /// Whether the storage rules let everyone read every file that is not private.
     pub async fn is_public(&self, scope: &Scope) -> StorageResult<bool> {
-        if !self.inner().map.allows(&scope.env, UNSIGNED_URLS) {
-            return Ok(false);
-        }
+        let is_allowed = self.inner().map.allows(&scope.env, UNSIGNED_URLS);
+        Ok(is_allowed && self.everyone_reads(scope).await?)
+    }
+
+    /// The same for signed-in users, whom the policy on unsigned URLs does not concern.
+    pub(crate) async fn everyone_reads(&self, scope: &Scope) -> StorageResult<bool> {
         let (version, access) = access_document(self.inner().store.run(scope, get_access()).await)?;
         if access.is_empty() {
             return Ok(true);

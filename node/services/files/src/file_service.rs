@@ -12,6 +12,7 @@ use crate::file_id::FileId;
 use crate::files::{Condition, Files};
 use crate::links::{Links, TicketCondition};
 use crate::path::FilePath;
+use crate::reader::Reader;
 use crate::record::FileRecord;
 
 /// Files, the addresses that open them, and who may do what.
@@ -43,6 +44,10 @@ impl FileService {
         action: Action,
         path: &FilePath,
     ) -> StorageResult<FileRecord> {
+        if matches!(action, Action::Read) {
+            let reader = Reader::of(&self.access, caller);
+            return reader.open(&self.files, scope, path).await;
+        }
         let record = self.files.stat(scope, path).await?;
         let record = record.ok_or_else(|| StorageError::NotFound(path.to_string()))?;
         self.access

@@ -3,6 +3,9 @@
 //! A link proves only that its holder was given the path, which `unsigned_file_urls = false` requires. The storage rules are
 //! checked at every download. The key is a document of the environment and the signature omits the environment's name, so stored
 //! links keep working after a restore, also into another cluster or under another name.
+//!
+//! A link also names the file's owner, so that it does not serve what another user stores at the path after a deletion. Links
+//! of release 0.3.0 name no owner, and stay valid.
 
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
@@ -24,6 +27,11 @@ const KEYS: &str = "_sys.file_link_keys";
 const KEY_ID: &str = "current";
 /// Nodes of release 0.2.0 do not accept these links.
 const FEATURE_LEVEL: u32 = 2;
+/// Nodes of release 0.3.0 do not accept links that name an owner.
+const OWNER_LEVEL: u32 = 3;
+/// Hexadecimal digits of a signature. The tag of the owner follows them.
+const SIGNATURE_DIGITS: usize = 32;
+const OWNER_DIGITS: usize = 16;
 
 #[derive(Serialize, Deserialize)]
 struct KeyRecord {
@@ -34,7 +42,27 @@ struct KeyRecord {
 }
 
 /// Signs the lasting links of one environment.
-pub struct LastingLinks([u8; 32]);
+pub struct LastingLinks {
+    key: [u8; 32],
+    /// Whether new links name the owner.
+    names_owners: bool,
+}
+
+/// A link whose signature is valid.
+pub struct VerifiedLink {
+    key: [u8; 32],
+    /// Empty if the link names no owner.
+    owner_tag: String,
+}
+
+impl VerifiedLink {
+    /// Whether `record` is the linked file or a replacement of it. A file that an administrator replaces loses its owner.
+    pub(crate) fn is_for(&self, record: &FileRecord) -> bool {
+        self.owner_tag.is_empty()
+            || record.owner.is_none()
+            || self.owner_tag == owner_tag(&self.key, record)
+    }
+}
 
 impl LastingLinks {
     /// `None` if the environment cannot have such links at present. The first call creates the key.
@@ -74,28 +102,52 @@ impl LastingLinks {
             .store
             .get::<KeyRecord>(scope, KEYS, KEY_ID)
             .await?;
-        Ok(kept.map(|kept| Self(kept.record.key)))
+        let names_owners = service.files.inner().map.lifecycle().level() >= OWNER_LEVEL;
+        Ok(kept.map(|kept| Self {
+            key: kept.record.key,
+            names_owners,
+        }))
     }
 
     /// The query of the link to `record`, with its `?`.
     pub fn query(&self, record: &FileRecord) -> String {
-        format!(
-            "?{SIGNATURE}={}&{VERSION}={}",
-            self.sign(&record.path),
-            version_of(record)
-        )
+        let tag = match self.names_owners {
+            true => owner_tag(&self.key, record),
+            false => String::new(),
+        };
+        let (signature, version) = (self.sign(&record.path, &tag), version_of(record));
+        format!("?{SIGNATURE}={signature}{tag}&{VERSION}={version}")
     }
 
-    pub(crate) fn accepts(&self, path: &FilePath, signature: &str) -> bool {
-        self.sign(path.as_str())
-            .as_bytes()
-            .ct_eq(signature.as_bytes())
-            .into()
+    /// `None` unless `text` is the value of [`SIGNATURE`] in a link to `path`.
+    pub(crate) fn verify(&self, path: &FilePath, text: &str) -> Option<VerifiedLink> {
+        let (signature, tag) = text.split_at_checked(SIGNATURE_DIGITS)?;
+        let expected = self.sign(path.as_str(), tag);
+        bool::from(expected.as_bytes().ct_eq(signature.as_bytes())).then(|| VerifiedLink {
+            key: self.key,
+            owner_tag: tag.to_owned(),
+        })
     }
 
-    fn sign(&self, path: &str) -> String {
-        hex::encode(&blake3::keyed_hash(&self.0, path.as_bytes()).as_bytes()[..16])
+    /// Each tag has its own key, so that a link with the tag removed or changed is not valid.
+    fn sign(&self, path: &str, owner_tag: &str) -> String {
+        let key = match owner_tag {
+            "" => self.key,
+            tag => subkey("yunbase lasting link signature v1", &self.key, tag),
+        };
+        blake3::keyed_hash(&key, path.as_bytes()).to_hex()[..SIGNATURE_DIGITS].to_owned()
     }
+}
+
+/// Depends on the path too, so that links do not reveal which files have the same owner.
+fn owner_tag(key: &[u8; 32], record: &FileRecord) -> String {
+    let key = subkey("yunbase lasting link owner v1", key, &record.path);
+    let owner = record.owner.as_deref().unwrap_or_default();
+    blake3::keyed_hash(&key, owner.as_bytes()).to_hex()[..OWNER_DIGITS].to_owned()
+}
+
+fn subkey(context: &str, key: &[u8; 32], text: &str) -> [u8; 32] {
+    blake3::derive_key(context, &[key.as_slice(), text.as_bytes()].concat())
 }
 
 /// The value of [`VERSION`] for `record`.
@@ -105,4 +157,46 @@ pub(crate) fn version_of(record: &FileRecord) -> String {
 
 async fn everyone_reads(service: &FileService, scope: &Scope) -> StorageResult<bool> {
     Ok(service.access.rules(scope).await?.permission(Action::Read) == Permission::Everyone)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn file_of(owner: Option<&str>) -> FileRecord {
+        FileRecord {
+            path: "a.png".to_owned(),
+            size: 0,
+            content_type: String::new(),
+            etag: String::new(),
+            version: String::new(),
+            owner: owner.map(str::to_owned),
+            metadata: Default::default(),
+            modified_at_ms: 0,
+            content: Default::default(),
+        }
+    }
+
+    #[test]
+    fn a_link_names_its_owner_only_after_the_upgrade_and_released_links_stay_valid() {
+        let (key, path) = ([7; 32], FilePath::parse("a.png").unwrap());
+        let links = |names_owners| LastingLinks { key, names_owners };
+        let text_of = |names_owners| {
+            let query = links(names_owners).query(&file_of(Some("ann")));
+            query.split(['=', '&']).nth(1).unwrap().to_owned()
+        };
+        let released = hex::encode(&blake3::keyed_hash(&key, b"a.png").as_bytes()[..16]);
+        assert_eq!(text_of(false), released);
+        let opens = |text: &str| {
+            let link = links(true).verify(&path, text)?;
+            Some([Some("ann"), None, Some("bob")].map(|owner| link.is_for(&file_of(owner))))
+        };
+        assert_eq!(opens(&released), Some([true; 3]));
+        let new = text_of(true);
+        assert_eq!(opens(&new), Some([true, true, false]));
+        let signature = &new[..SIGNATURE_DIGITS];
+        assert_eq!(opens(signature), None);
+        let of_bob = owner_tag(&key, &file_of(Some("bob")));
+        assert_eq!(opens(&format!("{signature}{of_bob}")), None);
+    }
 }

@@ -5,6 +5,7 @@ use yunbase_base::call::EndUser;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::signed_token::{Kind, TokenSigner};
 
+use crate::issuers::IssuedTicket;
 use crate::path::FilePath;
 
 /// Gives out addresses and checks them.
@@ -104,12 +105,20 @@ impl Links {
 
     /// A text that allows one file to be written; `None` until the node knows its cluster.
     pub fn issue_upload(&self, env: &str, ticket: &UploadTicket) -> Option<String> {
+        self.seal_upload(env, ticket)
+    }
+
+    pub(crate) fn seal_upload(&self, env: &str, ticket: &impl Serialize) -> Option<String> {
         let payload = serde_json::to_vec(ticket).ok()?;
         self.seal.seal(Kind::Upload, env, &payload)
     }
 
     /// What a text allows, if it was given out here or on another node; whether its time has come is for the caller to look.
     pub fn open_upload(&self, env: &str, text: &str) -> Option<UploadTicket> {
+        self.open_issued(env, text).map(|issued| issued.ticket)
+    }
+
+    pub(crate) fn open_issued(&self, env: &str, text: &str) -> Option<IssuedTicket> {
         let payload = self.seal.open(Kind::Upload, env, text)?;
         serde_json::from_slice(&payload).ok()
     }

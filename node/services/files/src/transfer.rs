@@ -1,6 +1,6 @@
 //! HTTP uploads and downloads at `/storage/{env}/{path}`.
 //!
-//! A request with a signed URL or a ticket from [`Links`](crate::links::Links) is served without further checks. If
+//! A request with a signed URL or a ticket from [`Links`](crate::links::Links) needs no other credentials. If
 //! everyone may read, downloads without one are served too. This module does not handle keys or tokens.
 //!
 //! | module | purpose |
@@ -18,6 +18,7 @@
 //! * An upload that is interrupted, too slow, too large or different from what was declared neither creates nor changes
 //!   a file.
 //! * The memory used for a body is bounded regardless of its size, and so is the number of concurrent uploads and downloads.
+//! * A download that needs credentials or an expiring signature is marked so that no shared cache stores it.
 //! * Files never act on the origin that serves them: response headers forbid browsers to sniff their type or execute them.
 
 mod answer;

@@ -51,6 +51,16 @@ pub trait Access: Send + Sync + 'static {
     /// Whether the caller's session or key still opens anything. Asked every few seconds too, because sessions and keys
     /// also end by the clock.
     fn standing<'a>(&'a self, caller: &'a Caller, env: &'a str) -> BoxFuture<'a, Standing>;
+
+    /// Like [`Self::standing`], but fails retryably if the answer cannot be determined, as without a quorum. No watch opens
+    /// then, and none ends.
+    fn try_standing<'a>(
+        &'a self,
+        caller: &'a Caller,
+        env: &'a str,
+    ) -> BoxFuture<'a, Result<Standing, Failure>> {
+        Box::pin(async move { Ok(self.standing(caller, env).await) })
+    }
 }
 
 /// Administrators see everything as long as their key is valid; end users nothing.

@@ -312,15 +312,16 @@ impl Hub {
         query: &WatchQuery,
         grant: &Grant,
     ) -> Result<Option<Grant>, Failure> {
-        if !matches!(opening.caller, Caller::User(_)) {
-            return Ok(None);
-        }
-        if self.access.standing(&opening.caller, &opening.env).await == Standing::Ended {
+        let standing = self.access.try_standing(&opening.caller, &opening.env);
+        if standing.await? == Standing::Ended {
             return Err(Failure::new(
                 ErrorCode::CollectionPermissionDenied,
-                "the session has ended; sign in again",
+                "the session has ended or the key has been revoked; sign in again",
                 Retry::Never,
             ));
+        }
+        if !matches!(opening.caller, Caller::User(_)) {
+            return Ok(None);
         }
         let new = self.admit(opening, query).await?;
         Ok((new.version != grant.version).then_some(new))

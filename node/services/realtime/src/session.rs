@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -21,6 +21,8 @@ use crate::ticket;
 
 /// Longest name that a client may give to a watch or a request.
 const NAME_BYTES_MAX: usize = 256;
+/// Before a socket is closed because a watch could not resume. Clients reconnect at once.
+const RECONNECT_PAUSE: Duration = Duration::from_secs(1);
 
 /// One socket's state.
 pub(crate) struct Session {
@@ -226,9 +228,18 @@ impl Session {
         let turn = self.reserve(&watch_id)?;
         let (session, text, request_id) =
             (self.clone(), text.to_owned(), inbound.request_id.clone());
+        let resumes = inbound.msg_type == "REBUILD_WATCH";
         tokio::spawn(async move {
             let outcome = Box::pin(session.open(opening, &text)).await;
-            session.settle(&watch_id, turn, outcome, &request_id);
+            // The official SDKs give a watch up after any error, but resume it after a lost connection.
+            if resumes
+                && matches!(&outcome, Err(failure) if failure.code == ErrorCode::ServerTimeout)
+            {
+                tokio::time::sleep(RECONNECT_PAUSE).await;
+                session.outbox.close(1013, "cannot resume a watch now");
+            } else {
+                session.settle(&watch_id, turn, outcome, &request_id);
+            }
             drop(task);
         });
         Ok(())
@@ -318,16 +329,18 @@ impl Session {
         Ok(())
     }
 
-    /// Whether all callers may still use the socket; if not, it ends.
-    pub(crate) async fn check_standing(&self) -> bool {
-        let logins: Vec<_> = self.logins.lock().clone().into_iter().collect();
-        for (env, (caller, _)) in &logins {
-            if self.hub.access.standing(caller, env).await == Standing::Ended {
-                self.outbox.close(3050, "signed out");
-                return false;
+    /// Returns once a login has ended, and closes the socket with the code after which clients do not reconnect.
+    pub(crate) async fn close_on_sign_out(&self) {
+        loop {
+            tokio::time::sleep(self.hub.limits.standing_interval).await;
+            let logins: Vec<_> = self.logins.lock().clone().into_iter().collect();
+            for (env, (caller, _)) in &logins {
+                if self.hub.access.try_standing(caller, env).await == Ok(Standing::Ended) {
+                    self.outbox.close(3050, "signed out");
+                    return;
+                }
             }
         }
-        true
     }
 }
 

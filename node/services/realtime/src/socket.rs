@@ -61,9 +61,8 @@ async fn read(hub: &Hub, session: &Arc<Session>, stream: &mut SplitStream<WebSoc
     let limits = &hub.limits;
     let mut stop = hub.stop.clone();
     let began = tokio::time::Instant::now();
-    let interval = limits.standing_interval;
-    let mut standing = tokio::time::interval_at(began + interval, interval);
-    standing.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    // Runs beside the reads, because a check can take seconds and clients expect their pings to be answered.
+    let mut signed_out = Box::pin(session.close_on_sign_out());
     let mut heard = began;
     loop {
         let (silent_at, why) = if session.is_logged_in() {
@@ -73,12 +72,7 @@ async fn read(hub: &Hub, session: &Arc<Session>, stream: &mut SplitStream<WebSoc
         };
         let message = tokio::select! {
             message = stream.next() => message,
-            _ = standing.tick() => {
-                if session.check_standing().await {
-                    continue;
-                }
-                return;
-            }
+            () = &mut signed_out => return,
             () = tokio::time::sleep_until(silent_at) => {
                 session.outbox.close(why.0, why.1);
                 return;

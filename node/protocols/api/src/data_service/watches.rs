@@ -14,7 +14,8 @@ use futures::{Stream, StreamExt as _, stream};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
-use yunbase_auth::grpc::{Admitted, Authenticator};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_auth::lease::Lease;
 use yunbase_base::call::Failure;
 use yunbase_base::roles::{Action, Place};
 use yunbase_net::status::status_of;
@@ -64,6 +65,7 @@ impl Watches {
             .authorize(&request, WATCH, Action::DataRead, place)
             .await?;
         let request_id = origin.request_id;
+        let lease = self.authenticator.lease(&admitted, Action::DataRead, &env);
         let opened = async {
             admitted.check_env(&**keys, &env)?;
             let query = query_of(request.into_inner())?;
@@ -73,10 +75,8 @@ impl Watches {
             .await
             .map_err(|failure| status_of(failure, &request_id))?;
         let watch = Watch {
-            authenticator: self.authenticator.clone(),
+            lease,
             stopping: self.stopping.clone(),
-            admitted,
-            env,
         };
         let (events, receiver) = mpsc::channel(1);
         let ended = tokio::spawn(watch.run(opened, events));
@@ -105,16 +105,14 @@ fn query_of(args: WatchRequest) -> Result<StreamQuery, Failure> {
 
 /// One watch and its caller.
 struct Watch {
-    authenticator: Authenticator,
+    lease: Lease,
     stopping: watch::Receiver<bool>,
-    admitted: Admitted,
-    env: String,
 }
 
 impl Watch {
     /// Sends the result and its changes to the caller, until the watch ends or the caller disconnects.
     async fn run(
-        mut self,
+        self,
         opened: ResultStream,
         events: mpsc::Sender<WatchEvent>,
     ) -> Result<Infallible, Failure> {
@@ -123,7 +121,7 @@ impl Watch {
             steps: mut read,
         } = opened;
         // Opening may have taken a while.
-        self.check().await?;
+        self.lease.check().await?;
         for event in parts(true, &first.documents) {
             send(&events, event).await?;
         }
@@ -143,7 +141,7 @@ impl Watch {
                     return Err(interrupted("the node is shutting down"));
                 }
             };
-            self.check().await?;
+            self.lease.check().await?;
             if steps.is_empty() {
                 if sent_at.elapsed() < SILENCE_MAX {
                     continue;
@@ -155,14 +153,6 @@ impl Watch {
             }
             sent_at = tokio::time::Instant::now();
         }
-    }
-
-    /// Checks that the caller's current permissions still allow reading documents.
-    async fn check(&mut self) -> Result<(), Failure> {
-        let still = self
-            .authenticator
-            .still(&mut self.admitted, Action::DataRead, &self.env);
-        still.await
     }
 }
 

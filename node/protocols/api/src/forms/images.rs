@@ -1,4 +1,6 @@
 //! The pictures of a form. An editor can add files under `forms/`, and read only the pictures that a row refers to.
+//!
+//! An app's users can write any file id into a row, so the row alone gives an editor no access to the file.
 
 use futures::TryStreamExt as _;
 use tonic::Status;
@@ -6,7 +8,7 @@ use yunbase_base::call::KeyDirectory as _;
 use yunbase_base::clock::now_ms;
 use yunbase_base::ids::document_id;
 use yunbase_base::system_store::Scope;
-use yunbase_files::{Condition, FileId, FilePath, NewFile, StorageError};
+use yunbase_files::{Condition, FileId, FilePath, NewFile, Reader, StorageError};
 use yunbase_proto as proto;
 
 use super::definition::Kind;
@@ -59,6 +61,10 @@ impl Rows<'_> {
         }
     }
 
+    fn folder(&self) -> String {
+        format!("forms/{}/", self.form.collection)
+    }
+
     /// Stores all pictures or none.
     pub(super) async fn store_images(
         &self,
@@ -81,11 +87,7 @@ impl Rows<'_> {
         let format = format_of(content)
             .filter(|_| content.len() as u64 <= IMAGE_BYTES_MAX)
             .ok_or_else(not_an_image)?;
-        let path = format!(
-            "forms/{}/{}.{format}",
-            self.form.collection,
-            document_id(now_ms())
-        );
+        let path = format!("{}{}.{format}", self.folder(), document_id(now_ms()));
         let path = FilePath::parse(&path).map_err(storage_failed)?;
         let new = NewFile {
             path: path.clone(),
@@ -139,12 +141,16 @@ impl Rows<'_> {
             .ok()
             .and_then(|id| FileId::parse(id).ok());
         let id = id.filter(is_own).ok_or_else(missing)?;
-        let files = &self.service.files;
-        let file = files
-            .stat(&self.scope(), &id.path)
-            .await
-            .map_err(storage_failed)?
-            .ok_or_else(missing)?;
+        let (files, folder) = (&self.service.files, self.folder());
+        let reader = match self.reads_all_files {
+            true => Reader::Administrator,
+            false => Reader::FormEditor { folder: &folder },
+        };
+        let file = match reader.open(files, &self.scope(), &id.path).await {
+            Err(StorageError::NotFound(_)) => return Err(missing()),
+            Err(StorageError::Denied(why)) => return Err(Status::permission_denied(why)),
+            file => file.map_err(storage_failed)?,
+        };
         if file.bytes() > IMAGE_BYTES_MAX {
             return Err(not_an_image());
         }

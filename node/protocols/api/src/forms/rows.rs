@@ -29,6 +29,8 @@ pub(super) struct Rows<'a> {
     pub(super) form: Form,
     pub(super) origin: Origin,
     pub(super) caller: Caller,
+    /// Whether the caller may read the environment's files without the form.
+    pub(super) reads_all_files: bool,
 }
 
 fn encode(document: &Document) -> Result<RawDocumentBuf, Status> {

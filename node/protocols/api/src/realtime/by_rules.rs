@@ -11,8 +11,10 @@ use std::time::{Duration, Instant};
 use bson::{RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
 use yunbase_auth::Auth;
+use yunbase_auth::lease::{Holder, Lapse, Leases};
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::roles::Action;
 use yunbase_realtime::access::{Access, Grant, KeysOnly, Standing};
 use yunbase_router::Router;
 use yunbase_rules::fill_in;
@@ -25,13 +27,22 @@ const DECISION_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct ByRules {
     keys: KeysOnly,
     router: Arc<Router>,
-    auth: Arc<Auth>,
+    leases: Leases,
 }
 
 impl ByRules {
     /// Decides by `keys`, the rules that `router` knows, and the sessions of `auth`.
     pub fn new(keys: KeysOnly, router: Arc<Router>, auth: Arc<Auth>) -> Self {
-        Self { keys, router, auth }
+        let leases = Leases {
+            keys: keys.0.clone(),
+            auth: Some(auth),
+            operators: None,
+        };
+        Self {
+            keys,
+            router,
+            leases,
+        }
     }
 }
 
@@ -72,16 +83,25 @@ impl Access for ByRules {
     }
 
     fn standing<'a>(&'a self, caller: &'a Caller, env: &'a str) -> BoxFuture<'a, Standing> {
-        let Caller::User(user) = caller else {
-            return self.keys.standing(caller, env);
-        };
         Box::pin(async move {
-            let Ok(scope) = self.auth.scope(env, "realtime", DECISION_TIMEOUT, None) else {
-                return Standing::Ended;
-            };
-            match self.auth.check_session(&scope, user).await {
-                Ok(()) => Standing::Good,
-                Err(_) => Standing::Ended,
+            let standing = self.try_standing(caller, env).await;
+            standing.unwrap_or(Standing::Good)
+        })
+    }
+
+    fn try_standing<'a>(
+        &'a self,
+        caller: &'a Caller,
+        env: &'a str,
+    ) -> BoxFuture<'a, Result<Standing, Failure>> {
+        let lease = self
+            .leases
+            .grant(env, Holder::of(caller, None), Action::DataRead);
+        Box::pin(async move {
+            match lease.check().await {
+                Ok(()) => Ok(Standing::Good),
+                Err(Lapse::Ended(_)) => Ok(Standing::Ended),
+                Err(Lapse::Unknown(failure)) => Err(failure),
             }
         })
     }

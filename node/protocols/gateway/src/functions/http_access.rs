@@ -7,11 +7,13 @@ use axum::body::Body;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, Response, header};
 use serde_json::Value;
+use yunbase_auth::lease::Holder;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::system_store::Scope;
+use yunbase_files::caching::make_private;
 use yunbase_net::{head, own_cors};
 use yunbase_proxy::headers::{self, CREDENTIALS};
 use yunbase_proxy::{Route, check_path, visitor_refused};
@@ -155,6 +157,7 @@ impl Resolved {
                     .map(|all| all.shift_remove("authorization"));
             }
         }
+        let has_credentials = self.call.caller != Caller::System;
         let call = FunctionCall {
             event: event.to_string().into(),
             deadline: wait_longer(parts),
@@ -162,6 +165,9 @@ impl Resolved {
         };
         let answer = door(state)?.calls.call(call).await?;
         let mut response = response(serde_json::from_slice(&answer.result).unwrap_or(Value::Null))?;
+        if has_credentials {
+            make_private(response.headers_mut());
+        }
         confine(
             &mut response,
             &request_id,
@@ -171,13 +177,14 @@ impl Resolved {
     }
 
     /// The request to a function that is a server.
-    pub(crate) fn into_stream(self, parts: &Parts) -> Stream {
+    pub(crate) fn into_stream(self, state: &GatewayState, parts: &Parts) -> Stream {
         let mut seen = parts.uri.path();
         if parts.extensions.get::<AtRoot>().is_some() {
             seen = &seen[ROOT.len() + self.call.env.len()..];
         }
         Stream {
             server: Server::Function,
+            lease: Server::Function.lease(state, &self.call, Holder::of(&self.call.caller, None)),
             has_own_authorization: self.has_secret,
             prefix: seen.strip_suffix(&self.path).unwrap_or(seen).to_owned(),
             target: with_query(self.path, parts.uri.query().unwrap_or_default()),

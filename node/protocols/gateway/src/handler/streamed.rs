@@ -52,7 +52,8 @@ impl Gateway {
         let outcome = match Box::pin(self.bounded(id, deadline, &patience, work)).await {
             Ok(Next::Respond(response)) => self.outgoing.hold(response).await,
             Ok(Next::Stream(resolved, body)) => {
-                resolved.into_stream(&parts).open(parts, body, &[]).await
+                let stream = resolved.into_stream(state, &parts);
+                stream.open(parts, body, &[], &self.polls).await
             }
             Err(failure) => Err(failure),
         };
@@ -88,7 +89,9 @@ impl Gateway {
                     .as_mut()
                     .map(|held| bytes::Bytes::from(std::mem::take(&mut held.bytes)));
                 let body = read.clone().map_or(body, Body::from);
-                stream.open(parts, body, &read.unwrap_or_default()).await
+                stream
+                    .open(parts, body, &read.unwrap_or_default(), &self.polls)
+                    .await
             }
             Err(failure) => Err(failure),
         };

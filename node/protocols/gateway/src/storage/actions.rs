@@ -60,6 +60,7 @@ pub(crate) async fn dispatch(
         parts,
         &context.env,
         &context.caller,
+        gate,
         context.request_id,
     )?;
     let data = match name {

@@ -112,7 +112,14 @@ pub(crate) async fn answer(
         Route::UploadInfo | Route::Delete | Route::Copy => Action::DataWrite,
     };
     gate.permit(action, &identity.env, request_id).await?;
-    let calls = FileCalls::of(state, parts, &identity.env, &identity.caller, request_id)?;
+    let calls = FileCalls::of(
+        state,
+        parts,
+        &identity.env,
+        &identity.caller,
+        &gate,
+        request_id,
+    )?;
     let rows = match route {
         Route::UploadInfo => uploads(&calls, text).await?,
         Route::DownloadInfo => downloads(&calls, text).await?,

@@ -11,9 +11,11 @@ use futures::TryStreamExt as _;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
+use yunbase_auth::lease::Lease;
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::roles;
 use yunbase_base::system_store::{Index, Layout, Scope, SystemStore};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_files::{Condition, FileId, FilePath, FileRecord, FileService, NewFile};
@@ -71,8 +73,8 @@ struct Task {
     gate: Gate,
     caller: Caller,
     scope: Scope,
-    /// Distinguishes the environment from a later one of its name.
-    created_at_ms: Option<i64>,
+    /// Checked before each read and write.
+    lease: Lease,
     collection: String,
     job: Job,
 }
@@ -211,6 +213,11 @@ impl Call<'_> {
             )
         })?;
         let (state, scope) = (self.state.clone(), self.scope());
+        let caller = self.context.caller.clone();
+        let holder = state.holder(&scope.env, &caller, self.access).await?;
+        let lease = state
+            .leases()
+            .grant(&scope.env, holder, roles::Action::DataWrite);
         let mut job = Job {
             id: 0,
             at: bson::DateTime::from_millis(state.clock.now_unix_ms()),
@@ -228,18 +235,13 @@ impl Call<'_> {
             job.id,
             operator::gate(&state, self.parts, self.access.clone()),
         );
-        let (files, caller, created_at_ms) = (
-            self.files()?,
-            self.context.caller.clone(),
-            state.keys.env_created_at_ms(&scope.env),
-        );
         let task = Task {
             state,
-            files,
+            files: self.files()?,
             gate,
             caller,
             scope,
-            created_at_ms,
+            lease,
             collection,
             job,
         };
@@ -322,9 +324,7 @@ impl Task {
     }
 
     async fn execute(&self, op: Op) -> Result<OpReply, Failure> {
-        if self.state.keys.env_created_at_ms(&self.scope.env) != self.created_at_ms {
-            return Err(failed("the environment was deleted"));
-        }
+        self.lease.check().await?;
         let context = CallContext {
             execute: &self.gate,
             transactions: &self.gate,
@@ -474,7 +474,16 @@ impl Task {
         };
         self.job.failed += 1;
         let message = format!("row {row}: {}", failure.message);
-        if stops_on_error || failure.retry != Retry::Never {
+        // The lease has ended or the collection is gone, so every later row would fail too.
+        let ends_job = matches!(
+            failure.known_code(),
+            Some(
+                ErrorCode::InvalidAccessToken
+                    | ErrorCode::InvalidEnv
+                    | ErrorCode::DatabaseCollectionNotExist
+            )
+        );
+        if stops_on_error || ends_job || failure.retry != Retry::Never {
             return Err(failed(message));
         }
         if self.job.error.is_empty() {
@@ -548,6 +557,7 @@ impl Task {
             md5: None,
             bytes_max: u64::MAX,
         };
+        self.lease.check().await?;
         Box::pin(self.files.files.put(&self.scope, file, &content[..])).await?;
         (self.job.succeeded, self.job.output) = (count, Some(path.to_string()));
         Ok(())

@@ -45,6 +45,12 @@ impl Gate {
         }
     }
 
+    /// The caller.
+    #[doc(hidden)]
+    pub fn access(&self) -> &Access {
+        &self.access
+    }
+
     /// The same question for what is no operation of the database, such as files; a refusal is written down as any other.
     pub async fn permit(&self, action: Action, env: &str, request_id: &str) -> Result<(), Failure> {
         match self.check(action, env) {

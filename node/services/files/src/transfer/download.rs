@@ -13,17 +13,19 @@ use futures::StreamExt;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
-use yunbase_base::call::Caller;
-use yunbase_rules::Action;
+use yunbase_base::call::EndUser;
 
 use super::conditions::{Validators, Verdict};
 use super::range::{self, Wanted};
 use super::{Place, TransferState, answer, permit, text, thumbnails};
 use crate::address;
+use crate::caching::make_private;
 use crate::error::{StorageError, StorageResult};
 use crate::files::FileBody;
-use crate::lasting::{self, LastingLinks};
+use crate::issuers::{self, Issuer};
+use crate::lasting::{self, LastingLinks, VerifiedLink};
 use crate::path::FilePath;
+use crate::reader::Reader;
 use crate::record::FileRecord;
 
 /// Pieces read ahead of the client.
@@ -36,8 +38,6 @@ const VIEWER: &str = "viewer";
 /// For a lasting link to the current version. Caches may serve the file for this long after it or its rules have changed.
 const LASTING_CACHE_CONTROL: &str = "public, max-age=600";
 
-const NEEDS_SIGNATURE: &str = "the file requires a signed URL; call getTempFileURL to get one";
-
 /// What a browser may do with a file: show it, in an origin of its own, without scripts.
 const SANDBOX: &str = "sandbox";
 
@@ -49,28 +49,35 @@ pub(super) async fn serve(
 ) -> StorageResult<Response<Body>> {
     let permit = permit(&state.downloads, "downloads")?;
     let query = Query::of(parts.uri.query().unwrap_or_default());
-    let link = query
-        .link
-        .as_deref()
-        .filter(|_| query.signature.is_none() && query.viewer.is_none());
-    let record = match &query.viewer {
-        Some(token) => viewed(state, place, token).await?,
-        None => {
-            let path = match link {
-                Some(signature) => linked(state, place, signature).await?,
-                None => authorized(state, place, &query).await?,
-            };
-            let record = state.door.files.stat(&place.scope, &path).await?;
-            let record = record.ok_or_else(|| StorageError::NotFound(path.to_string()))?;
-            if record.is_private() && query.signature.is_none() {
-                return Err(StorageError::Denied(NEEDS_SIGNATURE.to_owned()));
-            }
-            record
+    let (scope, service) = (&place.scope, &state.door);
+    let first_reading = || FilePath::parse(place.readings.first().map_or("", String::as_str));
+    let (user, link);
+    let (reader, path) = match (&query.viewer, &query.signature, &query.link) {
+        (Some(token), _, _) => {
+            user = viewer(state, place, token).await?;
+            (Reader::User(&service.access, &user), first_reading()?)
+        }
+        (None, Some(signature), _) => {
+            let path = signed(state, place, signature, query.until.as_deref()).await?;
+            (Reader::SignedUrl, path)
+        }
+        (None, None, Some(text)) => {
+            let (verified, path) = linked(state, place, text).await?;
+            link = verified;
+            (Reader::LastingLink(&link), path)
+        }
+        (None, None, None) => {
+            state.check_env(scope, false).await?;
+            (Reader::Anyone(&service.access), first_reading()?)
         }
     };
-    let request_id = &place.scope.request_id;
-    let mut response = respond(state, parts, request_id, &query, &record, permit).await?;
-    let is_current = link.is_some() && query.version == Some(lasting::version_of(&record));
+    let record = reader.open(&service.files, scope, &path).await?;
+    let mut response = respond(state, parts, &scope.request_id, &query, &record, permit).await?;
+    if !reader.allows_shared_caches() {
+        make_private(response.headers_mut());
+    }
+    let is_current = matches!(reader, Reader::LastingLink(_))
+        && query.version == Some(lasting::version_of(&record));
     let has_own_policy = || {
         record
             .stored_headers()
@@ -92,7 +99,9 @@ pub(super) async fn serve_known(
 ) -> StorageResult<Response<Body>> {
     let permit = permit(&state.downloads, "downloads")?;
     let query = Query::of(parts.uri.query().unwrap_or_default());
-    respond(state, parts, request_id, &query, record, permit).await
+    let mut response = respond(state, parts, request_id, &query, record, permit).await?;
+    make_private(response.headers_mut());
+    Ok(response)
 }
 
 /// The answer that the reader's headers ask for.
@@ -193,60 +202,47 @@ impl Query {
     }
 }
 
-/// The file, if the rules let the user of a view token read it.
-async fn viewed(state: &TransferState, place: &Place, token: &str) -> StorageResult<FileRecord> {
-    let (scope, files) = (&place.scope, &state.door);
-    let viewer = files.links.open_viewer(token);
-    let viewer = viewer.filter(|viewer| viewer.env == scope.env && viewer.until_s >= state.now_s());
-    let user = match viewer {
-        Some(viewer) if files.access.is_signed_in(scope, &viewer.user).await? => viewer.user,
-        _ => {
-            let why = "the view token is invalid or expired, or its user has signed out; request a new one";
-            return Err(StorageError::Denied(why.to_owned()));
-        }
-    };
-    let path = FilePath::parse(place.readings.first().map_or("", String::as_str))?;
-    let caller = Caller::User(user.into());
-    files.allowed(scope, &caller, Action::Read, &path).await
+/// The user of a view token, who is still signed in.
+async fn viewer(state: &TransferState, place: &Place, token: &str) -> StorageResult<EndUser> {
+    let env = &place.scope.env;
+    let viewer = state.door.links.open_viewer(token);
+    let viewer = viewer.filter(|viewer| viewer.env == *env && viewer.until_s >= state.now_s());
+    let viewer = viewer.ok_or_else(|| {
+        StorageError::Denied("the view token is invalid or expired; request a new one".to_owned())
+    })?;
+    issuers::check(&state.door, env, Issuer::Viewer(&viewer.user)).await?;
+    Ok(viewer.user)
 }
 
-/// The path of a lasting link, if every user may still read files.
-async fn linked(state: &TransferState, place: &Place, signature: &str) -> StorageResult<FilePath> {
+/// A lasting link and its path, if every user may still read files.
+async fn linked(
+    state: &TransferState,
+    place: &Place,
+    text: &str,
+) -> StorageResult<(VerifiedLink, FilePath)> {
     state.check_env(&place.scope, false).await?;
     let links = LastingLinks::open(&state.door, &place.scope).await?;
-    let mut paths = place
-        .readings
-        .iter()
-        .filter_map(|reading| FilePath::parse(reading).ok());
-    let path = links.and_then(|links| paths.find(|path| links.accepts(path, signature)));
-    path.ok_or_else(|| {
+    let link = place.readings.iter().find_map(|reading| {
+        let path = FilePath::parse(reading).ok()?;
+        Some((links.as_ref()?.verify(&path, text)?, path))
+    });
+    link.ok_or_else(|| {
         let why = "the link is invalid, or not every user may read files any more; call getTempFileURL to get a new one";
         StorageError::Denied(why.to_owned())
     })
 }
 
-/// The path that may be read.
-async fn authorized(
+/// The path of a signed URL that has not expired.
+async fn signed(
     state: &TransferState,
     place: &Place,
-    query: &Query,
+    signature: &str,
+    until: Option<&str>,
 ) -> StorageResult<FilePath> {
     let denied = |why: &str| Err(StorageError::Denied(why.to_owned()));
     let scope = &place.scope;
-    let (signature, until) = match (&query.signature, &query.until) {
-        (Some(signature), Some(until)) => (signature, until),
-        // Reject a partial signature, so that the holder of a signed URL learns that it is malformed.
-        (Some(_), None) => {
-            return denied("the URL signature is incomplete; request a new URL");
-        }
-        // Apps also use `t` to get past caches.
-        (None, _) => {
-            state.check_env(scope, false).await?;
-            if !state.door.access.is_public(scope).await? {
-                return denied(NEEDS_SIGNATURE);
-            }
-            return FilePath::parse(place.readings.first().map_or("", String::as_str));
-        }
+    let Some(until) = until else {
+        return denied("the URL signature is incomplete; request a new URL");
     };
     let Ok(until_s) = until.parse::<i64>() else {
         return denied("the URL signature does not match");

@@ -62,13 +62,12 @@ impl TransferState {
         text: &str,
         path: &FilePath,
     ) -> StorageResult<UploadTicket> {
-        let ticket = upload::open_ticket(self, &scope.env, std::iter::once(text))?;
+        let ticket = upload::open_ticket(self, scope, &[text]).await?;
         if ticket.path != path.as_str() {
             return Err(StorageError::Denied(
                 "the `token` of the upload is for another path".to_owned(),
             ));
         }
-        self.check_env(scope, true).await?;
         Ok(ticket)
     }
 

@@ -30,6 +30,7 @@ use crate::address;
 use crate::error::{StorageError, StorageResult};
 use crate::file_service::FileService;
 use crate::files::NewFile;
+use crate::issuers::{self, IssuedTicket, Issuer};
 use crate::links::UploadTicket;
 use crate::path::FilePath;
 use crate::record::FileRecord;
@@ -103,9 +104,8 @@ impl UploadRequest<'_> {
     where
         S: Stream<Item = StorageResult<Bytes>> + Send + Unpin,
     {
-        let ticket = self.ticket(&Fields::default())?;
+        let ticket = self.ticket(&Fields::default()).await?;
         let path = self.written(&ticket, None)?;
-        self.state.check_env(&self.place.scope, true).await?;
         check_length(self.headers, ticket.bytes_max)?;
         let said = Said {
             content_type: text(self.headers, header::CONTENT_TYPE.as_str()),
@@ -129,9 +129,8 @@ impl UploadRequest<'_> {
         })?;
         let mut form = Form::new(body, &boundary);
         let (fields, content_type) = Fields::before(&mut form, "file").await?;
-        let ticket = self.ticket(&fields)?;
+        let ticket = self.ticket(&fields).await?;
         let path = self.written(&ticket, fields.get("key"))?;
-        self.state.check_env(&self.place.scope, true).await?;
         let said = Said {
             content_type: fields.get("content-type").or(content_type.as_deref()),
             md5: digest(fields.get("content-md5"))?,
@@ -143,21 +142,21 @@ impl UploadRequest<'_> {
     }
 
     /// The ticket that comes with the upload, which must still be good.
-    fn ticket(&self, fields: &Fields) -> StorageResult<UploadTicket> {
+    async fn ticket(&self, fields: &Fields) -> StorageResult<UploadTicket> {
         let among_fields = TICKET_NAMES.iter().filter_map(|name| fields.get(name));
         let among_headers = TICKET_NAMES
             .iter()
             .filter_map(|name| text(self.headers, name));
-        let mut offered = among_fields
+        let offered: Vec<&str> = among_fields
             .chain(among_headers)
             .chain(self.in_query)
-            .peekable();
-        if offered.peek().is_none() {
+            .collect();
+        if offered.is_empty() {
             return Err(StorageError::Denied(
                 "the upload has no `authorization`; call uploadFile to get one".to_owned(),
             ));
         }
-        open_ticket(self.state, &self.place.scope.env, offered)
+        open_ticket(self.state, &self.place.scope, &offered).await
     }
 
     /// The path that is written: that of the ticket, which the form or the URL must name.
@@ -176,13 +175,14 @@ impl UploadRequest<'_> {
 }
 
 /// The first of the texts that is a ticket of this cluster, which must still be good.
-pub(super) fn open_ticket<'a>(
+pub(super) async fn open_ticket(
     state: &TransferState,
-    env: &str,
-    mut offered: impl Iterator<Item = &'a str>,
+    scope: &Scope,
+    offered: &[&str],
 ) -> StorageResult<UploadTicket> {
-    let ticket = offered
-        .find_map(|text| state.door.links.open_upload(env, text))
+    let IssuedTicket { ticket, issuer } = offered
+        .iter()
+        .find_map(|text| state.door.links.open_issued(&scope.env, text))
         .ok_or_else(|| {
             StorageError::Denied(
                 "the `authorization` of the upload was not issued by this cluster".to_owned(),
@@ -193,6 +193,10 @@ pub(super) fn open_ticket<'a>(
             "the `authorization` of the upload has expired; call uploadFile to get a new one"
                 .to_owned(),
         ));
+    }
+    state.check_env(scope, true).await?;
+    if let Some(issuer) = &issuer {
+        issuers::check(&state.door, &scope.env, Issuer::Uploader(issuer)).await?;
     }
     Ok(ticket)
 }

@@ -48,7 +48,14 @@ pub(crate) async fn answer(
     };
     let gate = operator::gate(state, parts, identity.access);
     gate.permit(action, &identity.env, request_id).await?;
-    let calls = &FileCalls::of(state, parts, &identity.env, &identity.caller, request_id)?;
+    let calls = &FileCalls::of(
+        state,
+        parts,
+        &identity.env,
+        &identity.caller,
+        &gate,
+        request_id,
+    )?;
     let made_at_ms = || state.keys.env_created_at_ms(&identity.env);
     let data = match route {
         Route::Buckets => buckets(calls, parts, made_at_ms()).await?,
@@ -288,7 +295,7 @@ async fn sign_upload(
 ) -> Result<Value, Failure> {
     check_bucket(calls, &place.bucket)?;
     let ticket = calls.ticket(&place.path, overwrite, None).await;
-    let token = ticket.and_then(|ticket| calls.sealed(&ticket));
+    let token = calls.sealed(ticket.map_err(failure_of)?).await;
     let token = token.map_err(failure_of)?;
     let (origin, env) = (&calls.origin, &calls.scope.env);
     let path = address::escaped(&place.path);

@@ -115,7 +115,14 @@ pub(crate) async fn admit(
         Action::DataRead
     };
     gate.permit(action, &identity.env, request_id).await?;
-    let calls = FileCalls::of(state, parts, &identity.env, &identity.caller, request_id)?;
+    let calls = FileCalls::of(
+        state,
+        parts,
+        &identity.env,
+        &identity.caller,
+        &gate,
+        request_id,
+    )?;
     check_bucket(&calls, &place.bucket)?;
     if is_upload {
         let overwrite = parts.method == Method::PUT || may_replace(parts);

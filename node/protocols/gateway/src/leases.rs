@@ -1,0 +1,70 @@
+//! The leases of the work that outlasts its request: streams, jobs, upload URLs and view tokens.
+
+use futures::future::BoxFuture;
+use serde::Deserialize as _;
+use yunbase_auth::lease::{APPID_PREFIX, Holder, Lapse, Leases};
+use yunbase_auth::operators::access::Access;
+use yunbase_base::call::{Caller, Failure};
+use yunbase_base::functions::keys::FunctionKeys;
+use yunbase_base::roles::Action;
+use yunbase_files::issuers::{Issuer, Issuers};
+use yunbase_files::{StorageError, StorageResult};
+
+use crate::GatewayState;
+
+impl GatewayState {
+    pub(crate) fn leases(&self) -> Leases {
+        Leases {
+            keys: self.keys.clone(),
+            auth: self.auth.clone(),
+            operators: self.operators.clone(),
+        }
+    }
+
+    /// The credential whose revocation ends the work that `caller` starts.
+    pub(crate) async fn holder(
+        &self,
+        env: &str,
+        caller: &Caller,
+        access: &Access,
+    ) -> Result<Holder, Failure> {
+        if let Access::Key { id, .. } = access
+            && let Some(appid) = id.strip_prefix(APPID_PREFIX)
+        {
+            return Ok(self.leases().app_secret(env, appid).await?);
+        }
+        Ok(unless_function(Holder::of(caller, access.operator())))
+    }
+}
+
+/// A function's key expires with its call, but functions hand out upload URLs and start jobs for later.
+pub(crate) fn unless_function(holder: Holder) -> Holder {
+    match holder {
+        Holder::Key(id) if FunctionKeys::is_id(&id) => Holder::Nobody,
+        holder => holder,
+    }
+}
+
+/// Checks the leases of upload URLs and view tokens.
+pub(crate) struct FileLeases(pub(crate) Leases);
+
+impl Issuers for FileLeases {
+    fn check<'a>(&'a self, env: &'a str, issuer: Issuer<'a>) -> BoxFuture<'a, StorageResult<()>> {
+        Box::pin(async move {
+            let (holder, action, token) = match issuer {
+                Issuer::Viewer(user) => (Ok(Holder::of_user(user)), Action::DataRead, "view token"),
+                Issuer::Uploader(holder) => {
+                    (Holder::deserialize(holder), Action::DataWrite, "upload URL")
+                }
+            };
+            let denied =
+                |why: &str| StorageError::Denied(format!("the {token} is no longer valid: {why}"));
+            let holder = holder.map_err(|_| denied("this release does not know its issuer"))?;
+            let lease = self.0.grant(env, holder, action);
+            lease.check().await.map_err(|lapse| match lapse {
+                Lapse::Ended(failure) => denied(&failure.message),
+                Lapse::Unknown(failure) => StorageError::Database(failure),
+            })
+        })
+    }
+}

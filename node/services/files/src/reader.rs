@@ -1,0 +1,121 @@
+//! The one decision of who may read a file, and which caches may keep the response.
+//!
+//! An endpoint verifies the credential or signature of a request and names the [`Reader`] that it proves. It must not
+//! test a file's owner or privacy itself.
+
+use yunbase_base::call::{Caller, EndUser};
+use yunbase_base::system_store::Scope;
+use yunbase_rules::Action;
+
+use crate::access::StorageAccess;
+use crate::error::{StorageError, StorageResult};
+use crate::files::Files;
+use crate::lasting::VerifiedLink;
+use crate::path::FilePath;
+use crate::record::FileRecord;
+
+/// Who asks for a file.
+#[derive(Clone, Copy)]
+pub enum Reader<'a> {
+    /// A secret key, an operator who may read data, or the node itself.
+    Administrator,
+    /// An end user with a valid session, whose access token or view token came with the request.
+    User(&'a StorageAccess, &'a EndUser),
+    /// The holder of an unexpired URL for this path.
+    SignedUrl,
+    /// The holder of a lasting link to this path, while every user may read files.
+    LastingLink(&'a VerifiedLink),
+    /// Somebody without any proof.
+    Anyone(&'a StorageAccess),
+    /// An operator who may only edit a form.
+    FormEditor {
+        /// Where the form stores its pictures, with the final `/`.
+        folder: &'a str,
+    },
+}
+
+impl<'a> Reader<'a> {
+    /// The reader that an authenticated caller is.
+    pub fn of(access: &'a StorageAccess, caller: &'a Caller) -> Self {
+        match caller {
+            Caller::User(user) => Self::User(access, user),
+            Caller::Administrator { .. } | Caller::System => Self::Administrator,
+        }
+    }
+
+    /// The file at `path`, if this reader may read it.
+    pub async fn open(
+        self,
+        files: &Files,
+        scope: &Scope,
+        path: &FilePath,
+    ) -> StorageResult<FileRecord> {
+        // Before the lookup, so that a stranger does not learn which files exist.
+        if let Self::Anyone(access) = self
+            && !access.is_public(scope).await?
+        {
+            return Err(needs_signature());
+        }
+        let missing = || StorageError::NotFound(path.to_string());
+        let record = files.stat(scope, path).await?.ok_or_else(missing)?;
+        self.check_private(&record)?;
+        match self {
+            Self::Administrator | Self::SignedUrl | Self::Anyone(_) => {}
+            Self::User(access, user) => {
+                let rules = access.rules(scope).await?;
+                let judged = access.judge(scope, &rules, user, Action::Read, path, Some(&record));
+                judged.await?;
+            }
+            Self::LastingLink(link) if link.is_for(&record) => {}
+            Self::LastingLink(_) => return Err(missing()),
+            Self::FormEditor { folder } => {
+                // End users can upload into the folder too, and then own the file.
+                let is_of_form = record.owner.is_none() && record.path.starts_with(folder);
+                if !is_of_form && !files.everyone_reads(scope).await? {
+                    return Err(not_for_editors());
+                }
+            }
+        }
+        Ok(record)
+    }
+
+    /// Refuses a private file to those who may not have it, whatever the rules say.
+    pub(crate) fn check_private(self, record: &FileRecord) -> StorageResult<()> {
+        if !record.is_private() {
+            return Ok(());
+        }
+        match self {
+            Self::Administrator | Self::SignedUrl => Ok(()),
+            Self::User(_, user) if record.owner.as_ref() == Some(&user.openid) => Ok(()),
+            Self::User(..) => Err(denied(
+                "the file is private; create a signed URL for it with a secret key",
+            )),
+            Self::LastingLink(_) | Self::Anyone(_) => Err(needs_signature()),
+            Self::FormEditor { .. } => Err(not_for_editors()),
+        }
+    }
+
+    /// Whether a shared cache may keep the response: its URL is all that anybody needs, and does not expire.
+    pub(crate) fn allows_shared_caches(self) -> bool {
+        match self {
+            Self::LastingLink(_) | Self::Anyone(_) => true,
+            Self::Administrator | Self::User(..) | Self::SignedUrl | Self::FormEditor { .. } => {
+                false
+            }
+        }
+    }
+}
+
+fn denied(message: &str) -> StorageError {
+    StorageError::Denied(message.to_owned())
+}
+
+fn needs_signature() -> StorageError {
+    denied("the file requires a signed URL; call getTempFileURL to get one")
+}
+
+fn not_for_editors() -> StorageError {
+    denied(
+        "the picture was not uploaded through this form, and not every user may read it; ask a developer",
+    )
+}

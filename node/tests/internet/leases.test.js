@@ -1,0 +1,300 @@
+'use strict';
+// Open work ends with its credential, its target and its environment, and outlasts a lost quorum.
+
+const assert = require('node:assert/strict');
+const { once } = require('node:events');
+const http = require('node:http');
+const path = require('node:path');
+const { before, describe, test } = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { cleanups, until } = require('../mini-program/client-phone');
+const { Site } = require('../recovery/operator');
+const { scratch, write } = require('./programs');
+
+const site = new Site(21700);
+const { env, secretId, secretKey } = site;
+process.env.YUNBASE_DEV_JSON = write('dev.json', JSON.stringify({ env, secretId, secretKey, http: [site.url] }));
+const { js3 } = require('../js/apps');
+const { Door, Watch } = require('../js/watching');
+
+/** Longer than the interval between two checks of a lease. */
+const CHECKED_MS = 4000;
+const ROOT = `${secretId}.${secretKey}`;
+let names = 0;
+const newName = () => `name${++names}`;
+
+/** A server of endless responses. It is also the source of an HTTP function, so it uses nothing of this file. */
+function endless(port) {
+  const repeat = (to, text) => {
+    const timer = setInterval(() => to.write(text), 100);
+    to.on('close', () => clearInterval(timer)).on('error', () => {});
+  };
+  return require('node:http').createServer(({ url }, response) => {
+    if (url === '/cached') response.writeHead(200, { 'cache-control': 'public, max-age=60' }).end();
+    else if (url !== '/silent') repeat(response.writeHead(200, { 'content-type': 'text/event-stream' }), 'data: {"choices":[{"index":0,"delta":{"content":"a"}}]}\n\n');
+  }).on('upgrade', (_, socket) => {
+    socket.on('end', () => socket.destroy()).write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n');
+    repeat(socket, Buffer.from([0x81, 1, 0x61]));
+  }).listen(port, '127.0.0.1');
+}
+
+async function post(route, body, token) {
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  return (await fetch(site.url + route, { method: 'POST', headers, body: JSON.stringify(body) })).json();
+}
+
+async function createUser() {
+  const username = newName();
+  const [{ password }] = await site.rows('user', 'create', username);
+  const answer = await post(`/auth/v1/signin?client_id=${env}`, { username, password });
+  assert.ok(answer.access_token, JSON.stringify(answer));
+  return { username, token: answer.access_token };
+}
+
+async function createKey() {
+  const [key] = await site.rows('key', 'create', '--env', env);
+  return { id: key.secret_id, token: `${key.secret_id}.${key.secret_key}` };
+}
+
+// Each kind of grant is opened with a token, and returns a function that says whether it still works.
+
+/** @param {string} route */
+async function stream(route, token, { headers, body } = {}) {
+  const request = http.request(site.url + route, { method: body ? 'POST' : 'GET', agent: false, headers: { authorization: `Bearer ${token}`, ...headers } });
+  const [response, socket] = await Promise.race([once(request.end(body), 'response'), once(request, 'upgrade')]);
+  if (response.statusCode > 200) assert.fail(`${route}: ${Buffer.concat(await response.toArray())}`);
+  const source = (socket ?? response).on('error', () => {}).resume();
+  cleanups.push(() => source.destroy());
+  return () => !source.destroyed && !source.readableEnded;
+}
+
+const UPGRADE = { headers: { connection: 'upgrade', upgrade: 'websocket' } };
+const CHAT = { body: JSON.stringify({ model: 'm', stream: true, messages: [{ role: 'user', content: 'hi' }] }) };
+
+/** Returns a function that gives the status of a request. After the first upload, the file's existence is the only objection. */
+async function uploadUrl(token, inEnv = env) {
+  const answer = await post(`/v1/storages/get-objects-upload-info?env=${inEnv}`, [{ objectId: newName() }], token);
+  const { uploadUrl: url, authorization } = answer[0] ?? assert.fail(JSON.stringify(answer));
+  return async () => (await fetch(url, { method: 'PUT', headers: { authorization }, body: 'x' })).status;
+}
+
+async function viewUrl(token) {
+  const { data } = await post(`/web?env=${env}`, { action: 'storage.getViewToken', env, access_token: token });
+  return async () => (await fetch(`${site.url}/storage/${env}/shared.txt?viewer=${data.token}`)).status;
+}
+
+const isAdmitted = (status) => async () => (await status()) !== 403;
+
+const GRANTS = {
+  service: (token, name = 'outside', inEnv = env) => stream(`/v1/cloudrun/${name}/?env=${inEnv}`, token),
+  socket: (token, name = 'outside', inEnv = env) => stream(`/v1/cloudrun/${name}/?env=${inEnv}`, token, UPGRADE),
+  model: (token, name = 'outside') => stream(`/v1/ai/${name}/chat/completions?env=${env}`, token, CHAT),
+  function: (token, name = 'web') => stream(`/v1/functions/${name}?webfn=true&env=${env}`, token),
+  route: (token, name = 'web') => stream(`/http/${env}/${name}`, token, UPGRADE),
+  upload: async (token, _, inEnv) => isAdmitted(await uploadUrl(token, inEnv)),
+  view: async (token) => isAdmitted(await viewUrl(token)),
+  async watch(token) {
+    const socket = new WebSocket(`ws://127.0.0.1:${site.nodes[0].http}/realtime`);
+    const opened = once(socket, 'open');
+    const { data: { signStr } } = await post(`/web?env=${env}`, { action: 'auth.wsWebSign', env, access_token: token });
+    await opened;
+    socket.send(JSON.stringify({ msgType: 'LOGIN', requestId: 'r', msgData: { envId: env }, exMsgData: { signStr } }));
+    const ping = setInterval(() => socket.send(JSON.stringify({ msgType: 'PING', requestId: 'p' }), () => {}), 5000);
+    cleanups.push(() => clearInterval(ping), () => socket.terminate());
+    let code;
+    socket.on('close', (given) => void (code = given));
+    return () => code !== 3050;
+  },
+};
+const OF_USERS = Object.keys(GRANTS);
+const STREAMS = ['service', 'socket', 'model', 'function'];
+
+/** Opens grants, and returns a function that lists those that still work. */
+async function open(kinds, ...given) {
+  const checks = await Promise.all(kinds.map((kind) => GRANTS[kind](...given)));
+  return async () => {
+    const results = await Promise.all(checks.map((check) => check()));
+    return kinds.filter((_, at) => results[at]);
+  };
+}
+
+/** Asserts that the grants outlast a check of their lease, and do not outlast `end`. */
+async function assertEnds(end, kinds, ...given) {
+  const working = await open(kinds, ...given);
+  await sleep(CHECKED_MS);
+  assert.deepEqual(await working(), kinds);
+  await end();
+  await until(async () => assert.deepEqual(await working(), []));
+}
+
+let upstream;
+const addOutside = (name) => Promise.all([
+  site.cli('service', 'set', name, '--url', upstream),
+  site.cli('ai', 'set', name, '--base-url', upstream, '--key-file', write('provider.key', 'sk-test'), '--model', 'm'),
+]);
+
+before(async () => {
+  const server = endless(0);
+  await once(server, 'listening');
+  cleanups.push(() => server.close().closeAllConnections());
+  upstream = `http://127.0.0.1:${server.address().port}`;
+  await site.bootstrap({ bootstrap_preset: 'open' });
+  for (const name of ['web', 'doomed']) {
+    write(`project/functions/${name}/scf_bootstrap`, '#!/bin/bash\nnode app.js\n');
+    write(`project/functions/${name}/app.js`, `(${endless})(process.env.PORT || 9000);`);
+  }
+  const routes = ['web', 'doomed'].map((name) => ({ path: `/${name}`, target: `function:${name}`, enableAuth: true }));
+  write('project/cloudbaserc.json', JSON.stringify({ functionRoot: 'functions', gateway: { routes } }));
+  await Promise.all([
+    site.cli('deploy', path.join(scratch, 'project')),
+    site.cli('policy', 'set', 'unsigned_file_urls=false'),
+    site.cli('storage', 'cp', write('shared.txt', 'shared'), ':shared.txt'),
+    site.cli('db', 'collection', 'create', 'notes'),
+    addOutside('outside'),
+  ]);
+});
+
+describe('open work ends', { concurrency: true }, () => {
+  test('when its user signs out', async () => {
+    const { token } = await createUser();
+    await assertEnds(() => post(`/auth/v1/user/signout?client_id=${env}`, {}, token), OF_USERS, token);
+  });
+
+  for (const words of [['disable'], ['delete', '--yes']]) {
+    test(`after user ${words[0]}`, async () => {
+      const { username, token } = await createUser();
+      await assertEnds(() => site.cli('user', ...words, username), OF_USERS, token);
+    });
+  }
+
+  test('when its key is revoked, also before the response has begun', async () => {
+    const { id, token } = await createKey();
+    const waiting = fetch(`${site.url}/v1/cloudrun/outside/silent`, { headers: { authorization: `Bearer ${token}` } });
+    await assertEnds(() => site.cli('key', 'delete', id), OF_USERS.filter((kind) => kind !== 'view'), token);
+    assert.equal((await waiting).status, 401);
+  });
+
+  test('when its operator is removed', async () => {
+    const [{ password }] = await site.rows('operator', 'add', 'leaver', '--role', `developer@${env}`);
+    const { access_token: token } = await post('/operators/v1/sign-in', { name: 'leaver', password });
+    await assertEnds(() => site.cli('operator', 'remove', 'leaver'), [...STREAMS, 'upload'], token);
+  });
+
+  test('when its service or provider is removed', async () => {
+    await addOutside('brief');
+    const remove = () => Promise.all(['service', 'ai'].map((kind) => site.cli(kind, 'remove', 'brief')));
+    await assertEnds(remove, ['service', 'socket', 'model'], ROOT, 'brief');
+  });
+
+  test('when its function is deleted', async () => {
+    await assertEnds(() => site.cli('fn', 'delete', 'doomed', '--yes'), ['service', 'socket', 'function', 'route'], ROOT, 'doomed');
+  });
+});
+
+test('open work does not pass to a later environment of the same name', async () => {
+  const create = async () => {
+    await site.cli('env', 'create', 'passing');
+    await site.cli('service', 'set', 'outside', '--url', upstream, '--env', 'passing');
+  };
+  await create();
+  const working = await open(['service', 'socket', 'upload'], ROOT, 'outside', 'passing');
+  for (const verb of ['delete', 'purge']) await site.cli('env', verb, 'passing', '--yes');
+  await until(create);
+  await until(async () => assert.deepEqual(await working(), []));
+});
+
+test('an import stops when its key is revoked', async () => {
+  const rows = 200000;
+  await site.cli('db', 'collection', 'create', 'imported');
+  await site.cli('storage', 'cp', write('rows.json', Array.from({ length: rows }, (_, n) => `{"_id":"${n}"}\n`).join('')), ':rows.json');
+  const { id, token } = await createKey();
+  const asked = { env, collection_name: 'imported', file_path: 'rows.json', conflict_mode: 2, stop_on_error: false };
+  const { job_id } = await post(`/tcb/databasemigrateimport?access_token=${token}`, asked);
+  await site.cli('key', 'delete', id);
+  await until(async () => {
+    const job = await post(`/tcb/databasemigratequeryinfo?access_token=${ROOT}`, { env, job_id });
+    assert.deepEqual([job.status, job.record_fail], ['fail', 1]);
+    assert.match(job.err_msg, /the key has been revoked/);
+  });
+});
+
+test('a function can hand out an upload URL that outlasts its call', async () => {
+  write('signer/index.js', `exports.main = () => require('@cloudbase/node-sdk').init().getUploadMetadata({ cloudPath: 'later.txt' });`);
+  write('signer/config.json', '{"timeout": 20}');
+  await site.cli('fn', 'deploy', path.join(scratch, 'signer'));
+  const { data: { authorization } } = await post(`/v1/functions/signer?env=${env}`, {}, ROOT);
+  // The function's key would take too long to expire, so this reads the ticket, which follows a signature of 16 bytes.
+  assert.equal(JSON.parse(Buffer.from(authorization, 'base64url').subarray(16)).issuer, 'nobody');
+  assert.equal((await fetch(`${site.url}/storage/${env}/later.txt`, { method: 'PUT', headers: { authorization }, body: 'x' })).status, 200);
+});
+
+test('no shared cache may keep a response that needed credentials or an expiring signature', async () => {
+  const { token } = await createUser();
+  const headers = { authorization: `Bearer ${token}` };
+  const object = `/v1/storages/object/${env}/dot.png`;
+  const body = Buffer.from('iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==', 'base64');
+  await fetch(site.url + object, { method: 'POST', body, headers: { ...headers, 'cache-control': 'public, max-age=60, s-maxage=600' } });
+  const signed = (await site.cli('storage', 'url', ':dot.png', '--life', '1h')).trim();
+  const { data } = await post(`/web?env=${env}`, { action: 'storage.getViewToken', env, access_token: token });
+  const PRIVATE = 'private, max-age=60';
+  for (const [url, sent, status, caching] of [
+    [object, headers, 200, PRIVATE],
+    [object, { ...headers, 'if-none-match': '*' }, 304, PRIVATE],
+    [object, { ...headers, range: 'bytes=0-1' }, 206, PRIVATE],
+    [object, { ...headers, range: 'bytes=999-' }, 416, 'private, no-cache'],
+    [object, {}, 401, 'no-store'],
+    [signed, {}, 200, PRIVATE],
+    [`${signed}&imageMogr2/thumbnail/2x`, {}, 200, PRIVATE],
+    [`/storage/${env}/dot.png?viewer=${data.token}`, {}, 200, PRIVATE],
+    [`/storage/${env}/dot.png`, {}, 403, 'no-store'],
+    ['/v1/cloudrun/outside/cached', headers, 200, PRIVATE],
+    [`/http/${env}/web/cached`, headers, 200, PRIVATE],
+    ['/v1/database/instances/(default)/databases/(default)/collections/notes/documents', headers, 200, 'no-store'],
+    [`/v1/storages/object/info/${env}/dot.png`, headers, 200, 'no-store'],
+    ['/readyz', {}, 200, 'no-store'],
+    ['/no/such/route', {}, 404, 'no-store'],
+  ]) {
+    const response = await fetch(new URL(url, site.url), { headers: sent });
+    assert.deepEqual([response.status, response.headers.get('cache-control')], [status, caching], url);
+  }
+});
+
+test('a lasting link does not serve the file that another user stores at its path', async () => {
+  const [ann, bob] = await Promise.all([createUser(), createUser()]);
+  const store = ({ token }, body) => fetch(`${site.url}/v1/storages/object/${env}/avatar.txt`, { method: 'PUT', body, headers: { authorization: `Bearer ${token}` } });
+  const act = async (action, members) => (await post(`/web?env=${env}`, { action: `storage.${action}`, env, access_token: ann.token, ...members })).data;
+  const fileid = `cloud://${env}.${env}/avatar.txt`;
+  const linkNow = async () => (await act('batchGetDownloadUrl', { file_list: [{ fileid }] })).download_list[0].tempFileURL;
+  const read = async (url) => fetch(url).then((response) => (response.ok ? response.text() : response.status));
+  await store(ann, 'first');
+  const link = await linkNow();
+  await store(ann, 'second');
+  assert.equal(await read(link), 'second');
+  await act('batchDeleteFile', { fileid_list: [fileid] });
+  await store(bob, 'of bob');
+  assert.deepEqual([await read(link), await read(await linkNow())], [404, 'of bob']);
+});
+
+test('15 seconds without a quorum admit nothing new and end nothing', async () => {
+  await site.grow();
+  await site.cli('rules', 'set', 'notes', 'readonly');
+  const [{ token }, other] = await Promise.all([createUser(), createUser()]);
+  const kinds = [...STREAMS, 'route', 'watch'];
+  const [working, upload, view] = await Promise.all([open(kinds, token), uploadUrl(token), viewUrl(token)]);
+  const door = await Door.open(new URL(site.url).host);
+  cleanups.push(() => door.close());
+  const watch = new Watch((await js3({ accessKey: other.token }, door.host)).database().collection('notes').where({}));
+  await watch.until('the first result', ({ snapshots }) => snapshots.length > 0);
+
+  const signal = (name) => site.nodes.slice(1).forEach(({ server }) => server.child.kill(name));
+  signal('SIGSTOP');
+  const [statuses] = await Promise.all([Promise.all([upload(), view()]), sleep(15000)]);
+  signal('SIGCONT');
+  for (const status of statuses) assert.ok(status >= 500, String(status));
+
+  await until(async () => assert.deepEqual([await upload(), await view()], [200, 200]));
+  await site.cli('db', 'insert', 'notes', '{"_id": "after"}');
+  await watch.until('the change', ({ docs }) => docs.length === 1, 60000);
+  assert.deepEqual([await working(), watch.errors], [kinds, []]);
+  await watch.close();
+});
