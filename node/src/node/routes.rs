@@ -16,6 +16,7 @@ use yunbase_api::doctor::DoctorService;
 use yunbase_api::file_links::FileLinkService;
 use yunbase_api::forms::FormService;
 use yunbase_api::insight::service::InsightService;
+use yunbase_api::personal_data::PersonalDataService;
 use yunbase_api::routes::GrpcServices;
 use yunbase_api::rules::RulesService;
 use yunbase_api::storage::StorageService;
@@ -201,6 +202,19 @@ fn routes(
         authenticator: authenticator.clone(),
         timeout: node.config.request_timeout,
     };
+    let personal_data = PersonalDataService {
+        auth: services.auth.clone(),
+        documents: services.documents.clone(),
+        recorder: node.router.recorder().clone(),
+        others: Arc::new(InsightPeers::new(
+            node.identity.node_id,
+            node.map.clone(),
+            node.endpoints.clone(),
+        )),
+        map: node.map.clone(),
+        authenticator: authenticator.clone(),
+        timeout: node.config.request_timeout,
+    };
     let policies = PolicyService::new(services.store.clone(), authenticator);
     let policies = Routes::new(policies.into_server()).into_axum_router();
     let for_operators = grpc_services(node, services, files)
@@ -218,6 +232,7 @@ fn routes(
                 .merge(scans)
                 .merge(forms.into_routes())
                 .merge(traces.into_routes())
+                .merge(personal_data.into_routes())
                 .merge(policies.reset_fallback()),
         )?
         .merge(transfers.into_routes())

@@ -15,6 +15,7 @@ use yunbase_proto::code_senders_client::CodeSendersClient;
 use yunbase_proto::forms_client::FormsClient;
 use yunbase_proto::message_push_client::MessagePushClient;
 use yunbase_proto::payments_client::PaymentsClient;
+use yunbase_proto::personal_data_client::PersonalDataClient;
 use yunbase_proto::traces_client::TracesClient;
 use yunbase_proto::upstreams_client::UpstreamsClient;
 use yunbase_proto::user_addresses_client::UserAddressesClient;
@@ -248,4 +249,10 @@ calls! {
     list_ai_providers("ListAiProviders"): ListAiProvidersRequest => ListAiProvidersResponse;
     remove_ai_provider("RemoveAiProvider"): RemoveUpstreamRequest => RemoveUpstreamResponse;
     get_ai_usage("GetAiUsage"): GetAiUsageRequest => GetAiUsageResponse;
+}
+
+calls! {
+    Connection, pub(crate), Status, "PersonalData", PersonalDataClient, yunbase_proto;
+    export_user("ExportUser"): ExportUserRequest => ExportUserResponse;
+    erase_user("EraseUser"): EraseUserRequest => EraseUserResponse;
 }

@@ -32,6 +32,7 @@ use crate::environment::{Environment, EnvironmentArgs};
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::output::{OutputArgs, Printed};
+pub(crate) use download::download_below;
 pub use folder::{FolderUpload, LocalFolder};
 use remote::{Remote, environment_of};
 

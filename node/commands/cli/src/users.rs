@@ -4,6 +4,7 @@
 //! arguments are visible to all users in the process list.
 
 mod auth;
+mod personal_data;
 pub(crate) mod secret;
 mod user;
 

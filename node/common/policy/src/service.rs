@@ -4,12 +4,15 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::names::OUTSIDE_CALLS;
 use yunbase_base::policy::{
     INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, kind_of,
 };
 use yunbase_base::roles::Action;
+use yunbase_base::state;
 use yunbase_base::system_store::Changes;
 use yunbase_net::status::status_of;
 use yunbase_protocol::proto::policies_server::{Policies, PoliciesServer};
@@ -157,6 +160,25 @@ impl Policies for PolicyService {
         let origin = self
             .authorize(&request, "UpdatePolicy", Action::RulesChange, env)
             .await?;
+        // Nodes of earlier releases would ignore the pause.
+        if request
+            .get_ref()
+            .set
+            .iter()
+            .any(|one| one.name == OUTSIDE_CALLS)
+        {
+            let level = self
+                .store
+                .kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL)
+                .await;
+            let level = level.map_err(|error| status_of(error, &origin.request_id))?;
+            if level.is_none_or(|kept| kept.record.level < state::FEATURE_LEVEL) {
+                return Err(Status::failed_precondition(format!(
+                    "`{OUTSIDE_CALLS}` needs feature level {}; finalize the upgrade first",
+                    state::FEATURE_LEVEL
+                )));
+            }
+        }
         let updated = self.update(request.get_ref()).await;
         let (policy, is_stored) = updated.map_err(|error| status_of(error, &origin.request_id))?;
         if is_stored {

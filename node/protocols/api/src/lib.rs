@@ -10,6 +10,8 @@ pub mod doctor;
 pub mod file_links;
 pub mod forms;
 pub mod insight;
+#[doc(hidden)]
+pub mod personal_data;
 pub mod realtime;
 pub mod routes;
 pub mod rules;

@@ -19,6 +19,7 @@ use yunbase_auth::lease::{Holder, Lease, Polls, Target};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::roles::Action;
 use yunbase_files::caching::make_private;
 use yunbase_net::body::Members;
 use yunbase_net::connections::{Connections, Slot};

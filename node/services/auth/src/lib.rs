@@ -14,6 +14,7 @@
 //! | `account_changes`, `addresses` | who may change how an account signs in; undoing a changed address |
 //! | `owners` | a user's `_openid`, and moving documents when it changes |
 //! | `lease` | whether watches, streams, jobs and upload URLs may go on |
+//! | `removed_users` | deleting a user, and what is remembered for restores and erasures |
 //! | `visits` | last visits and active users by day |
 //! | `publishable` | keys for web pages |
 //! | `rest`, `web_actions` | `/auth/v1`, `/auth/v2`, and the login actions of js-sdk 1 |
@@ -43,6 +44,8 @@ mod passwords;
 pub mod publishable;
 mod random;
 pub mod records;
+#[doc(hidden)]
+pub mod removed_users;
 mod resolve;
 pub mod rest;
 pub mod service;

@@ -185,6 +185,9 @@ impl AuthStore {
 
 /// The fields that a collection is searched by besides `_id`.
 fn layout(collection: &str) -> Layout {
+    if collection == yunbase_base::state::REMOVED_USERS {
+        return crate::removed_users::RemovedUser::layout();
+    }
     let by_end = || Index::of("expires_at_ms_1", &["expires_at_ms"]);
     let by_user = || Index::of("uid_1", &["uid"]);
     Layout {

@@ -14,7 +14,6 @@ use crate::limits::AuthLimits;
 use crate::records::{IDENTITIES, IdentityRecord, Profile, USERS, UserRecord};
 use crate::store::{PAGE_MAX, Scope, Search};
 use crate::throttle::keyed_hash;
-use crate::visits::VISITS;
 use crate::{Auth, random};
 
 pub(super) const OPENID_PREFIX: &str = "wechat:";
@@ -316,20 +315,6 @@ impl Auth {
             self.end_sessions(scope, uid, None).await?;
         }
         Ok(user)
-    }
-
-    /// Removes a user with all sessions and identities. May be repeated after it broke off.
-    pub async fn delete_user(&self, scope: &Scope, uid: &str) -> AuthResult<()> {
-        // First of all nobody may sign in any more; the document goes last, so that a repetition finds the user.
-        self.set_disabled(scope, uid, true).await?;
-        let filter = doc! { "uid": uid };
-        self.store.remove(scope, IDENTITIES, filter, true).await?;
-        for collection in [VISITS, USERS] {
-            self.store
-                .remove(scope, collection, doc! { "_id": uid }, false)
-                .await?;
-        }
-        Ok(())
     }
 
     /// Writes what a user says of itself; members that are `None` stay as they are.

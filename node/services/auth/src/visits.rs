@@ -13,7 +13,7 @@ use crate::error::AuthResult;
 use crate::records::UserRecord;
 use crate::store::{PAGE_MAX, Scope, Search};
 
-pub(crate) const VISITS: &str = "_sys.visits";
+const VISITS: &str = "_sys.visits";
 const VISIT_DAYS: &str = "_sys.visit_days";
 const DAYS_KEPT: u32 = 400;
 const DAY_MS: i64 = 86_400_000;

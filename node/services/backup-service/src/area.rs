@@ -12,6 +12,7 @@ use yunbase_backup::CLUSTER;
 use yunbase_base::call::Failure;
 use yunbase_base::collections::check_env_name;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::state::RESTORE_MARKER_PREFIX;
 use yunbase_base::system_store::{Scope, is_missing};
 use yunbase_docdb_core::manage::restore_area;
 use yunbase_docdb_core::op::Op;
@@ -96,7 +97,7 @@ impl LocalCluster {
         }
         Ok(Area {
             scope: scope(&restore_area(&env)),
-            marker: format!("_sys.restore.{plan}"),
+            marker: format!("{RESTORE_MARKER_PREFIX}{plan}"),
             run,
             env,
             plan,

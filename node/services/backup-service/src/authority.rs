@@ -1,7 +1,10 @@
-//! A restore brings back data, not authority. This applies the present credentials to a restore area before it is adopted.
+//! A restore brings back data, not authority. This applies the present credentials and erasures to a restore area before it
+//! is adopted, and gives the present the records of another history.
 //!
 //! The present is that of the original, if the restore makes a copy, and then of the environment that is replaced. The work is
 //! done in passes over pages. The area's marker records how far it is, so any node can continue it.
+
+mod records;
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -9,12 +12,13 @@ use std::time::{Duration, Instant};
 use bson::{Bson, Document, doc, rawdoc};
 use serde::{Deserialize, Serialize};
 use tonic::Status;
-use yunbase_auth::records::{GRANTS, IDENTITIES, TICKET_KEYS, USERS};
+use yunbase_auth::records::{IDENTITIES, USERS};
 use yunbase_backup::CLUSTER;
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::Deletion;
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::state::{self, Backup, Restore};
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::transaction::WrittenDocument;
 use yunbase_proto::{ReconcileRestoreRequest, ReconcileRestoreResponse};
@@ -44,8 +48,24 @@ enum Pass {
     Revoked(&'static str),
 }
 
-/// Collections in which a missing record is a revoked one. An environment that is replaced keeps its own.
-pub(super) const REVOCABLE: [&str; 3] = [SESSIONS, GRANTS, TICKET_KEYS];
+/// One pass, and the environment whose present it reads.
+#[derive(Clone)]
+enum Step {
+    Compare(String, Pass),
+    /// Applies the revocations of users whom the present has removed.
+    RemovedUsers(String),
+    /// Remembers the users whom this restore removes.
+    RemoveUsers,
+    /// Applies the erasures that an environment or the area has.
+    Erasures(String),
+    /// Applies the erasures that the repository has from after the moment.
+    LaterErasures,
+    /// Lists the changes that triggers had not handled.
+    Unhandled,
+    /// Adds the restored records of a collection to the present ones.
+    Merge(&'static str),
+}
+
 const ON_USERS: [Pass; 3] = [
     Pass::Credentials,
     Pass::AddedIdentities,
@@ -72,13 +92,16 @@ struct Cursor {
     began_ms: i64,
     pass: usize,
     after: Vec<u8>,
+    /// The collections that were not merged because the present lacked them.
+    unmerged: Vec<String>,
 }
 
 pub(super) struct Reconciliation<'a> {
     cluster: &'a LocalCluster,
     area: &'a Area,
-    /// Each with the environment whose present it applies.
-    passes: Vec<(String, Pass)>,
+    steps: Vec<Step>,
+    /// False if one collection is restored.
+    is_whole: bool,
 }
 
 fn text<'a>(record: &'a Document, field: &str) -> &'a str {
@@ -86,39 +109,86 @@ fn text<'a>(record: &'a Document, field: &str) -> &'a str {
 }
 
 impl LocalCluster {
-    /// `None` if this cluster knows nothing of the environment's present.
-    pub(super) fn reconciliation<'a>(
+    /// Without settings, only one collection is restored.
+    pub(super) async fn reconciliation<'a>(
         &'a self,
         area: &'a Area,
         source: &str,
-        settings: &Settings,
-    ) -> Option<Reconciliation<'a>> {
+        settings: Option<&Settings>,
+    ) -> Result<Reconciliation<'a>, Failure> {
         let deletion = self
             .map
             .lifecycle()
             .deleted
             .get(source)
             .map(|deleted| deleted.state);
-        let has_original = settings.cluster_id == self.cluster_id()
-            && (self.map.has_env(source) || deletion == Some(Deletion::Retained));
-        let (target, mut passes) = (&area.env, Vec::new());
-        let mut add = |env: &str, more: &[Pass]| {
-            passes.extend(more.iter().map(|pass| (env.to_owned(), *pass)));
-        };
-        if has_original && source != target {
-            add(source, &ON_USERS);
+        let is_own = settings.is_none_or(|settings| settings.cluster_id == self.cluster_id());
+        let has_original =
+            is_own && (self.map.has_env(source) || deletion == Some(Deletion::Retained));
+        let (target, exists) = (&area.env, self.map.has_env(&area.env));
+        let mut presents =
+            Vec::from_iter((has_original && source != target).then(|| source.to_owned()));
+        presents.extend(exists.then(|| target.clone()));
+
+        let mut steps = Vec::new();
+        if settings.is_some() {
+            steps.push(Step::Unhandled);
+            for env in &presents {
+                steps.push(Step::RemovedUsers(env.clone()));
+                steps.extend(ON_USERS.map(|pass| Step::Compare(env.clone(), pass)));
+            }
         }
-        if self.map.has_env(target) {
-            add(target, &ON_USERS);
-            add(target, &[Pass::OrphanedSessions]);
-        } else if has_original {
-            add(source, &REVOCABLE.map(Pass::Revoked));
+        steps.extend(
+            presents
+                .iter()
+                .chain([&area.scope.env])
+                .cloned()
+                .map(Step::Erasures),
+        );
+        steps.push(Step::LaterErasures);
+        match settings {
+            Some(settings) if exists => {
+                steps.push(Step::RemoveUsers);
+                if source == target {
+                    steps.extend(
+                        self.merged(target, settings)
+                            .await?
+                            .into_iter()
+                            .map(Step::Merge),
+                    );
+                }
+                steps.push(Step::Compare(target.clone(), Pass::OrphanedSessions));
+            }
+            Some(_) if has_original => {
+                let revocable =
+                    state::of_environments().filter(|row| row.restore == Restore::Revocable);
+                steps.extend(
+                    revocable.map(|row| Step::Compare(source.to_owned(), Pass::Revoked(row.name))),
+                );
+            }
+            _ => {}
         }
-        (source != CLUSTER && !passes.is_empty()).then_some(Reconciliation {
+        Ok(Reconciliation {
             cluster: self,
             area,
-            passes,
+            steps,
+            is_whole: settings.is_some(),
         })
+    }
+
+    /// The collections that `env` keeps, and that may lack records of the backup because it has another history.
+    async fn merged(&self, env: &str, settings: &Settings) -> Result<Vec<&'static str>, Failure> {
+        let is_own = settings.cluster_id == self.cluster_id();
+        let is_same = self.is_same_history(env, settings).await;
+        // An environment that was restored from that cluster before may have revoked its credentials since.
+        let is_stranger = !is_own && !self.descends_from(env, settings)?;
+        let rows = state::of_environments().filter(|row| match row.restore {
+            _ if matches!(row.backup, Backup::No(_)) => false,
+            Restore::Merge => !is_same,
+            Restore::Keep | Restore::Revocable => is_stranger,
+            _ => false,
+        });
+        Ok(rows.map(|row| row.name).collect())
     }
 
     pub(super) async fn reconcile_restore(
@@ -127,50 +197,61 @@ impl LocalCluster {
     ) -> Result<ReconcileRestoreResponse, Status> {
         let area = self.area(request.restore).await?;
         let settings = Settings::decode(&request.settings).map_err(failed)?;
-        let is_done = match settings
-            .and_then(|settings| self.reconciliation(&area, &request.source, &settings))
-        {
-            Some(work) => work
-                .advance()
-                .await
-                .map_err(|error| area.failed(error))?
-                .is_some(),
-            None => true,
-        };
+        if area.env == CLUSTER {
+            return Ok(ReconcileRestoreResponse { is_done: true });
+        }
+        let work = self.reconciliation(&area, &request.source, settings.as_ref());
+        let advanced = work.await.map_err(failed)?.advance().await;
+        let is_done = advanced.map_err(|error| area.failed(error))?.is_some();
         Ok(ReconcileRestoreResponse { is_done })
     }
 }
 
 impl Reconciliation<'_> {
-    /// Completes the passes, and repeats them for the records that were written meanwhile.
-    pub(super) async fn complete(&self) -> Result<(), Failure> {
-        let since_ms = loop {
-            if let Some(began_ms) = self.advance().await? {
-                break began_ms - CLOCK_MARGIN_MS;
+    /// Completes the steps, and repeats them for the records that were written meanwhile. Returns the collections that the
+    /// present lacked for a merge, which it must take from the area.
+    pub(super) async fn complete(&self) -> Result<Vec<&'static str>, Failure> {
+        let cursor = loop {
+            if let Some(cursor) = self.advance().await? {
+                break cursor;
             }
         };
-        let last_env = self.passes.last().map(|(env, _)| env);
-        for (env, pass) in self.passes.iter().filter(|(env, _)| Some(env) == last_env) {
-            let Some(written_at) = pass.input().1 else {
+        let since_ms = cursor.began_ms - CLOCK_MARGIN_MS;
+        let last_env = self.steps.iter().rev().find_map(|step| match step {
+            Step::Compare(env, _) => Some(env),
+            _ => None,
+        });
+        for step in &self.steps {
+            let written_at = match step {
+                Step::Compare(env, pass) if Some(env) == last_env => pass.input().1,
+                Step::RemoveUsers => Some("updated_at_ms"),
+                Step::Erasures(_) => Some("erased_at_ms"),
+                _ => None,
+            };
+            let Some(written_at) = written_at else {
                 continue;
             };
             let mut after = Vec::new();
             loop {
                 after = self
-                    .page(env, *pass, doc! { written_at: { "$gte": since_ms } }, after)
+                    .step(step, doc! { written_at: { "$gte": since_ms } }, after)
                     .await?;
                 if after.is_empty() {
                     break;
                 }
             }
         }
-        Ok(())
+        let names = state::of_environments().map(|row| row.name);
+        Ok(names
+            .filter(|name| cursor.unmerged.iter().any(|one| one == name))
+            .collect())
     }
 
-    /// Works for [`CALL_TIME`]. When all passes are done, returns the time at which they began.
-    async fn advance(&self) -> Result<Option<i64>, Failure> {
+    /// Works for [`CALL_TIME`]. Returns the cursor once all steps are done.
+    async fn advance(&self) -> Result<Option<Cursor>, Failure> {
         let (area, paused_at) = (self.area, Instant::now() + CALL_TIME);
-        let id = format!("{}.authority", area.run);
+        // Earlier releases have other steps, and count them under another id.
+        let id = format!("{}.steps", area.run);
         let stored = self
             .cluster
             .documents()
@@ -182,15 +263,37 @@ impl Reconciliation<'_> {
             ..Cursor::default()
         };
         let mut cursor = stored.map_or(first, |kept| kept.record);
-        while cursor.pass < self.passes.len() && Instant::now() < paused_at {
-            let (env, pass) = &self.passes[cursor.pass];
-            cursor.after = self.page(env, *pass, doc! {}, cursor.after).await?;
+        while cursor.pass < self.steps.len() && Instant::now() < paused_at {
+            match &self.steps[cursor.pass] {
+                Step::Merge(name) if cursor.after.is_empty() && !self.is_present(name).await? => {
+                    cursor.unmerged.push((*name).to_owned());
+                }
+                step => cursor.after = self.step(step, doc! {}, cursor.after).await?,
+            }
             cursor.pass += usize::from(cursor.after.is_empty());
         }
         self.cluster
             .write(area, None, vec![area.note(&cursor.id, raw(&cursor)?)])
             .await?;
-        Ok((cursor.pass >= self.passes.len()).then_some(cursor.began_ms))
+        Ok((cursor.pass >= self.steps.len()).then_some(cursor))
+    }
+
+    /// Handles one page of a step, and returns where the next begins.
+    async fn step(
+        &self,
+        step: &Step,
+        filter: Document,
+        after: Vec<u8>,
+    ) -> Result<Vec<u8>, Failure> {
+        match step {
+            Step::Compare(env, pass) => Box::pin(self.page(env, *pass, filter, after)).await,
+            Step::RemovedUsers(env) => Box::pin(self.revoke_removed(env, after)).await,
+            Step::RemoveUsers => Box::pin(self.remember_removed(filter, after)).await,
+            Step::Erasures(env) => Box::pin(self.erase(env, filter, after)).await,
+            Step::LaterErasures => Box::pin(self.erase_later(after)).await,
+            Step::Unhandled => Box::pin(self.list_unhandled(after)).await,
+            Step::Merge(name) => Box::pin(self.merge(name, after)).await,
+        }
     }
 
     /// Handles one page of a pass, and returns where the next begins.
@@ -270,22 +373,34 @@ impl Reconciliation<'_> {
         records: &[Document],
         field: &str,
     ) -> Result<HashMap<String, Document>, Failure> {
-        let ids: Vec<Bson> = records
+        let ids = records
             .iter()
-            .filter_map(|record| record.get(field).cloned())
-            .collect();
-        let (store, mut found, mut after) = (self.cluster.documents(), HashMap::new(), Vec::new());
-        let mut has_more = !ids.is_empty();
+            .filter_map(|record| record.get(field).cloned());
+        let found = self
+            .find_all(scope, collection, "_id", ids.collect())
+            .await?;
+        Ok(found
+            .into_iter()
+            .map(|one| (text(&one, "_id").to_owned(), one))
+            .collect())
+    }
+
+    /// The records of a collection whose `field` is one of `values`.
+    async fn find_all(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        field: &str,
+        values: Vec<Bson>,
+    ) -> Result<Vec<Document>, Failure> {
+        let (store, mut found, mut after) = (self.cluster.documents(), Vec::new(), Vec::new());
+        let mut has_more = !values.is_empty();
         while has_more {
-            let filter = doc! { "_id": { "$in": ids.clone() } };
+            let filter = doc! { field: { "$in": values.clone() } };
             let page = store
                 .page::<Document>(scope, collection, filter, &[], after, PAGE_DOCUMENTS + 1)
                 .await?;
-            found.extend(
-                page.records
-                    .into_iter()
-                    .map(|one| (text(&one, "_id").to_owned(), one)),
-            );
+            found.extend(page.records);
             (has_more, after) = (!page.next.is_empty(), page.next);
         }
         Ok(found)

@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 
 use bson::{DateTime, Document, doc, rawdoc};
 use tonic::Status;
-use yunbase_backup::{CLUSTER, KEPT, KEPT_SECRETS};
+use yunbase_backup::CLUSTER;
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::{DELETED, FinishedRestore, OpenRestore, RESTORED, RESTORES};
 use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord};
 use yunbase_base::secret_box::SecretBox;
+use yunbase_base::state::{self, Copied, Restore};
 use yunbase_base::system_store::{Changes, Kept, or_empty, raw};
 use yunbase_docdb_core::manage::Management;
 use yunbase_docdb_core::op::{Op, UpdateOp};
@@ -21,7 +22,6 @@ use yunbase_proto::{CancelRestoreRequest, CancelRestoreResponse};
 use yunbase_protocol::proto;
 
 use super::area::{Area, replaced};
-use super::authority::REVOCABLE;
 use super::settings::Settings;
 use super::{LocalCluster, failed, restore_job, scope};
 
@@ -96,6 +96,7 @@ impl LocalCluster {
             // An earlier attempt of this call has moved the collections.
             None => open,
         };
+        self.announce_erasures(&area).await.map_err(failed)?;
         changes.expect_id(RESTORES, env, &open);
         changes.remove(RESTORES, env);
         self.commit(changes).await?;
@@ -170,8 +171,13 @@ impl LocalCluster {
         if let Some(settings) = settings {
             let secrets = SecretBox::of_cluster(self.map.clone());
             finished.secret_key = Some(secrets.stored_key(env, &settings.secret_key)?);
-            self.import_settings((source, env), is_new, settings.clone(), changes)
-                .await?;
+            self.import_settings(
+                (source, env),
+                is_new.then_some(finished.at_ms),
+                settings.clone(),
+                changes,
+            )
+            .await?;
         }
         if is_new {
             let record = EnvRecord {
@@ -216,27 +222,37 @@ impl LocalCluster {
         area: &Area,
         (source, settings): (&str, Option<&Settings>),
     ) -> Result<(), Failure> {
-        let (store, mut keep) = (self.documents(), Vec::from(KEPT));
-        if let Some(settings) = settings {
-            if SecretBox::of_cluster(self.map.clone()).export_key(&area.env)? == settings.secret_key
+        let (store, mut keep) = (self.documents(), Vec::new());
+        let unmerged = self
+            .reconciliation(area, source, settings)
+            .await?
+            .complete()
+            .await?;
+        let descends = settings.map(|settings| self.descends_from(&area.env, settings));
+        let descends = descends.transpose()?.unwrap_or(true);
+        // An environment that lacks a collection gets the backup's. It must not get back credentials that it has revoked.
+        let has_revoked = self.map.has_env(&area.env)
+            && settings.is_some_and(|one| descends || one.cluster_id == self.cluster_id());
+        for row in state::of_environments() {
+            if row.is_kept()
+                && (descends || row.restore != Restore::KeepSecret)
+                && !unmerged.contains(&row.name)
             {
-                keep.extend(KEPT_SECRETS);
+                keep.push(row.name);
             }
-            if let Some(reconciliation) = self.reconciliation(area, source, settings) {
-                reconciliation.complete().await?;
+            if (has_revoked && row.restore == Restore::Revocable)
+                || (source != area.env && row.copy == Copied::Drop)
+            {
+                store
+                    .run(
+                        &area.scope,
+                        Management::Discard(row.name.to_owned()).into_op()?,
+                    )
+                    .await?;
             }
+        }
+        if settings.is_some() {
             self.advance_timers(area).await?;
-            // An environment that lacks one of them would get the backup's, which only a successor cluster should.
-            if settings.cluster_id == self.cluster_id() && self.map.has_env(&area.env) {
-                for collection in REVOCABLE {
-                    store
-                        .run(
-                            &area.scope,
-                            Management::Discard(collection.to_owned()).into_op()?,
-                        )
-                        .await?;
-                }
-            }
         }
         // The triggers' positions refer to the change log of the past, or of another cluster.
         let position =

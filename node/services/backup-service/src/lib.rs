@@ -5,7 +5,8 @@
 //! | `source`, `history` | reads an environment for a backup, and identifies its history |
 //! | `area`, `target` | the hidden area of a restore, and writing to it |
 //! | `authority`, `finish` | keeps the present credentials; adopts the area or cancels the restore |
-//! | `settings` | the parts of an environment that are stored in group 0 |
+//! | `erasures`, `unhandled` | repeats erasures of users; lists the changes that triggers had not handled |
+//! | `settings`, `carried` | the parts of an environment that are stored in group 0 |
 //! | `data_service` | offers all of these to the command line |
 //! | `schedule`, `scheduler`, `archiver`, `drills` | the backups and drills that the cluster runs by itself |
 //! | `service`, `restore_service`, `restore_job` | their API, and restores that run on a node |
@@ -14,8 +15,10 @@
 mod archiver;
 mod area;
 mod authority;
+mod carried;
 mod data_service;
 mod drills;
+mod erasures;
 mod finish;
 mod health;
 mod history;
@@ -28,14 +31,17 @@ mod service;
 mod settings;
 mod source;
 mod target;
+mod unhandled;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tonic::Status;
+use yunbase_auth::removed_users::RemovedUser;
 use yunbase_base::call::{Execute, Failure, KeyDirectory, Retry};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::state::REMOVED_USERS;
 use yunbase_base::system_store::{Changes, Layout, Scope, SystemStore};
 use yunbase_files::{Files, StorageError};
 use yunbase_net::status::status_of;
@@ -68,7 +74,10 @@ pub struct LocalCluster {
 
 impl LocalCluster {
     fn documents(&self) -> SystemStore {
-        let layouts = Arc::new(|_: &str| Layout::default());
+        let layouts = Arc::new(|collection: &str| match collection {
+            REMOVED_USERS => RemovedUser::layout(),
+            _ => Layout::default(),
+        });
         SystemStore::new(self.execute.clone(), self.timeout, layouts)
     }
 

@@ -10,14 +10,15 @@ use yunbase_backup::CLUSTER;
 use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::aliases::{ALIASES, AliasRecord};
-use yunbase_base::cluster::records::{KEYS, KeyRecord};
+use yunbase_base::cluster::records::{KEYS, KeyRecord, REVOKED_KEYS};
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::names::{APPSECRET, TRIGGERS};
+use yunbase_base::policy::names::{APPSECRET, OUTSIDE_CALLS, TRIGGERS};
 use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Changes, raw};
 
 use super::LocalCluster;
+use super::carried::{Carried, Destination};
 
 /// Stored in repositories as BSON, so a new field needs a default.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -33,6 +34,12 @@ pub(super) struct Settings {
     /// In the settings of the cluster: the environments that exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     environments: Option<Vec<String>>,
+    /// The history of the environment; empty in backups of releases before feature level 3.
+    #[serde(default)]
+    origin: String,
+    /// The other documents of the cluster that the table of state declares.
+    #[serde(default)]
+    documents: Carried,
 }
 
 fn invalid(message: String) -> Failure {
@@ -55,7 +62,11 @@ impl LocalCluster {
         settings.map(|one| one.cluster_id).unwrap_or_default()
     }
 
-    pub(super) async fn export_settings(&self, env: &str) -> Result<Bytes, Failure> {
+    pub(super) async fn export_settings(
+        &self,
+        env: &str,
+        origin: String,
+    ) -> Result<Bytes, Failure> {
         let map = self.map.get();
         let is_own = |key: &&KeyRecord| {
             key.env.as_deref().unwrap_or(CLUSTER) == env && key.expires_at_ms.is_none()
@@ -63,6 +74,8 @@ impl LocalCluster {
         let mut settings = Settings {
             cluster_id: self.cluster_id(),
             keys: map.keys.values().filter(is_own).cloned().collect(),
+            origin,
+            documents: self.export_carried(env).await?,
             ..Settings::default()
         };
         settings.keys.sort_by(|a, b| a.id.cmp(&b.id));
@@ -76,6 +89,22 @@ impl LocalCluster {
             settings.secret_key = SecretBox::of_cluster(self.map.clone()).export_key(env)?;
         }
         Ok(raw(&settings)?.into_bytes().into())
+    }
+
+    /// Whether the backup is from the past of `env`. An older backup is taken to be if it is from this cluster.
+    pub(super) async fn is_same_history(&self, env: &str, settings: &Settings) -> bool {
+        settings.cluster_id == self.cluster_id()
+            && (settings.origin.is_empty()
+                || self
+                    .origin(env)
+                    .await
+                    .is_ok_and(|now| now == settings.origin))
+    }
+
+    /// Whether `env` exists and has the encryption key of the backup, as its source does and whatever was restored from that.
+    pub(super) fn descends_from(&self, env: &str, settings: &Settings) -> Result<bool, Failure> {
+        Ok(self.map.has_env(env)
+            && SecretBox::of_cluster(self.map.clone()).export_key(env)? == settings.secret_key)
     }
 
     /// Adds the keys that neither exist nor were revoked.
@@ -95,17 +124,26 @@ impl LocalCluster {
         Ok(())
     }
 
-    /// Adds the operators and keys of another cluster. In the cluster that they came from, a missing one has been removed
-    /// on purpose.
+    /// Adds the operators, keys and settings of another cluster. In the cluster that they came from, a missing one has been
+    /// removed on purpose. Revocations hold in any cluster.
     pub(super) async fn import_cluster(
         &self,
         settings: Settings,
         changes: &mut Changes,
     ) -> Result<(), Failure> {
-        if settings.cluster_id == self.cluster_id() {
+        let (store, is_own) = (self.store(), settings.cluster_id == self.cluster_id());
+        let revoked = settings.documents.get(REVOKED_KEYS).into_iter().flatten();
+        let revoked: Vec<_> = revoked.filter_map(|key| key.get("_id").cloned()).collect();
+        self.import_for_cluster(settings.documents, is_own).await?;
+        for key in store
+            .kept::<KeyRecord>(KEYS, doc! { "_id": { "$in": revoked } })
+            .await?
+        {
+            changes.remove(KEYS, &key.record.id);
+        }
+        if is_own {
             return Ok(());
         }
-        let store = self.store();
         for operator in &settings.operators {
             let present = store.kept_one::<OperatorRecord>(OPERATORS, &operator.name);
             if present.await?.is_none() {
@@ -116,23 +154,35 @@ impl LocalCluster {
     }
 
     /// Gives `env` the settings that `source` had. A new environment or a copy starts with its triggers paused; any other
-    /// keeps its present switch.
+    /// keeps its present switch. `created_at_ms` is given for an environment that the restore creates.
     pub(super) async fn import_settings(
         &self,
         (source, env): (&str, &str),
-        is_new: bool,
+        created_at_ms: Option<i64>,
         settings: Settings,
         changes: &mut Changes,
     ) -> Result<(), Failure> {
+        let (is_own, descends) = (
+            settings.cluster_id == self.cluster_id(),
+            self.descends_from(env, &settings)?,
+        );
+        let is_same = self.is_same_history(env, &settings).await;
         let mut policy = Policy::from(settings.policy);
-        let is_in_place = !is_new && source == env;
+        let is_in_place = created_at_ms.is_none() && source == env;
         let present = self.store().kept_one::<PolicyRecord>(POLICIES, env).await?;
         // A pause that is set meanwhile must not be overwritten.
         match &present {
             Some(kept) => changes.expect_id(POLICIES, env, kept),
             None => changes.expect_none(POLICIES, env),
         }
-        match is_in_place && present.is_none_or(|kept| Policy::from(kept.record).allows(TRIGGERS)) {
+        let present = Policy::from(present.map(|kept| kept.record).unwrap_or_default());
+        if created_at_ms.is_none() {
+            match present.allows(OUTSIDE_CALLS) {
+                true => policy.unset(OUTSIDE_CALLS).map_err(invalid)?,
+                false => policy.set(OUTSIDE_CALLS, "false").map_err(invalid)?,
+            }
+        }
+        match is_in_place && present.allows(TRIGGERS) {
             true => policy.unset(TRIGGERS).map_err(invalid)?,
             false => policy.set(TRIGGERS, "false").map_err(invalid)?,
         }
@@ -141,8 +191,22 @@ impl LocalCluster {
             policy.unset(APPSECRET).map_err(invalid)?;
         }
         changes.put(POLICIES, env, &policy.record(env))?;
-        // The aliases and keys that it lacks were removed on purpose.
-        if is_in_place && settings.cluster_id == self.cluster_id() {
+        let was_purged = self.map.lifecycle().deleted.contains_key(env);
+        // What it lacks was removed on purpose.
+        if !(is_in_place && (is_same || (!is_own && descends))) {
+            let destination = Destination {
+                env,
+                source,
+                identity: created_at_ms.map_or_else(
+                    || self.map.env_identity(env),
+                    |at_ms| format!("{env}/{at_ms}"),
+                ),
+                is_successor: source == env && !was_purged && !(is_own && is_in_place),
+            };
+            self.import_for_environment(settings.documents, &destination, changes)
+                .await?;
+        }
+        if is_in_place && is_own {
             return Ok(());
         }
 
@@ -161,7 +225,7 @@ impl LocalCluster {
             changes.put(ALIASES, &record.id, &record)?;
         }
         // A key belongs to one environment, so a copy gets none. A purge ends the keys for good.
-        if source == env && !self.map.lifecycle().deleted.contains_key(env) {
+        if source == env && !was_purged {
             self.import_keys(settings.keys, changes).await?;
         }
         Ok(())

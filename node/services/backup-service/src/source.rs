@@ -5,10 +5,11 @@ use std::sync::Arc;
 use bson::{RawDocumentBuf, rawdoc};
 use bytes::Bytes;
 use tonic::Status;
-use yunbase_auth::records::KEYS as SIGNING_KEYS;
 use yunbase_backup::CLUSTER;
+use yunbase_base::audit::record::CLUSTER_AUDIT;
 use yunbase_base::call::{KeyDirectory as _, ReadLevel};
 use yunbase_base::clock::now_ms;
+use yunbase_base::state::{self, Backup};
 use yunbase_base::system_store::unexpected;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangeKind, Changes, ChangesError};
@@ -34,6 +35,16 @@ pub(super) fn wire(Position { log_index, op }: Position) -> Option<ChangePositio
 
 fn bytes_of(document: RawDocumentBuf) -> Bytes {
     document.into_bytes().into()
+}
+
+/// Whether a backup copies the documents of a collection. Those of the cluster are in its settings, except for the audit log.
+fn is_copied(env: &str, collection: &str) -> bool {
+    match env == CLUSTER {
+        true => collection == CLUSTER_AUDIT,
+        false => {
+            state::find(env, collection).is_none_or(|row| !matches!(row.backup, Backup::No(_)))
+        }
+    }
 }
 
 impl LocalCluster {
@@ -102,11 +113,25 @@ impl LocalCluster {
             ..Default::default()
         };
         if env == CLUSTER {
+            // An earlier release cannot restore it.
+            if self.map.lifecycle().level() >= state::FEATURE_LEVEL {
+                begun.collections = vec![bytes_of(rawdoc! { "name": CLUSTER_AUDIT })];
+            }
             return Ok(begun);
         }
         let (mut documents, as_of) = self.collections(&env).await?;
-        // A restore must not bring back a withdrawn signing key. Clients renew their tokens under the current one.
-        documents.retain(|one| one.get_str("name").is_ok_and(|name| name != SIGNING_KEYS));
+        documents.retain(|one| one.get_str("name").is_ok_and(|name| is_copied(&env, name)));
+        let is_of_triggers = |one: &&mut RawDocumentBuf| {
+            one.get_str("name")
+                .is_ok_and(|name| name == yunbase_faas::record::CHANGES)
+        };
+        if let Some(description) = documents
+            .iter_mut()
+            .find(is_of_triggers)
+            .filter(|_| !begun.origin.is_empty())
+        {
+            self.record_unhandled(&env, as_of, description).await?;
+        }
         begun.position = wire(as_of);
         begun.collections = documents.into_iter().map(bytes_of).collect();
         Ok(begun)
@@ -118,7 +143,7 @@ impl LocalCluster {
     ) -> Result<proto::ReadDocumentsResponse, Status> {
         let (env, collection) = (&request.env, &request.collection);
         self.readable(env).await?;
-        if env == CLUSTER || collection == SIGNING_KEYS {
+        if !is_copied(env, collection) {
             let message = format!("`{collection}` of `{env}` is not part of a backup");
             return Err(Status::invalid_argument(message));
         }
@@ -143,9 +168,10 @@ impl LocalCluster {
         request: proto::ReadChangesRequest,
     ) -> Result<proto::ReadChangesResponse, Status> {
         let env = &request.env;
+        let (began_ms, origin) = (now_ms(), self.origin(env).await?);
         let mut response = proto::ReadChangesResponse {
-            began_ms: now_ms(),
-            is_lost: self.origin(env).await? != request.origin,
+            began_ms,
+            is_lost: origin != request.origin,
             next: request.after,
             ..Default::default()
         };
@@ -164,13 +190,17 @@ impl LocalCluster {
                 }
             }
         }
-        response.settings = self.export_settings(env).await.map_err(failed)?;
+        response.settings = self.export_settings(env, origin).await.map_err(failed)?;
         response.ended_ms = now_ms();
         Ok(response)
     }
 
     /// Changes of `env`, including all that were acknowledged before the call. `None` if they were trimmed.
-    async fn changes(&self, env: &str, after: Position) -> Result<Option<Changes>, Status> {
+    pub(super) async fn changes(
+        &self,
+        env: &str,
+        after: Position,
+    ) -> Result<Option<Changes>, Status> {
         let (group, source) = self.source(env).await?;
         source.barrier(self.deadline()).await.map_err(failed)?;
         let limits = Limits {
@@ -225,7 +255,7 @@ fn change(position: Position, change: Change) -> Result<Option<BackupChange>, St
         false => change.collection.clone(),
     };
     let kind = match change.kind {
-        _ if collection == SIGNING_KEYS || collection == MOVES => return Ok(None),
+        _ if !is_copied(&change.env, &collection) || collection == MOVES => return Ok(None),
         // The new definition follows.
         ChangeKind::SetAccess => return Ok(None),
         ChangeKind::CreateCollection => Kind::Created(true),

@@ -7,6 +7,7 @@ use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde::Deserialize;
 use tonic::Status;
 use yunbase_backup::CLUSTER;
+use yunbase_base::audit::record::CLUSTER_AUDIT;
 use yunbase_base::call::{Failure, Retry, malformed};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::{OpenRestore, RESTORES};
@@ -97,6 +98,15 @@ impl LocalCluster {
         let area = self.area(request.restore).await?;
         let receipt = format!("{}.{}", area.run, request.sequence);
         if area.env == CLUSTER {
+            let entries = request
+                .documents
+                .iter()
+                .filter(|one| one.collection == CLUSTER_AUDIT);
+            let entries: Result<Vec<Document>, Failure> =
+                entries.map(|one| record(&parsed(&one.document)?)).collect();
+            self.add_missing(CLUSTER_AUDIT, entries.map_err(failed)?)
+                .await
+                .map_err(failed)?;
             return Ok(proto::WriteDocumentsResponse {});
         }
         let (mut writes, mut intact) = (Vec::new(), Vec::new());
@@ -146,6 +156,10 @@ impl LocalCluster {
         request: proto::DefineCollectionRequest,
     ) -> Result<proto::DefineCollectionResponse, Status> {
         let area = self.area(request.restore).await?;
+        if area.env == CLUSTER {
+            let (is_ready, problems) = (true, Vec::new());
+            return Ok(proto::DefineCollectionResponse { is_ready, problems });
+        }
         self.require_marker(&area).await?;
         let definition = parsed(&request.definition).map_err(failed)?;
         let defined = self.define(&area, &request.collection, &definition);

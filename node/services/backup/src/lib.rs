@@ -42,6 +42,11 @@ mod restore;
 mod timeline;
 mod verify;
 
+#[doc(hidden)]
+pub use self::restore::{
+    ERASURE_PREFIX, ERASURES_LOADED, UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, trigger_position,
+};
+pub use self::restore::{Everything, KEPT, KEPT_SECRETS, Restore};
 pub use archive::Archive;
 pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX, PAUSED};
 pub use drill::{drill, is_scratch};
@@ -54,6 +59,5 @@ pub use order::is_later;
 pub use prune::{Pruned, Selection, prune};
 pub use recovery_file::{Access, Receipt, RecoveryFile};
 pub use repository::Repository;
-pub use restore::{Everything, KEPT, KEPT_SECRETS, Restore};
 pub use timeline::diverged;
 pub use verify::{Verified, verify};

@@ -5,23 +5,26 @@
 
 mod catalog;
 mod choose;
+mod erasures;
 mod everything;
 mod kept;
 mod load;
 mod losses;
 mod moment;
 mod notes;
+mod unhandled;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use bson::{RawDocument, RawDocumentBuf, cstr};
+use bson::{RawDocument, RawDocumentBuf, cstr, doc};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_bytes::ByteBuf;
 use tonic::Code;
 use yunbase_base::call::is_system;
+use yunbase_base::state::{self, ERASURES, RESTORE_MARKER_PREFIX};
 use yunbase_docdb_core::Position;
 use yunbase_proto::{ReconcileRestoreRequest, RestoreNote, RunRestoreRequest, RunRestoreResponse};
 use yunbase_protocol::proto::{
@@ -31,15 +34,19 @@ use yunbase_protocol::proto::{
 
 use self::catalog::{Catalog, Tracked};
 use self::choose::{Choice, choose};
+use self::erasures::Erasures;
+pub use self::erasures::{ERASURE_PREFIX, ERASURES_LOADED};
 pub use self::everything::Everything;
 pub use self::kept::{KEPT, KEPT_SECRETS};
 use self::load::Loader;
 use self::losses::Losses;
-use self::notes::Users;
+use self::notes::{Users, documents_of};
+use self::unhandled::{Backlog, TRIGGERS};
+pub use self::unhandled::{UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, trigger_position};
 use crate::chain::{Chain, Link};
-use crate::cluster::{Cluster, Retrying};
+use crate::cluster::{CLUSTER, Cluster, Retrying};
 use crate::error::{Error, Result, shown};
-use crate::format::{Collection, Kind, encode, object_path};
+use crate::format::{Collection, Event, Item, Kind, encode, object_path};
 use crate::lock::Lock;
 use crate::repository::Repository;
 
@@ -69,6 +76,9 @@ pub struct Restore {
     collections: BTreeMap<String, Tracked>,
     /// Empty if only one collection is restored.
     settings: Bytes,
+    /// The erasures of users that the repository has from after the moment.
+    erasures: Erasures,
+    unhandled: Vec<Unhandled>,
 }
 
 impl Restore {
@@ -80,6 +90,15 @@ impl Restore {
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
             let (mut restore, users) = Self::read(repository, Retrying(cluster), request).await?;
+            // A drill never finishes its restore.
+            if restore.chain.env != CLUSTER && !crate::drill::is_scratch(&restore.plan.target) {
+                let (erasures, damaged) = restore.later_erasures().await?;
+                restore.erasures = erasures;
+                let text = "erasures of users may be missing, so repeat them; these later backups are damaged";
+                restore
+                    .notes
+                    .extend(notes::note("unread_erasures", text, damaged));
+            }
             let effects = restore.effects(users).await?;
             restore.notes.extend(effects);
             Ok(restore)
@@ -105,7 +124,16 @@ impl Restore {
         // The last moment includes everything that was stored, whatever the clocks said.
         let limit_ms = at_ms.filter(|at_ms| *at_ms < head.until_ms);
         let limit = limit_ms.map(|limit_ms| (dated_from, limit_ms));
-        let (links, end) = scan(&chain, (&mut catalog, &mut users), limit, &losses).await?;
+        let triggers = documents_of(&chain, &base, TRIGGERS).await;
+        // The restore itself reports a damaged page.
+        let triggers = triggers.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
+        let mut backlog = Backlog::new(base.iter().find(|one| one.name == TRIGGERS), &triggers);
+        let mut follow = |event: &Event| {
+            catalog.apply(event);
+            users.apply(event);
+            backlog.apply(event);
+        };
+        let (links, end) = scan(&chain, &mut follow, limit, &losses).await?;
         let at_ms = at_ms.unwrap_or(head.until_ms);
 
         let (mut collections, only) = (catalog.by_name, &request.collection);
@@ -115,8 +143,9 @@ impl Restore {
             let at_ms = if is_everything { head.until_ms } else { at_ms };
             settings = settings_at(&chain, at_ms, &losses).await?;
         } else {
-            collections.retain(|name, _| name == only && !is_system(name));
-            if collections.is_empty() {
+            // The node needs the erasures of that moment to know which to repeat.
+            collections.retain(|name, _| (name == only && !is_system(name)) || name == ERASURES);
+            if collections.keys().all(|name| name == ERASURES) {
                 return Err(Error::NotFound(format!(
                     "environment `{}` had no collection `{only}` at {}; choose another moment",
                     chain.env,
@@ -142,7 +171,12 @@ impl Restore {
             target: target.clone(),
             creates_environment: present.is_none(),
             at_ms,
-            collections: compare(&collections, present.unwrap_or_default(), only.is_empty()),
+            collections: compare(
+                &target,
+                &collections,
+                present.unwrap_or_default(),
+                only.is_empty(),
+            ),
         };
         let names: Vec<String> = links
             .iter()
@@ -171,6 +205,12 @@ impl Restore {
             losses,
             collections,
             settings,
+            erasures: Erasures::new(),
+            unhandled: if only.is_empty() {
+                backlog.into_changes()
+            } else {
+                Vec::new()
+            },
         };
         Ok((restore, users))
     }
@@ -238,7 +278,41 @@ impl Restore {
         Ok((steps, problems))
     }
 
+    /// Gives the node what it cannot find in the restored documents.
+    async fn write_marker(&self) -> Result<()> {
+        let mut documents = vec![doc! { "_id": ERASURES_LOADED }];
+        for (id, erasure) in &self.erasures {
+            documents.push(doc! { "_id": format!("{ERASURE_PREFIX}{id}"), "erasure": erasure });
+        }
+        for (number, change) in self.unhandled.iter().enumerate() {
+            let change = bson::serialize_to_bson(change)
+                .map_err(|error| Error::Invalid(error.to_string()))?;
+            documents
+                .push(doc! { "_id": format!("{UNHANDLED_PREFIX}{number:08}"), "change": change });
+        }
+        let marker = format!("{RESTORE_MARKER_PREFIX}{}", self.id.plan);
+        let writes = documents.iter().filter_map(|document| {
+            let (document, contents) = (document.to_vec().ok()?.into(), Vec::new());
+            Some((&*marker, Kind::Put(Item { document, contents })))
+        });
+        // Above the numbers that loading has used.
+        self.loader(1 << 62).changes(writes.collect()).await
+    }
+
+    fn loader(&self, sequence: u64) -> Loader<'_> {
+        Loader {
+            chain: &self.chain,
+            cluster: &self.cluster,
+            id: &self.id,
+            losses: &self.losses,
+            sequence: sequence.into(),
+        }
+    }
+
     async fn finish(&self, steps: u64) -> Result<()> {
+        if self.chain.env != CLUSTER {
+            self.write_marker().await?;
+        }
         let request = ReconcileRestoreRequest {
             restore: Some(self.id.clone()),
             source: self.chain.env.clone(),
@@ -282,13 +356,7 @@ impl Restore {
 
     /// Writes all documents but those of the first `done` steps. Returns the number of steps and of damaged files.
     async fn load(&self, done: u64, progress: &(dyn Fn(u64, u64) + Sync)) -> Result<(u64, u64)> {
-        let loader = &Loader {
-            chain: &self.chain,
-            cluster: &self.cluster,
-            id: &self.id,
-            losses: &self.losses,
-            sequence: 0.into(),
-        };
+        let loader = &self.loader(0);
         let names = self.collections.iter();
         let names: HashMap<usize, &str> = names.map(|(name, one)| (one.number, &**name)).collect();
         let mut pages = Vec::new();
@@ -360,13 +428,13 @@ async fn settings_at(chain: &Chain, at_ms: i64, losses: &Losses) -> Result<ByteB
     Ok(ByteBuf::new())
 }
 
-/// Applies the changes up to `limit` to `catalog`. Returns the links that hold them, and the last one's position.
+/// Passes the changes up to `limit` to `follow`. Returns the links that hold them, and the last one's position.
 ///
 /// The restore ends before the first change, from the limit's position on, that is later than the limit's time. All changes
 /// of a transaction have the same time, so none is split.
 async fn scan(
     chain: &Chain,
-    (catalog, users): (&mut Catalog, &mut Users),
+    follow: &mut (dyn FnMut(&Event) + Send),
     limit: Option<(Position, i64)>,
     losses: &Losses,
 ) -> Result<(Vec<Link>, Position)> {
@@ -392,8 +460,7 @@ async fn scan(
             if event.position > head.whole || (is_late && event.position > head.consistent) {
                 break 'links;
             }
-            catalog.apply(&event);
-            users.apply(&event);
+            follow(&event);
             (end, end_ms) = (event.position, event.at_ms);
         }
     }
@@ -414,6 +481,7 @@ async fn present(
 }
 
 fn compare(
+    env: &str,
     restored: &BTreeMap<String, Tracked>,
     present: BTreeMap<String, RawDocumentBuf>,
     is_whole: bool,
@@ -441,8 +509,11 @@ fn compare(
         documents_now,
         ..CollectionPlan::default()
     }));
-    let is_kept = |name: &str| KEPT.contains(&name) || KEPT_SECRETS.contains(&name);
-    plans.retain(|plan| !is_kept(&plan.name) || plan.action == "create");
+    let is_kept =
+        |name: &str| state::find(env, name).is_some_and(|row| row.is_kept() || env == CLUSTER);
+    plans.retain(|plan| {
+        !is_kept(&plan.name) || (plan.action == "create" && is_whole && env != CLUSTER)
+    });
     plans.sort_by_key(|plan| (is_system(&plan.name), plan.name.clone()));
     plans
 }

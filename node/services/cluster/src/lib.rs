@@ -19,6 +19,8 @@ pub mod moves;
 pub mod node_report;
 pub mod peer;
 pub mod peer_port;
+#[doc(hidden)]
+pub mod personal_data;
 pub mod placement_service;
 pub mod reconcile;
 pub mod removal;

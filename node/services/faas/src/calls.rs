@@ -220,7 +220,11 @@ impl Calls {
         let started_at_ms = parts.clock.now_unix_ms();
         let begun = self.begun(call, runnable, started_at_ms);
         let environment = Incarnation::of(&parts.map, &call.env);
-        let late_output = self.late_output(environment.clone(), begun.clone(), code.clone());
+        let late_output = self.late_output(
+            environment.clone(),
+            (begun.clone(), call.caller.clone()),
+            code.clone(),
+        );
         let called = runner.call_observed(&runnable.worker, invocation, Some(late_output), arrived);
         let outcome;
         (outcome, *observed) = called.await;
@@ -268,7 +272,7 @@ impl Calls {
         parts
             .recorder
             .function_ended(&call.env, &ended_call(&record));
-        parts.log.add(&call.env, record);
+        parts.log.add_for(&call.env, record, &call.caller);
         Ran::Answered(outcome)
     }
 
@@ -285,7 +289,7 @@ impl Calls {
     fn late_output(
         &self,
         environment: Incarnation,
-        begun: LogRecord,
+        (begun, caller): (LogRecord, Caller),
         code: Option<Code>,
     ) -> LateOutput {
         let log = self.0.log.clone();
@@ -299,7 +303,7 @@ impl Calls {
                 code.mask_record(&mut record);
             }
             if environment.is_current() {
-                log.add(&environment.name, record);
+                log.add_for(&environment.name, record, &caller);
             }
         })
     }

@@ -27,6 +27,7 @@
 //! | `log` | one log reader for all triggers of a group |
 //! | `consumer` | one trigger |
 //! | `environment` | the triggers of an environment |
+//! | `unhandled` | dead letters for what a restored trigger had not finished |
 
 mod consumer;
 mod delivery;
@@ -37,6 +38,7 @@ mod ledger;
 mod log;
 mod matching;
 mod place;
+mod unhandled;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -45,11 +47,13 @@ use std::time::Instant;
 use tokio::sync::watch;
 use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel};
 use yunbase_base::functions::limits::{LOOK_PAUSE, RETRIES_MAX};
+use yunbase_base::state::ERASURES;
 use yunbase_base::system_store::unexpected;
 use yunbase_docdb_core::op::{Op, OpReply};
 
 use self::log::SharedLog;
 use self::matching::{KINDS, Matcher};
+pub use self::unhandled::RestoredTrigger;
 use crate::background::{Background, Tasks, check_name};
 use crate::record::{ChangeRecord, ChangeTrigger};
 
@@ -57,8 +61,12 @@ use crate::record::{ChangeRecord, ChangeTrigger};
 pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
     check_name(&trigger.name)?;
     let refused = |reason: String| Err(format!("trigger `{}`: {reason}", trigger.name));
-    if trigger.collection.is_empty() || trigger.collection.starts_with('_') {
-        return refused("the collection name must not be empty or begin with `_`".to_owned());
+    if trigger.collection.is_empty()
+        || (trigger.collection.starts_with('_') && trigger.collection != ERASURES)
+    {
+        return refused(format!(
+            "the collection name must not be empty or begin with `_`, except for `{ERASURES}`"
+        ));
     }
     let unknown = trigger
         .kinds

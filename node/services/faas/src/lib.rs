@@ -41,6 +41,8 @@ mod timers;
 #[cfg(test)]
 mod trigger_fixture;
 
+#[doc(hidden)]
+pub use changes::RestoredTrigger;
 pub use changes::position as change_log_position;
 pub use engine::{EngineConfig, EngineOptions};
 pub use handlers::{Exposure, Handler};

@@ -15,8 +15,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use bson::doc;
 use parking_lot::Mutex;
+use serde::Serialize;
 use tokio::sync::{Notify, watch};
-use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::call::{Caller, Failure, ReadLevel, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::limits::{
@@ -63,7 +64,25 @@ struct Waiting {
 struct Entry {
     env: String,
     call: LogRecord,
+    user: Option<String>,
     bytes: usize,
+}
+
+/// A [`crate::record::LogBatch`] whose calls name their users, so that an erasure finds them.
+#[derive(Serialize)]
+struct Written<'a> {
+    _id: String,
+    at: bson::DateTime,
+    functions: BTreeSet<&'a str>,
+    calls: Vec<WrittenCall<'a>>,
+}
+
+#[derive(Serialize)]
+struct WrittenCall<'a> {
+    #[serde(flatten)]
+    call: &'a LogRecord,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user: Option<&'a str>,
 }
 
 /// Which calls to read.
@@ -103,8 +122,17 @@ impl CallLog {
 
     /// Queues a call for writing. The runner limits its output, so it always fits in a document.
     pub(crate) fn add(&self, env: &str, call: LogRecord) {
+        self.add_for(env, call, &Caller::System);
+    }
+
+    /// Like [`Self::add`], for a call that `caller` has made.
+    pub(crate) fn add_for(&self, env: &str, call: LogRecord, caller: &Caller) {
         let entry = Entry {
             env: env.to_owned(),
+            user: match caller {
+                Caller::User(user) if !user.is_visitor() => Some(user.uid.clone()),
+                _ => None,
+            },
             bytes: bytes_of(&call),
             call,
         };
@@ -181,21 +209,15 @@ impl CallLog {
         };
         let now_ms = self.0.clock.now_unix_ms();
         let count = self.0.written.fetch_add(1, Ordering::Relaxed);
-        let functions: BTreeSet<&str> = entries
-            .iter()
-            .map(|entry| entry.call.function.as_str())
-            .collect();
-        let functions = functions.into_iter().map(str::to_owned).collect();
-        // The calls are moved into the batch and back out: copying each would cost more than writing it.
-        let (sizes, calls) = entries
-            .into_iter()
-            .map(|entry| (entry.bytes, entry.call))
-            .unzip::<_, _, Vec<_>, _>();
-        let batch = LogBatch {
-            id: format!("{now_ms:013}-{}-{count:08x}", self.0.node),
+        let calls = entries.iter().map(|entry| WrittenCall {
+            call: &entry.call,
+            user: entry.user.as_deref(),
+        });
+        let batch = Written {
+            _id: format!("{now_ms:013}-{}-{count:08x}", self.0.node),
             at: bson::DateTime::from_millis(now_ms),
-            functions,
-            calls,
+            functions: entries.iter().map(|entry| &*entry.call.function).collect(),
+            calls: calls.collect(),
         };
         let Err(failure) = self.0.store.insert(&scope, LOGS, &batch).await else {
             return Vec::new();
@@ -207,13 +229,7 @@ impl CallLog {
             return Vec::new();
         }
         tracing::debug!(env, %failure, "failed to write the function log; retrying");
-        let calls = sizes.into_iter().zip(batch.calls);
-        let entries = calls.map(|(bytes, call)| Entry {
-            env: env.to_owned(),
-            call,
-            bytes,
-        });
-        entries.collect()
+        entries
     }
 
     /// The last `limit` calls that match, the oldest of them first.

@@ -87,6 +87,7 @@ impl Senders {
         let sender = self.sender(scope, to.channel()).await?;
         let sender = sender.ok_or_else(|| no_sender(to.channel()))?;
         sender.check_country(to)?;
+        self.map.check_outside_call(&scope.env, "senders")?;
         let content = code
             .map(Content::Code)
             .or(sender.notice().map(Content::Notice));

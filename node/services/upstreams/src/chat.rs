@@ -57,6 +57,7 @@ impl Upstreams {
                 "there is no AI provider `{name:.64}`; add it with `yunbase ai set NAME --base-url URL --key-file FILE`"
             ))
         })?;
+        self.map.check_outside_call(&call.env, "AI providers")?;
         let prepared = request::prepare(body, &provider)?;
         let key = provider.encrypted_key.as_ref();
         let key = key.map(|key| self.secrets.decrypt(&call.env, &provider.key_place(), key));

@@ -84,6 +84,7 @@ impl Upstreams {
         };
         let (service, mut request) = (service.record, forwarded.request);
         self.admission.admit_call(&forwarded.call, false).await?;
+        self.map.check_outside_call(&scope.env, "services")?;
         let upstream = Upstream {
             kind: "service",
             name: &name,

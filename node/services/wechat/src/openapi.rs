@@ -90,6 +90,7 @@ impl Wechat {
         app: &App,
         outgoing: &Outgoing,
     ) -> Result<Response<Bytes>> {
+        self.check_outside_call(context, "WeChat's server APIs")?;
         let mut rejected = None;
         loop {
             let request = tokens::request(&self.transport, app, context.deadline);

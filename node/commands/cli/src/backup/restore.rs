@@ -130,7 +130,7 @@ impl RestoreArgs {
         let selected = request.restore.get_or_insert_default();
         selected.target = self.target_env.clone().unwrap_or_default();
         selected.collection = self.collection.clone().unwrap_or_default();
-        let (restores, missing) = if shared.all {
+        let (mut restores, missing) = if shared.all {
             let everything = self
                 .source
                 .everything(&repository, cluster, &request)
@@ -164,6 +164,8 @@ impl RestoreArgs {
             .map(|env| format!("environment `{env}` has no usable backup"))
             .collect();
         let plans: Vec<_> = restores.iter().map(Restore::describe).collect();
+        // The cluster's settings may revoke the key that this command uses.
+        restores.sort_by_key(|restore| restore.plan().target == CLUSTER);
         for restore in restores.into_iter().filter(|_| !self.change.dry_run) {
             problems.extend(run(restore).await.inspect_err(|error| self.advise(error))?);
         }

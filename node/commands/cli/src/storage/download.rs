@@ -13,6 +13,7 @@ use yunbase_client::storage::{Storage, StoredFile};
 
 use super::landing::Landing;
 use super::meter::Meter;
+use crate::environment::Environment;
 use crate::failure::CliError;
 use crate::json_file;
 
@@ -60,6 +61,39 @@ pub(super) async fn fetch(
             let _ = arriving.checkpoint().await;
             Err(error)
         }
+    }
+}
+
+/// Downloads the files with these paths to the same paths below `root`. A file that fails does not stop the others.
+pub(crate) async fn download_below(
+    target: &Environment,
+    paths: &[String],
+    root: &Path,
+) -> Result<(), CliError> {
+    let storage = target.connect().await?.storage();
+    let (meter, (_running, mut stop)) = (Meter::new(0), watch::channel(false));
+    let mut failures = 0;
+    // A path that ends with a slash marks a folder.
+    for path in paths.iter().filter(|path| !path.ends_with('/')) {
+        let fetched = async {
+            let landing = Landing::below(root, path)?;
+            let file = storage.stat(path).await?;
+            let file = file.ok_or_else(|| {
+                CliError::failed(format!("`{}` was deleted meanwhile", path.escape_debug()))
+            })?;
+            fetch(&storage, &file, &landing, &meter, &mut stop).await
+        };
+        if let Err(error) = Box::pin(fetched).await {
+            meter.say(&format!("error: {error}"));
+            failures += 1;
+        }
+    }
+    match failures {
+        0 => Ok(()),
+        _ => Err(CliError::failed(format!(
+            "{failures} files could not be downloaded to {}",
+            root.display()
+        ))),
     }
 }
 

@@ -14,7 +14,7 @@ use yunbase_proto::{
     SetUserAddressRequest,
 };
 
-use super::{Shared, secret};
+use super::{Shared, personal_data, secret};
 use crate::connection::Connection;
 use crate::environment::Environment;
 use crate::exit::Exit;
@@ -51,6 +51,10 @@ enum Verb {
     Enable(Who),
     /// Delete a user with all their sessions and sign-in methods; their documents are kept
     Delete(Who),
+    /// Write a user's account, documents and files to a directory
+    Export(personal_data::ExportArgs),
+    /// Remove a user's account, documents and files, also from later restores
+    Erase(personal_data::EraseArgs),
     /// Set a new password and end all sessions
     ResetPassword(ResetArgs),
     /// List the present and former addresses of a user, or set or remove one
@@ -158,6 +162,22 @@ impl UserCommand {
             Verb::Disable(who) => session.set_disabled(who, true).await,
             Verb::Enable(who) => session.set_disabled(who, false).await,
             Verb::Delete(who) => session.delete(who).await,
+            Verb::Export(args) => {
+                personal_data::export(
+                    &mut session.connection,
+                    (&session.target, &session.shared),
+                    args,
+                )
+                .await
+            }
+            Verb::Erase(args) => {
+                personal_data::erase(
+                    &mut session.connection,
+                    (&session.target, &session.shared),
+                    args,
+                )
+                .await
+            }
             Verb::ResetPassword(args) => session.reset_password(args).await,
             Verb::Address(args) => session.address(args).await,
             Verb::Sessions(who) => session.sessions(who).await,

@@ -1,4 +1,5 @@
-//! The system collections that an existing environment keeps in a restore.
+//! Public lists of system collections that an existing environment keeps in a restore. They are frozen: restores follow
+//! [`yunbase_base::state::TABLE`].
 
 /// Its audit log, its credentials, its payments and its use of AI, which no restore can undo, and the addresses of its services.
 /// The runs of functions keep a timer that is just firing from firing twice.

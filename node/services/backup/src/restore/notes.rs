@@ -5,16 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use bson::{RawDocument, RawDocumentBuf};
 use futures::TryStreamExt as _;
 use serde::Deserialize;
-use yunbase_base::policy::names::TRIGGERS;
+use yunbase_base::cluster::records::REVOKED_KEYS;
+use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 use yunbase_base::policy::{Policy, PolicyRecord, SETTINGS};
+use yunbase_base::state::{self, Backup, Copied, ERASURES, Home, State};
 use yunbase_proto::RestoreNote;
 use yunbase_protocol::proto::ReadChangesRequest;
 
 use super::catalog::Tracked;
-use super::{Restore, is_system};
+use super::{Restore, erasures, is_system};
+use crate::chain::Chain;
 use crate::cluster::CLUSTER;
 use crate::error::Result;
-use crate::format::{Event, Item, Kind, object_path};
+use crate::format::{Collection, Event, Item, Kind, object_path};
 
 const USERS: &str = "_sys.users";
 const TIMERS: &str = "_sys.function_timers";
@@ -43,12 +46,57 @@ pub(super) struct Settings {
     policy: PolicyRecord,
     /// In those of [`CLUSTER`], unless release 0.2.0 wrote them.
     pub(super) environments: Option<Vec<String>>,
+    #[serde(default)]
+    secret_key: String,
+    #[serde(default)]
+    documents: BTreeMap<String, Vec<bson::Document>>,
 }
 
 impl Settings {
     pub(super) fn decode(bytes: &[u8]) -> Self {
         bson::deserialize_from_slice(bytes).unwrap_or_default()
     }
+}
+
+/// The documents that a small collection had in the full backup.
+pub(super) async fn documents_of(
+    chain: &Chain,
+    base: &[Collection],
+    name: &str,
+) -> Result<Vec<Vec<u8>>> {
+    let mut documents = Vec::new();
+    for page in base
+        .iter()
+        .filter(|one| one.name == name)
+        .flat_map(|one| &one.pages)
+    {
+        let items: Vec<Item> = chain
+            .repository
+            .get(&object_path(&chain.env, &page.id))
+            .await?;
+        documents.extend(items.into_iter().map(|item| item.document.into_vec()));
+    }
+    Ok(documents)
+}
+
+/// One note for each reason why backups lack some of `rows`.
+fn not_backed_up(rows: impl Iterator<Item = &'static State>) -> impl Iterator<Item = RestoreNote> {
+    let mut by_reason = BTreeMap::<&str, Vec<String>>::new();
+    for row in rows {
+        if let Backup::No(reason) = row.backup {
+            by_reason
+                .entry(reason)
+                .or_default()
+                .push(row.name.to_owned());
+        }
+    }
+    (by_reason.into_iter()).filter_map(|(reason, names)| {
+        note(
+            "not_backed_up",
+            &format!("not in a backup ({reason})"),
+            names,
+        )
+    })
 }
 
 /// The name of each user by id; `None` for one who is removed or disabled.
@@ -80,14 +128,6 @@ fn name_of(user: &[u8]) -> Option<String> {
     ["username", "custom_id", "_id"]
         .iter()
         .find_map(|field| text_of(user, field))
-}
-
-/// Whether a user is disabled, or has had credentials replaced.
-fn has_revocation(user: &[u8]) -> bool {
-    RawDocument::from_bytes(user).is_ok_and(|user| {
-        user.get_bool("disabled").unwrap_or(false)
-            || user.get_i64("credential_version").unwrap_or(0) > 0
-    })
 }
 
 impl Users {
@@ -138,18 +178,16 @@ impl Restore {
     pub(super) async fn effects(&self, changed: Users) -> Result<Vec<RestoreNote>> {
         let (source, target, mut notes) = (&self.chain.env, &self.plan.target, Vec::new());
         if source == CLUSTER {
-            return Ok(notes);
+            return self.effects_on_cluster().await;
         }
         let (is_whole, is_new) = (!self.settings.is_empty(), self.plan.creates_environment);
         let mut is_paused = is_whole && (is_new || source != target);
         if !is_new {
-            let request = ReadChangesRequest {
-                env: target.clone(),
-                ..Default::default()
-            };
-            let present = Policy::from(
-                Settings::decode(&self.cluster.read_changes(request).await?.settings).policy,
-            );
+            let settings = self.present_settings().await?;
+            if is_whole && settings.secret_key != Settings::decode(&self.settings).secret_key {
+                notes.extend(self.effects_of_another_key().await?);
+            }
+            let present = Policy::from(settings.policy);
             is_paused |= !present.allows(TRIGGERS);
             if is_whole {
                 notes.extend(note(
@@ -184,20 +222,38 @@ impl Restore {
                 notes.extend(note("old_credentials", text, vec![target.clone()]));
             }
             if exists {
-                let (returning, forgotten) = self
-                    .compare_users(if is_new { source } else { target }, changed)
+                let returning = self
+                    .returning_users(if is_new { source } else { target }, changed)
                     .await?;
-                let text = "users that do not exist now return with the password of that moment, even if they were disabled later, and can sign in again";
+                let text = "users that do not exist now return, and can sign in again";
                 notes.extend(note("returning_users", text, returning));
-                if !is_new {
-                    let text = "a later restore would undo the disabling or password change of these users, whom this one removes";
-                    notes.extend(note("forgotten_revocations", text, forgotten));
-                }
+            } else if source == target {
+                notes.extend(not_backed_up(state::of_environments()));
             }
         }
+        if is_whole && source != target {
+            let text = format!(
+                "unless you run `yunbase policy set {OUTSIDE_CALLS}=false --env {target}` before using the copy, it calls the original's"
+            );
+            let parties = state::of_environments().filter_map(|row| match row.copy {
+                Copied::Warn(party) if self.has_documents(row.name) => Some(party.to_owned()),
+                _ => None,
+            });
+            notes.extend(note("outside_calls", &text, parties.collect()));
+        }
+        let behind: BTreeSet<String> = self
+            .unhandled
+            .iter()
+            .map(|one| one.collection.clone())
+            .collect();
+        let text = "changes that triggers had not handled yet are listed in `_sys.function_dead_letters`, for";
+        notes.extend(note(
+            "unhandled_changes",
+            text,
+            behind.into_iter().collect(),
+        ));
         let pause = format!("`yunbase policy set triggers=false --env {target}`");
-        let timers = self.collections.get(TIMERS);
-        if !is_paused && timers.is_some_and(|timers| timers.documents + timers.changes > 0) {
+        if !is_paused && self.has_documents(TIMERS) {
             let text = format!(
                 "unless you first run {pause}, the restored timers run at their next times in"
             );
@@ -223,6 +279,76 @@ impl Restore {
         Ok(notes)
     }
 
+    fn has_documents(&self, collection: &str) -> bool {
+        (self.collections.get(collection)).is_some_and(|one| one.documents + one.changes > 0)
+    }
+
+    async fn present_settings(&self) -> Result<Settings> {
+        let request = ReadChangesRequest {
+            env: self.plan.target.clone(),
+            ..Default::default()
+        };
+        Ok(Settings::decode(
+            &self.cluster.read_changes(request).await?.settings,
+        ))
+    }
+
+    async fn effects_on_cluster(&self) -> Result<Vec<RestoreNote>> {
+        let revoked = |settings: Settings| -> BTreeSet<String> {
+            let keys = settings.documents.get(REVOKED_KEYS).into_iter().flatten();
+            keys.flat_map(|key| key.get_str("_id"))
+                .map(str::to_owned)
+                .collect()
+        };
+        let known = revoked(self.present_settings().await?);
+        let mut keys = revoked(Settings::decode(&self.settings));
+        keys.retain(|key| !known.contains(key));
+        let text = "these keys were revoked, and stop working in this cluster too";
+        let mut notes = Vec::from_iter(note("revoked_keys", text, keys.into_iter().collect()));
+        if self.cluster.history(CLUSTER, &[]).await?.cluster != self.chain.cluster() {
+            notes.extend(not_backed_up(
+                state::TABLE
+                    .iter()
+                    .filter(|row| row.home != Home::Environment),
+            ));
+        }
+        Ok(notes)
+    }
+
+    /// What happens to the collections that an environment keeps, if it does not descend from the backup.
+    async fn effects_of_another_key(&self) -> Result<Vec<RestoreNote>> {
+        let (target, present) = (
+            &self.plan.target,
+            self.cluster.collections(&self.plan.target).await?,
+        );
+        let has_now = |row: &&State| {
+            present
+                .get(row.name)
+                .is_some_and(|one| one.get_i64("count").unwrap_or(0) > 0)
+        };
+        let names = |is_wanted: &dyn Fn(&State) -> bool| -> Vec<String> {
+            let rows = state::of_environments()
+                .filter(has_now)
+                .filter(|row| is_wanted(row));
+            rows.map(|row| row.name.to_owned()).collect()
+        };
+        let is_secret = |row: &State| row.restore == state::Restore::KeepSecret;
+        let text = "the backup has another encryption key, so its credentials replace the present ones; set newer ones again in";
+        let mut notes = Vec::from_iter(note("replaced_secrets", text, names(&is_secret)));
+        if self.chain.env == *target
+            && self.cluster.history(target, &[]).await?.cluster != self.chain.cluster()
+        {
+            let merged =
+                names(&|row| row.is_kept() && !is_secret(row) && self.has_documents(row.name));
+            notes.extend(note(
+                "merged",
+                "the records of the other cluster are added to the present ones in",
+                merged,
+            ));
+        }
+        Ok(notes)
+    }
+
     fn policy_changes(&self, present: &Policy) -> Vec<String> {
         let restored = Policy::from(Settings::decode(&self.settings).policy);
         let overridden = present
@@ -231,16 +357,14 @@ impl Restore {
             .chain(restored.overrides().keys());
         let mut names: BTreeSet<&str> = overridden.map(String::as_str).collect();
         names.extend(SETTINGS.iter().map(|setting| setting.name));
-        names.retain(|name| *name != TRIGGERS && present.value(name) != restored.value(name));
+        names.retain(|name| {
+            ![TRIGGERS, OUTSIDE_CALLS].contains(name) && present.value(name) != restored.value(name)
+        });
         names.into_iter().map(str::to_owned).collect()
     }
 
-    /// The enabled users of the backup that `env` does not have, and the users with a revocation that only `env` has.
-    async fn compare_users(
-        &self,
-        env: &str,
-        Users(mut users): Users,
-    ) -> Result<(Vec<String>, Vec<String>)> {
+    /// The enabled users of the backup that `env` does not have, and that were not erased.
+    async fn returning_users(&self, env: &str, Users(mut users): Users) -> Result<Vec<String>> {
         let base = self.base.iter().find(|one| one.name == USERS);
         for page in base.map_or(&[][..], |users| &users.pages) {
             let items = self
@@ -256,16 +380,24 @@ impl Restore {
             }
         }
         let mut present = self.cluster.documents(env, USERS);
-        let mut forgotten = Vec::new();
         while let Some(page) = present.try_next().await? {
-            for one in page {
-                let is_restored =
-                    text_of(&one.document, "_id").is_some_and(|id| users.remove(&id).is_some());
-                if !is_restored && has_revocation(&one.document) {
-                    forgotten.extend(name_of(&one.document));
-                }
+            for id in page.iter().filter_map(|one| text_of(&one.document, "_id")) {
+                users.remove(&id);
             }
         }
-        Ok((users.into_values().flatten().collect(), forgotten))
+        let (mut erasures, mut present) =
+            (self.erasures.clone(), self.cluster.documents(env, ERASURES));
+        while let Some(page) = present.try_next().await? {
+            for one in page {
+                erasures::add(&mut erasures, &one.document);
+            }
+        }
+        let erased = erasures
+            .values()
+            .filter_map(|one| one.get_document("subject").ok()?.get_array("uids").ok());
+        for uid in erased.flatten().filter_map(bson::Bson::as_str) {
+            users.remove(uid);
+        }
+        Ok(users.into_values().flatten().collect())
     }
 }

@@ -10,15 +10,13 @@ use yunbase_auth::operators::records::{OPERATORS, OperatorRecord};
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::{Clock, now_ms};
 use yunbase_base::cluster::aliases::{ALIASES, AliasRecord, PINNED_ALIASES, PinnedAlias};
-use yunbase_base::cluster::lifecycle::{
-    DELETED, DeletedEnv, Deletion, OpenRestore, RESTORED, RESTORES,
-};
+use yunbase_base::cluster::lifecycle::{DELETED, DeletedEnv, Deletion, OpenRestore, RESTORES};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{KEYS, KeyRecord, REVOKED_KEYS, RevokedKey};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::identity::random_id;
 use yunbase_base::leadership::Lead;
-use yunbase_base::policy::POLICIES;
+use yunbase_base::state::{self, Home};
 use yunbase_base::system_store::{Changes, Scope, SystemStore, unexpected};
 use yunbase_base::token_salt::{TOKEN_SALT_LEVEL, TOKEN_SALTS, TokenSalt};
 use yunbase_consensus::GroupId;
@@ -156,9 +154,7 @@ impl Purger {
                 return self.store.commit(changes).await.map(drop);
             }
             self.retire_names(env, &mut changes).await?;
-            for collection in [POLICIES, RESTORES, RESTORED] {
-                changes.remove(collection, env);
-            }
+            self.remove_attached(env, &mut changes).await?;
             record.state = Deletion::Purged;
             record.record.signing_keys.clear();
         }
@@ -198,13 +194,29 @@ impl Purger {
         Ok(has_more)
     }
 
-    /// Removes the aliases of `env`, and keeps its apps and its signed tokens from reaching another environment.
+    /// Removes the documents of the cluster that belong to `env`.
+    async fn remove_attached(&self, env: &str, changes: &mut Changes) -> Result<(), Failure> {
+        // Keys are removed as they are revoked.
+        for row in state::TABLE.iter().filter(|row| row.name != KEYS) {
+            if let Home::Attached(field) = row.home {
+                for kept in self
+                    .store
+                    .kept::<bson::Document>(row.name, doc! { field: env })
+                    .await?
+                {
+                    changes.remove(row.name, kept.record.get_str("_id").unwrap_or_default());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Keeps the apps and the signed tokens of `env` from reaching another environment.
     async fn retire_names(&self, env: &str, changes: &mut Changes) -> Result<(), Failure> {
         let mut names = vec![env.to_owned()];
         let aliases = self.store.kept::<AliasRecord>(ALIASES, doc! { "env": env });
         for kept in aliases.await? {
-            let AliasRecord { id, alias, .. } = kept.record;
-            changes.remove(ALIASES, &id);
+            let alias = kept.record.alias;
             if self.map.resolve_alias(&alias, None).as_deref() == Some(env) {
                 names.push(alias);
             }

@@ -78,7 +78,9 @@ impl Calls {
         if let Some((_, why)) = problem {
             // Without the query, which may hold a token.
             let message = format!("{method} {:.200}: {why}", uri.path());
-            parts.log.add(&call.env, LogRecord { message, ..record });
+            parts
+                .log
+                .add_for(&call.env, LogRecord { message, ..record }, &call.caller);
         }
         outcome
     }

@@ -24,6 +24,10 @@ use super::place;
 use crate::background::Background;
 use crate::record::{CHANGES, ChangeRecord};
 
+/// How soon the position is stored after a change of the collection that the trigger does not select. A restore lists the changes
+/// after that position as possibly unhandled.
+const SKIPPED_PAUSE: std::time::Duration = std::time::Duration::from_secs(1);
+
 /// Runs trigger `id` until `ending` is cancelled, then waits for the deliveries in progress.
 pub(super) async fn follow(
     background: Arc<Background>,
@@ -70,6 +74,7 @@ pub(super) async fn follow(
         kept,
         saved_at: Instant::now(),
         has_ended: false,
+        has_skipped: false,
         passed_bytes: 0,
         ending,
     };
@@ -89,6 +94,8 @@ struct Consumer {
     saved_at: Instant,
     /// Whether a delivery finished since `saved_at`.
     has_ended: bool,
+    /// Whether a change of the collection was read since `saved_at`.
+    has_skipped: bool,
     /// Log bytes read since `saved_at`.
     passed_bytes: usize,
     ending: CancellationToken,
@@ -160,6 +167,7 @@ impl Consumer {
             .iter()
             .any(|(_, change)| self.matcher.is_in_collection(change))
         {
+            self.has_skipped = true;
             let (matcher, found) = (self.matcher.clone(), read.clone());
             let name = self.kept.record.trigger.name.clone();
             let judge = move || {
@@ -234,6 +242,7 @@ impl Consumer {
         let is_far = self.passed_bytes >= POSITION_BYTES;
         let pause = match self.has_ended || is_far {
             true => POSITION_PAUSE,
+            false if self.has_skipped => SKIPPED_PAUSE,
             false => POSITION_IDLE,
         };
         Some(self.saved_at + pause)
@@ -250,7 +259,7 @@ impl Consumer {
             Some(kept) => {
                 self.kept = kept;
                 self.saved_at = Instant::now();
-                self.has_ended = false;
+                (self.has_ended, self.has_skipped) = (false, false);
                 self.passed_bytes = 0;
             }
             // A deployment or another leader has written the record. If the trigger has changed, it restarts.

@@ -4,6 +4,7 @@ use bson::{Document, RawDocument, RawDocumentBuf};
 use serde_json::Value;
 use yunbase_base::ejson::well_formed;
 use yunbase_base::functions::limits::FILTER_BYTES_MAX;
+use yunbase_base::state::ERASURES;
 use yunbase_docdb_core::change_log::{Change, ChangeKind};
 use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
 
@@ -26,6 +27,14 @@ pub(super) fn kind(change: &Change) -> Option<&'static str> {
         | ChangeKind::SetAccess
         | ChangeKind::RenameCollection => None,
     }
+}
+
+/// Whether an erasure of a user has just ended, or a restore that repeated one. Its other changes are no events.
+fn completes_erasure(change: &Change) -> bool {
+    let is_complete = |erasure: &RawDocumentBuf| {
+        erasure.get_bool("is_done").unwrap_or(false) && erasure.get_str("repeated_by").is_err()
+    };
+    kind(change) == Some("update") && change.after.as_ref().is_some_and(is_complete)
 }
 
 /// A compiled trigger filter.
@@ -66,8 +75,12 @@ impl Matcher {
     /// Whether `change` matches. The filter applies to the document after the change, or before a deletion. An evaluation error
     /// counts as a match: an extra call is better than a missed change.
     pub(super) fn wants(&self, change: &Change) -> bool {
-        let is_kind =
-            kind(change).is_some_and(|kind| self.kinds.iter().any(|wanted| wanted == kind));
+        let is_kind = match self.collection == ERASURES {
+            true => completes_erasure(change),
+            false => {
+                kind(change).is_some_and(|kind| self.kinds.iter().any(|wanted| wanted == kind))
+            }
+        };
         if !self.is_in_collection(change) || !is_kind {
             return false;
         }

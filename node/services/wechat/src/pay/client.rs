@@ -106,6 +106,7 @@ impl<'a> Client<'a> {
     }
 
     async fn send(&self, method: Method, target: &str, body: String) -> Result<Reply> {
+        self.wechat.check_outside_call(self.context, "WeChat Pay")?;
         let (timestamp, nonce) = (self.timestamp(), nonce());
         let signature = (self.key).sign(&[method.as_str(), target, &timestamp, &nonce, &body])?;
         let (mch_id, serial) = (&self.merchant.mch_id, &self.merchant.certificate_serial);

@@ -89,4 +89,13 @@ impl Wechat {
     pub(crate) fn is_paused(&self, env: &str) -> bool {
         !self.map.allows(env, TRIGGERS)
     }
+
+    pub(crate) fn check_outside_call(
+        &self,
+        context: &crate::Context,
+        party: &str,
+    ) -> crate::error::Result<()> {
+        let checked = self.map.check_outside_call(&context.env, party);
+        checked.map_err(|failure| crate::error::Error::NotConfigured(failure.message))
+    }
 }

@@ -12,7 +12,7 @@ use yunbase_proto::{
 use crate::connection::Connection;
 use crate::environment::Environment;
 use crate::failure::CliError;
-use crate::output::Printed;
+use crate::output::{Printed, print_note};
 use crate::users::{Shared, secret};
 
 const CHANNELS: [&str; 2] = ["email", "sms"];

@@ -1,0 +1,399 @@
+//! The gRPC service `PersonalData`: exports and erases what an environment has of one end user.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bson::{Bson, Document, doc};
+use serde::{Deserialize, Serialize};
+use tonic::{Request, Response, Status};
+use yunbase_auth::grpc::Authenticator;
+use yunbase_auth::{Auth, Reason};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::{Failure, Retry, is_system};
+use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::ejson::to_relaxed;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::ids::document_id;
+use yunbase_base::roles::Action;
+use yunbase_base::state::{ERASURES, FEATURE_LEVEL, Subject};
+use yunbase_base::system_store::{Scope, SystemStore, raw};
+use yunbase_cluster::personal_data::{Erasure, Holding, Treatment};
+use yunbase_faas::record::{CHANGES, ChangeRecord};
+use yunbase_insight::Recorder;
+use yunbase_insight::peers::InsightPeers;
+use yunbase_insight::traces::forget_on_peers;
+use yunbase_net::status::status_of;
+use yunbase_proto as proto;
+use yunbase_proto::personal_data_server::{PersonalData, PersonalDataServer};
+
+const MESSAGE_BYTES_MAX: usize = 64 << 10;
+/// Triggers that a response names.
+const TRIGGERS_MAX: usize = 100;
+/// Fields of system documents that an export omits, besides all binary ones.
+const UNEXPORTED: [&str; 2] = ["password", "content"];
+
+/// The service.
+#[derive(Clone)]
+pub struct PersonalDataService {
+    /// Finds and disables users.
+    pub auth: Arc<Auth>,
+    /// The documents of all environments.
+    pub documents: SystemStore,
+    /// Holds the traces of this node.
+    pub recorder: Arc<Recorder>,
+    /// The other nodes.
+    pub others: Arc<InsightPeers>,
+    /// Lists the nodes, and has the feature level.
+    pub map: SharedMap,
+    /// Identifies callers.
+    pub authenticator: Authenticator,
+    /// The time limit of each step.
+    pub timeout: Duration,
+}
+
+/// Where an export continues.
+#[derive(Default, Serialize, Deserialize)]
+struct Cursor {
+    collection: String,
+    /// In hexadecimal. `None` if the collection is complete.
+    after: Option<String>,
+}
+
+/// A person, and the account that the person has now.
+struct Person {
+    uid: Option<String>,
+    erasure: Erasure,
+}
+
+fn refusal(code: ErrorCode, message: String) -> Failure {
+    Failure::new(code, message, Retry::Never)
+}
+
+fn exported(collection: &str, mut document: Document) -> String {
+    if is_system(collection) {
+        let is_shown = |(name, value): &(String, Bson)| {
+            !UNEXPORTED.contains(&name.as_str()) && !matches!(value, Bson::Binary(_))
+        };
+        document = document.into_iter().filter(is_shown).collect();
+    }
+    to_relaxed(Bson::Document(document)).to_string()
+}
+
+impl PersonalDataService {
+    /// The routes of the service.
+    pub fn into_routes(self) -> axum::Router {
+        let server = PersonalDataServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX);
+        tonic::service::Routes::new(server)
+            .into_axum_router()
+            .reset_fallback()
+    }
+
+    /// The roles that have `action` also have the same right on documents.
+    async fn admit<T>(
+        &self,
+        request: &Request<T>,
+        (method, action): (&str, Action),
+        env: &str,
+    ) -> Result<(Scope, Origin), Status> {
+        let method = format!("/yunbase.v1.PersonalData/{method}");
+        let authorized = self
+            .authenticator
+            .authorize_in(request, &method, action, env, status_of);
+        let (_, origin) = authorized.await?;
+        let scope = Scope {
+            env: env.to_owned(),
+            request_id: origin.request_id.clone(),
+        };
+        Ok((scope, origin))
+    }
+
+    fn auth_scope(&self, scope: &Scope) -> Result<yunbase_auth::Scope, Failure> {
+        Ok((self.auth).scope(&scope.env, &scope.request_id, self.timeout, None)?)
+    }
+
+    /// Documents outlive their user, and migrated ones may never have had one, so `id` need not be that of an account.
+    async fn person(&self, scope: &Scope, id: &str) -> Result<Person, Failure> {
+        let (auth, within) = (&self.auth, self.auth_scope(scope)?);
+        let (uid, subject) = match auth.resolve_user(&within, id).await {
+            Ok(user) => (
+                Some(user.uid.clone()),
+                auth.subject_of(&within, &user).await?,
+            ),
+            Err(error) if error.reason == Reason::UserNotFound && !id.is_empty() => {
+                let named = Subject::new(Vec::new(), vec![id.to_owned()]);
+                let subject = auth.with_removed(&within, named).await?;
+                for owner in &subject.owners {
+                    match auth.resolve_user(&within, owner).await {
+                        Ok(user) => {
+                            let message = format!(
+                                "user `{id:.64}` was deleted, and the documents now belong to user {0}; name {0} instead",
+                                user.uid
+                            );
+                            return Err(refusal(ErrorCode::InvalidParam, message));
+                        }
+                        Err(error) if error.reason == Reason::UserNotFound => {}
+                        Err(error) => return Err(error.into()),
+                    }
+                }
+                (None, subject)
+            }
+            Err(error) => return Err(error.into()),
+        };
+        let mut unfinished = subject.by_owner("subject.owners");
+        unfinished.insert("is_done", false);
+        let earlier =
+            (self.documents).page::<Erasure>(scope, ERASURES, unfinished, &[], Vec::new(), 1);
+        let mut erasure = earlier.await?.records.pop().unwrap_or_default();
+        // An unfinished erasure has ids whose records it has already removed.
+        for (known, found) in [
+            (&mut erasure.subject.uids, subject.uids),
+            (&mut erasure.subject.owners, subject.owners),
+        ] {
+            known.extend(found);
+            known.sort_unstable();
+            known.dedup();
+        }
+        Ok(Person { uid, erasure })
+    }
+
+    /// The collections that have documents of the person, with their number. Fails if nothing is known of the person.
+    async fn survey(
+        &self,
+        scope: &Scope,
+        id: &str,
+        person: &Person,
+    ) -> Result<Vec<(Holding, u64)>, Status> {
+        let failed = |failure| status_of(failure, &scope.request_id);
+        let (erasure, mut found) = (&person.erasure, Vec::new());
+        let holdings = erasure
+            .holdings(&self.documents, scope)
+            .await
+            .map_err(failed)?;
+        let is_known = |name: &&String| {
+            holdings
+                .iter()
+                .any(|one| one.name == **name && !is_system(name))
+        };
+        if let Some(name) = erasure.keep.iter().find(|name| !is_known(name)) {
+            return Err(Status::invalid_argument(format!(
+                "there is no collection `{name:.100}` to keep; see `yunbase db collection list`"
+            )));
+        }
+        for holding in holdings {
+            let count = holding.count(&self.documents).await.map_err(failed)?;
+            found.extend((count > 0).then_some((holding, count)));
+        }
+        let is_retained =
+            |(holding, _): &(Holding, u64)| matches!(holding.treatment, Treatment::Retain(_));
+        if erasure.id.is_empty() && found.iter().all(is_retained) {
+            return Err(Status::not_found(format!(
+                "no user, document or file has the id `{id:.64}`; see `yunbase user list`"
+            )));
+        }
+        Ok(found)
+    }
+
+    async fn export(
+        &self,
+        scope: &Scope,
+        person: Person,
+        cursor: Cursor,
+    ) -> Result<proto::ExportUserResponse, Failure> {
+        let mut holdings = person.erasure.holdings(&self.documents, scope).await?;
+        holdings.retain(|one| {
+            let is_continued = one.name == cursor.collection && cursor.after.is_some();
+            one.is_exported && (one.name > cursor.collection || is_continued)
+        });
+        holdings.sort_by(|a, b| a.name.cmp(&b.name));
+        let mut response = proto::ExportUserResponse {
+            uid: person.uid.unwrap_or_default(),
+            ..Default::default()
+        };
+        for holding in holdings {
+            let after = cursor
+                .after
+                .as_ref()
+                .filter(|_| holding.name == cursor.collection);
+            let after = after
+                .and_then(|after| hex::decode(after).ok())
+                .unwrap_or_default();
+            let (documents, next) = holding.page(&self.documents, &doc! {}, after).await?;
+            if documents.is_empty() && next.is_empty() {
+                continue;
+            }
+            let cursor = Cursor {
+                collection: holding.name,
+                after: (!next.is_empty()).then(|| hex::encode(next)),
+            };
+            response.documents = documents
+                .into_iter()
+                .map(|one| exported(&cursor.collection, one))
+                .collect();
+            response.next = raw(&cursor)?.into_bytes().into();
+            response.collection = cursor.collection;
+            break;
+        }
+        Ok(response)
+    }
+
+    /// Returns the nodes that may still have traces.
+    async fn erase(
+        &self,
+        scope: &Scope,
+        Person { uid, mut erasure }: Person,
+    ) -> Result<Vec<u64>, Failure> {
+        let store = &self.documents;
+        if erasure.id.is_empty() {
+            erasure.erased_at_ms = now_ms();
+            erasure.id = document_id(erasure.erased_at_ms);
+        }
+        // From here on, a restore completes the erasure.
+        let save = async |erasure: &Erasure| {
+            let filter = doc! { "_id": &erasure.id };
+            store
+                .replace(scope, ERASURES, &erasure.id, filter, erasure, true)
+                .await
+        };
+        save(&erasure).await?;
+        if let Some(uid) = &uid {
+            self.auth
+                .set_disabled(&self.auth_scope(scope)?, uid, true)
+                .await?;
+        }
+        for holding in erasure.holdings(store, scope).await? {
+            erasure.apply(store, &holding).await?;
+        }
+        erasure.is_done = true;
+        save(&erasure).await?;
+
+        let uids = &erasure.subject.uids;
+        self.recorder.traces.forget(&scope.env, uids);
+        let done = forget_on_peers(&self.others, &scope.env, uids).await;
+        let mut silent: Vec<u64> = self.map.get().nodes.keys().copied().collect();
+        silent.retain(|node| *node != self.recorder.node() && !done.contains(node));
+        Ok(silent)
+    }
+
+    async fn notified_functions(&self, scope: &Scope) -> Result<Vec<String>, Failure> {
+        let filter = doc! { "trigger.collection": ERASURES };
+        let found = (self.documents).page::<ChangeRecord>(
+            scope,
+            CHANGES,
+            filter,
+            &[],
+            Vec::new(),
+            TRIGGERS_MAX,
+        );
+        Ok(found
+            .await?
+            .records
+            .into_iter()
+            .map(|one| one.function)
+            .collect())
+    }
+}
+
+impl Person {
+    /// Names the person in the audit log, which must hold neither an address nor an openid.
+    fn act(&self, action: &'static str) -> Act {
+        let uid = self.uid.as_ref().or(self.erasure.subject.uids.first());
+        Act::new(action, uid.map_or("no account", String::as_str))
+    }
+}
+
+fn described((holding, documents): (Holding, u64)) -> proto::ErasedCollection {
+    let (action, reason) = match holding.treatment {
+        Treatment::Detach => ("detach", ""),
+        Treatment::Retain(reason) => ("retain", reason),
+        _ => ("remove", ""),
+    };
+    proto::ErasedCollection {
+        collection: holding.name,
+        is_dropped: holding.is_dropped,
+        documents,
+        action: action.to_owned(),
+        reason: reason.to_owned(),
+    }
+}
+
+#[tonic::async_trait]
+impl PersonalData for PersonalDataService {
+    async fn export_user(
+        &self,
+        request: Request<proto::ExportUserRequest>,
+    ) -> Result<Response<proto::ExportUserResponse>, Status> {
+        let proto::ExportUserRequest { env, user, after } = request.get_ref();
+        let (scope, origin) = self
+            .admit(&request, ("ExportUser", Action::UserView), env)
+            .await?;
+        let failed = |failure| status_of(failure, &scope.request_id);
+        let person = self.person(&scope, user).await.map_err(failed)?;
+        let mut cursor = Cursor::default();
+        if after.is_empty() {
+            self.survey(&scope, user, &person).await?;
+            self.authenticator
+                .audit(env, &origin, person.act("user.export"), None)
+                .await;
+        } else {
+            cursor = bson::deserialize_from_slice(after).map_err(|_| {
+                Status::invalid_argument("`after` is not the `next` of an earlier page")
+            })?;
+        }
+        self.export(&scope, person, cursor)
+            .await
+            .map(Response::new)
+            .map_err(failed)
+    }
+
+    async fn erase_user(
+        &self,
+        request: Request<proto::EraseUserRequest>,
+    ) -> Result<Response<proto::EraseUserResponse>, Status> {
+        let proto::EraseUserRequest {
+            env,
+            user,
+            keep,
+            dry_run,
+        } = request.get_ref();
+        let (scope, origin) = self
+            .admit(&request, ("EraseUser", Action::UserChange), env)
+            .await?;
+        if self.map.lifecycle().level() < FEATURE_LEVEL {
+            return Err(Status::failed_precondition(format!(
+                "erasing a user needs feature level {FEATURE_LEVEL}; finalize the upgrade first"
+            )));
+        }
+        let request_id = scope.request_id.clone();
+        let failed = |failure| status_of(failure, &request_id);
+        let mut person = self.person(&scope, user).await.map_err(failed)?;
+        person.erasure.keep.clone_from(keep);
+        let collections = self.survey(&scope, user, &person).await?;
+        let mut response = proto::EraseUserResponse {
+            uid: person.uid.clone().unwrap_or_default(),
+            owners: person.erasure.subject.owners.clone(),
+            collections: collections.into_iter().map(described).collect(),
+            functions: self.notified_functions(&scope).await.map_err(failed)?,
+            silent_nodes: Vec::new(),
+        };
+        if !dry_run {
+            // In a task of its own, so that it ends even if the caller stops waiting.
+            let service = self.clone();
+            let erased = tokio::spawn(async move {
+                let act = person.act("user.erase");
+                let outcome = service.erase(&scope, person).await;
+                let code = outcome.as_ref().err().map(|failure| failure.code.as_ref());
+                service
+                    .authenticator
+                    .audit(&scope.env, &origin, act, code)
+                    .await;
+                outcome
+            });
+            let erased = erased
+                .await
+                .map_err(|error| Status::internal(error.to_string()))?;
+            response.silent_nodes = erased.map_err(failed)?;
+        }
+        Ok(Response::new(response))
+    }
+}

@@ -1,0 +1,149 @@
+//! What is remembered of a user who was deleted, or removed by a restore.
+//!
+//! A later restore can bring the user back, and must then bring back no revoked credential. An erasure needs the user's
+//! `_openid` to find the documents that stayed.
+
+use std::time::Duration;
+
+use bson::{Document, doc};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+use yunbase_base::state::{self, REMOVED_USERS, Subject, User};
+use yunbase_base::system_store::{Index, Layout};
+
+use crate::Auth;
+use crate::error::AuthResult;
+use crate::owners::openids;
+use crate::records::{IdentityRecord, UserRecord};
+use crate::store::Scope;
+
+/// Longer than backups are usually kept.
+const LIFE: Duration = Duration::from_secs(400 * 86_400);
+
+/// A document of [`REMOVED_USERS`]. It has neither a name nor an address.
+#[derive(Clone, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RemovedUser {
+    /// The user's id.
+    #[serde(rename = "_id")]
+    pub uid: String,
+    /// The values that `_openid` has in the user's documents.
+    pub owners: Vec<String>,
+    disabled: bool,
+    credential_version: i64,
+    /// The hash of the last password, if it replaced another.
+    password: Option<String>,
+    /// Digests of the ids of the user's identities.
+    identities: Vec<String>,
+    removed_at: bson::DateTime,
+}
+
+fn digest(identity: &str) -> String {
+    hex::encode(&Sha256::digest(identity)[..8])
+}
+
+/// The values that `_openid` can have in the documents of a user.
+fn owners(user: &UserRecord, identities: &[IdentityRecord]) -> Vec<String> {
+    let mut owners = openids(identities);
+    owners.extend([&*user.uid, user.document_owner()]);
+    owners.sort_unstable();
+    owners.dedup();
+    owners.into_iter().map(str::to_owned).collect()
+}
+
+impl RemovedUser {
+    /// The record for a user who is about to be removed.
+    pub fn of(user: &UserRecord, identities: &[IdentityRecord], now_ms: i64) -> Self {
+        Self {
+            uid: user.uid.clone(),
+            owners: owners(user, identities),
+            disabled: user.disabled,
+            credential_version: user.credential_version,
+            password: (user.password.clone()).filter(|_| user.credential_version > 0),
+            identities: identities.iter().map(|one| digest(&one.id)).collect(),
+            removed_at: bson::DateTime::from_millis(now_ms),
+        }
+    }
+
+    /// The indexes of the collection.
+    pub fn layout() -> Layout {
+        Layout {
+            indexes: vec![
+                Index::of("by_owner", &["owners"]),
+                Index::expiry("removed_at", LIFE),
+            ],
+            total: None,
+        }
+    }
+
+    /// Applies the user's disabling and password change to the record of a backup.
+    pub fn revoke_in(&self, user: &mut Document) {
+        if self.disabled {
+            user.insert("disabled", true);
+        }
+        if self.credential_version > user.get_i64("credential_version").unwrap_or(0) {
+            user.insert("credential_version", self.credential_version);
+            match &self.password {
+                Some(password) => user.insert("password", password),
+                None => user.remove("password"),
+            };
+        }
+    }
+
+    /// Whether the user still had the identity with this id.
+    pub fn had(&self, identity: &str) -> bool {
+        self.identities.contains(&digest(identity))
+    }
+}
+
+impl Auth {
+    /// Removes a user with all sessions and identities. It can be repeated after a failure.
+    pub async fn delete_user(&self, scope: &Scope, uid: &str) -> AuthResult<()> {
+        let user = self.require_user(scope, uid).await?;
+        let removed = RemovedUser::of(&user, &self.identities(scope, uid).await?, scope.now_ms);
+        self.store.put(scope, REMOVED_USERS, uid, &removed).await?;
+        // Nobody may sign in meanwhile. The user's document goes last, so that a repetition finds it.
+        self.set_disabled(scope, uid, true).await?;
+        let subject = Subject::new(vec![user.uid], removed.owners);
+        for row in state::of_environments() {
+            if let User::Account(select) = row.user {
+                self.store
+                    .remove(scope, row.name, select(&subject), true)
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The ids of a user, with those of the removed accounts that had the same `_openid`.
+    #[doc(hidden)]
+    pub async fn subject_of(&self, scope: &Scope, user: &UserRecord) -> AuthResult<Subject> {
+        let owners = owners(user, &self.identities(scope, &user.uid).await?);
+        self.with_removed(scope, Subject::new(vec![user.uid.clone()], owners))
+            .await
+    }
+
+    /// Adds the ids of the removed accounts that had one of the subject's owners.
+    #[doc(hidden)]
+    pub async fn with_removed(&self, scope: &Scope, mut subject: Subject) -> AuthResult<Subject> {
+        let search = crate::store::Search {
+            filter: doc! { "owners": { "$in": &subject.owners } },
+            limit: crate::store::PAGE_MAX,
+            ..Default::default()
+        };
+        for removed in self
+            .store
+            .find::<RemovedUser>(scope, REMOVED_USERS, search)
+            .await?
+        {
+            // A restore may have brought the account back, and it may have given up the openid since.
+            if self.user(scope, &removed.uid).await?.is_none() {
+                subject.uids.push(removed.uid);
+                subject.owners.extend(removed.owners);
+            }
+        }
+        subject.owners.sort_unstable();
+        subject.owners.dedup();
+        Ok(subject)
+    }
+}

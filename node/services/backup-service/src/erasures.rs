@@ -1,0 +1,89 @@
+//! Applies erasures of users to a restore area, and notifies the triggers once the area is adopted.
+
+use bson::{doc, rawdoc};
+use yunbase_backup::ERASURES_LOADED;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::state::ERASURES;
+use yunbase_base::system_store::{or_empty, raw};
+use yunbase_cluster::personal_data::Erasure;
+use yunbase_docdb_core::op::{Op, UpdateOp};
+use yunbase_docdb_core::transaction::WrittenDocument;
+
+use super::area::Area;
+use super::{LocalCluster, scope};
+
+impl LocalCluster {
+    /// Does nothing if the restored data is from after the erasure. `is_whole` is false if one collection is restored.
+    pub(super) async fn erase_again(
+        &self,
+        area: &Area,
+        mut erasure: Erasure,
+        is_whole: bool,
+    ) -> Result<(), Failure> {
+        let (store, id) = (self.documents(), erasure.id.clone());
+        let restored = store.get::<Erasure>(&area.scope, ERASURES, &id).await?;
+        if restored.is_some_and(|kept| kept.record.is_done) {
+            return Ok(());
+        }
+        if !is_whole
+            && store
+                .get::<bson::Document>(&area.scope, &area.marker, ERASURES_LOADED)
+                .await?
+                .is_none()
+        {
+            let message = "users have been erased, which this release of the command line cannot take into account; upgrade it";
+            return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
+        }
+        // Fails if another restore has taken over the area.
+        self.write(area, None, vec![area.claim()]).await?;
+        let holdings = erasure.holdings(&store, &area.scope).await?;
+        for holding in &holdings {
+            erasure.apply(&store, holding).await?;
+        }
+        erasure.repeated_by = Some(area.plan.clone());
+        let only = holdings.first().filter(|_| !is_whole);
+        erasure.restored_collection = only.map(|holding| holding.name.clone());
+        // An environment that exists keeps its own records.
+        if self.map.has_env(&area.env) {
+            erasure.is_done |= is_whole;
+            store
+                .replace(
+                    &scope(&area.env),
+                    ERASURES,
+                    &id,
+                    doc! { "_id": &id },
+                    &erasure,
+                    true,
+                )
+                .await?;
+        }
+        erasure.is_done = true;
+        let done = WrittenDocument {
+            collection: ERASURES.to_owned(),
+            id: rawdoc! { "": id },
+            document: Some(raw(&erasure)?),
+            is_replacement: true,
+        };
+        self.write(area, None, vec![done]).await
+    }
+
+    /// The app's own data has returned too, so its triggers must receive the erasures again.
+    pub(super) async fn announce_erasures(&self, area: &Area) -> Result<(), Failure> {
+        let announce = Op::Update {
+            collection: ERASURES.to_owned(),
+            update: UpdateOp {
+                filter: rawdoc! { "repeated_by": area.plan.as_str() },
+                update: rawdoc! { "$unset": { "repeated_by": "" } },
+                multi: true,
+                ..UpdateOp::default()
+            },
+        };
+        or_empty(
+            self.documents()
+                .run(&scope(&area.env), announce)
+                .await
+                .map(drop),
+        )
+    }
+}
