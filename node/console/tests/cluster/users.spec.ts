@@ -106,6 +106,40 @@ test('a user is created, gets another password and is deleted', async ({ page })
   expect(await enter({ username, password: 'another-horse-2' })).not.toBe(200);
 });
 
+test('a user is exported and erased, and kept documents lose their owner', async ({ page }) => {
+  const call = await apiOf();
+  const { uid, username, password } = await addUser(call);
+  const [notes, orders] = [newName('notes'), newName('orders')];
+  for (const collection of [notes, orders]) {
+    await call('Data/Execute', { env, createCollection: { collection } });
+    await call('Data/Execute', { env, insert: { collection, documents: [{ _id: 'hers', _openid: uid }, { _id: 'other' }] } });
+  }
+  const exported = async (user: string) => (await call('PersonalData/ExportUser', { env, user })).documents;
+
+  await signIn(page);
+  await page.goto(`${env}/users`);
+  await page.getByRole('searchbox').fill(username);
+  await page.getByRole('link', { name: username }).click();
+  const panel = page.getByRole('complementary', { name: username });
+  const download = page.waitForEvent('download');
+  await panel.getByRole('button', { name: 'Export' }).click();
+  const archive = await readFile(await (await download).path(), 'utf8');
+  expect(archive).toContain(`{"collection":"${notes}","document":{"_id":"hers","_openid":"${uid}"}}\n`);
+  expect(archive).not.toMatch(/"other"|argon2/);
+
+  await panel.getByRole('button', { name: 'Erase' }).click();
+  const dialog = page.getByRole('dialog', { name: 'Erase this user?' });
+  await dialog.getByRole('row').filter({ hasText: orders }).getByText('Keep').click();
+  await dialog.getByRole('textbox').fill(username);
+  await expectAccessible(page);
+  await dialog.getByRole('button', { name: 'Erase' }).click();
+  await expect(panel).toHaveCount(0);
+  expect(await enter({ username, password })).not.toBe(200);
+  await expect(exported(uid)).rejects.toThrow(/no user, document or file/);
+  const counts = [notes, orders].map((collection) => call('Data/Execute', { env, find: { collection } }));
+  expect((await Promise.all(counts)).map(({ found }) => found?.documents.length)).toEqual([1, 2]);
+});
+
 test('an app learns how its users sign in', async ({ page }) => {
   await signIn(page);
   await page.goto(`${env}/users`);

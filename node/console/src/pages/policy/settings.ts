@@ -12,7 +12,7 @@ export function groupOf(name: string): Group {
   if (name.startsWith('sign_')) return 'signIn';
   if (name === 'appsecret_access') return 'servers';
   if (name === 'unsigned_file_urls') return 'files';
-  if (name === 'triggers') return 'triggers';
+  if (name === 'triggers' || name === 'outside_calls') return 'triggers';
   if (name === 'traces' || name === 'trace_payloads') return 'traces';
   if (name.startsWith('invoke')) return 'invoke';
   if (name.startsWith('user.')) return 'user';

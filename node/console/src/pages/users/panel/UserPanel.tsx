@@ -19,6 +19,7 @@ import { signedUpByCode } from '../rules';
 import { Addresses } from './Addresses';
 import { DeleteUser } from './DeleteUser';
 import { History } from './History';
+import { PersonalData } from './PersonalData';
 import { Sessions } from './Sessions';
 import { Identities, UserFacts } from './UserFacts';
 
@@ -56,6 +57,13 @@ export function UserPanel({ uid, onClose, onChanged }: UserPanelProps) {
           </Section>
           <Addresses uid={uid} />
           <Sessions user={user} />
+          <PersonalData
+            user={user}
+            onErased={() => {
+              onChanged();
+              onClose();
+            }}
+          />
           <History user={user} />
         </>
       )}

@@ -1,0 +1,45 @@
+// Collects a user's documents and files in one archive, laid out as `yunbase user export` writes them.
+import { call } from '@/api/call';
+import { unreachable } from '@/api/error';
+import { nodes } from '@/api/nodes';
+
+/** The archive is built in the page's memory. */
+export const FILE_BYTES_MAX = 256 << 20;
+
+export class ExportTooLarge extends Error {}
+
+/** Users choose their paths, and none may lead out of the folder that the archive is unpacked into. */
+export function entryName(path: string): string {
+  const escaped = (part: string) => (/^\.*$/.test(part) ? `%${part}` : part.replace(/[%\\:]/g, encodeURIComponent));
+  return `files/${path.split('/').map(escaped).join('/')}`;
+}
+
+async function content(env: string, path: string): Promise<Uint8Array> {
+  const { pathAndQuery } = await call('Storage/Link', { env, path });
+  const origin = await nodes.alive();
+  const response = origin === undefined ? undefined : await fetch(`${origin}${pathAndQuery}`);
+  if (!response?.ok) throw unreachable();
+  return new Uint8Array(await response.arrayBuffer());
+}
+
+export async function exportUser(env: string, user: string): Promise<Blob> {
+  const lines: string[] = [];
+  const files: { _id: string; size: number }[] = [];
+  let after = '';
+  do {
+    const page = await call('PersonalData/ExportUser', { env, user, after }, { repeatable: true });
+    for (const document of page.documents) {
+      lines.push(`{"collection":${JSON.stringify(page.collection)},"document":${document}}\n`);
+      if (page.collection === '_sys.files') files.push(JSON.parse(document));
+    }
+    after = page.next;
+  } while (after);
+  if (files.reduce((bytes, { size }) => bytes + size, 0) > FILE_BYTES_MAX) throw new ExportTooLarge();
+
+  const entries: Record<string, Uint8Array> = { 'documents.jsonl': new TextEncoder().encode(lines.join('')) };
+  for (const { _id: path } of files) {
+    if (!path.endsWith('/')) entries[entryName(path)] = await content(env, path);
+  }
+  const { zipSync } = await import('fflate');
+  return new Blob([zipSync(entries, { level: 0 }) as Uint8Array<ArrayBuffer>], { type: 'application/zip' });
+}
