@@ -69,12 +69,10 @@ pub(super) async fn answer(
         let identity = bearer::identify(state, &token, named, now_unix_ms)?;
         identity.note_browser(state, parts);
         trace.identify(&identity);
-        // A function call verifies its own caller.
-        if !functions::is_action(&action) {
-            state
-                .check_session(&identity.caller, &identity.env, request_id, deadline)
-                .await?;
-        }
+        // Also for a function call, which verifies its caller again: an outdated token must be noticed here.
+        state
+            .check_session(&identity.caller, &identity.env, request_id, deadline)
+            .await?;
         Ok::<_, Failure>(identity)
     };
     let identity = match checked.await {

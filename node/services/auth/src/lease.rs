@@ -41,6 +41,8 @@ pub enum Holder {
     User {
         /// Empty for a publishable key.
         uid: String,
+        /// The user's `_openid`. Work that was admitted under it ends when the user gives it up.
+        openid: String,
         /// The session's id.
         session: String,
     },
@@ -80,6 +82,7 @@ impl Holder {
     pub fn of_user(user: &EndUser) -> Self {
         Self::User {
             uid: user.uid.clone(),
+            openid: user.openid.clone(),
             session: user.session.clone(),
         }
     }
@@ -247,13 +250,17 @@ impl Lease {
         let (leases, env) = (&self.leases, self.terms.env.as_str());
         let access = match &self.terms.holder {
             Holder::Nobody => return Ok(()),
-            Holder::User { uid, session } => {
+            Holder::User {
+                uid,
+                openid,
+                session,
+            } => {
                 let Some((auth, scope)) = leases.scope(env)? else {
                     return Ok(());
                 };
                 let user = EndUser {
                     uid: uid.clone(),
-                    openid: String::new(),
+                    openid: openid.clone(),
                     login_type: LoginType::Anonymous,
                     session: session.clone(),
                 };
