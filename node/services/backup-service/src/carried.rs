@@ -49,7 +49,7 @@ fn convert_secrets(
     for (field, value) in document.iter_mut() {
         match (value, secrets.iter().find(|(secret, _)| secret == field)) {
             (Bson::String(text), Some((_, place))) => {
-                *text = convert(&place.replace("{name}", &name), text)?
+                *text = convert(&place.replace("{name}", &name), text)?;
             }
             (Bson::Document(inner), _) => convert_secrets(row, inner, convert)?,
             (Bson::Array(items), _) => {

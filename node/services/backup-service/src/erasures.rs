@@ -2,7 +2,7 @@
 
 use bson::{doc, rawdoc};
 use yunbase_backup::ERASURES_LOADED;
-use yunbase_base::call::{Failure, Retry};
+use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::state::ERASURES;
 use yunbase_base::system_store::{or_empty, raw};

@@ -135,7 +135,7 @@ impl Machine {
                 ),
                 Ok(_) => conflicts.push(path.display().to_string()),
                 Err(error) if error.kind() == ErrorKind::NotFound => {
-                    eprintln!("write {}", path.display())
+                    eprintln!("write {}", path.display());
                 }
                 Err(error) => return Err(cannot("read", path)(error)),
             }

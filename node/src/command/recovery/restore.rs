@@ -122,7 +122,7 @@ impl Recovery<'_> {
         self.progress.key_ids.push(id.clone());
         machine.record(&self.progress)?;
         let unfinished = |_: &CliError| {
-            eprintln!("the recovery has not finished; run the command again to continue it")
+            eprintln!("the recovery has not finished; run the command again to continue it");
         };
         let config = machine.prepare().inspect_err(unfinished)?;
         let lacks_runtime =

@@ -165,7 +165,7 @@ impl RestoreArgs {
             .collect();
         let plans: Vec<_> = restores.iter().map(Restore::describe).collect();
         // The cluster's settings may revoke the key that this command uses.
-        restores.sort_by_key(|restore| restore.plan().target == CLUSTER);
+        restores.sort_by_key(|restore| restore.plan().target == yunbase_backup::CLUSTER);
         for restore in restores.into_iter().filter(|_| !self.change.dry_run) {
             problems.extend(run(restore).await.inspect_err(|error| self.advise(error))?);
         }

@@ -131,7 +131,7 @@ impl Backlog {
                 );
             }
             Kind::Put(item) if is_followed => {
-                self.add(Unhandled::change(name, at, item.document.to_vec(), false))
+                self.add(Unhandled::change(name, at, item.document.to_vec(), false));
             }
             Kind::Remove(id) if is_followed => {
                 let document = id_of(id)

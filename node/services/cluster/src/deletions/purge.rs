@@ -240,7 +240,7 @@ impl Purger {
     async fn abandon(&self, env: &str) -> Result<(), Failure> {
         let contents = Contents::of(&self.documents, &restore_area(env)).await?;
         let kept = self.store.kept_one::<OpenRestore>(RESTORES, env).await?;
-        let Some(kept) = kept.filter(|kept| is_over(kept.record.began_at_ms)) else {
+        let Some(kept) = kept.filter(|kept| is_over(kept.record.began_at_ms, &*self.clock)) else {
             return Ok(());
         };
         let (mut changes, mut record) = (Changes::default(), kept.record.clone());

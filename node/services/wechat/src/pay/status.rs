@@ -90,11 +90,7 @@ impl Wechat {
         !self.map.allows(env, TRIGGERS)
     }
 
-    pub(crate) fn check_outside_call(
-        &self,
-        context: &crate::Context,
-        party: &str,
-    ) -> crate::error::Result<()> {
+    pub(crate) fn check_outside_call(&self, context: &Context, party: &str) -> Result<()> {
         let checked = self.map.check_outside_call(&context.env, party);
         checked.map_err(|failure| crate::error::Error::NotConfigured(failure.message))
     }
