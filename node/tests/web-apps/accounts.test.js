@@ -67,6 +67,9 @@ test('a customer who came by phone gets her openid and keeps her documents and f
     pages.push(page);
   }
   const fileID = await pages[1].evaluate(async () => (await globalThis.app.uploadFile({ cloudPath: 'a.txt', filePath: new File(['a'], 'a.txt') })).fileID);
+  await cli('policy', 'set', 'unsigned_file_urls=false');
+  const link = await pages[1].evaluate(async (id) => (await globalThis.app.getTempFileURL({ fileList: [id] })).fileList[0].tempFileURL, fileID);
+  assert.match(link, /\?link=/);
 
   const { sub, access_token } = await signInByWechat({ provider_code_type: 'phone', code: 'button', appid: 'wx1' });
   assert.equal(sub, uid);
@@ -80,6 +83,7 @@ test('a customer who came by phone gets her openid and keeps her documents and f
     const found = await page.evaluate(() => globalThis.orders.where({ _openid: '{openid}' }).get());
     assert.deepEqual(found.data?.map(({ item }) => item), expected[3], JSON.stringify(found));
   }
+  assert.equal((await request(link)).text, 'a');
   const deleted = await pages[1].evaluate((id) => globalThis.app.deleteFile({ fileList: [id] }), fileID);
   assert.equal(deleted.fileList[0].code, 'SUCCESS');
 });

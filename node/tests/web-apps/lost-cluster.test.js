@@ -37,6 +37,7 @@ test('js-sdk 1, 2 and 3 and the Mini Program client keep their users', async (t)
     await page.evaluate(async (given) => {
       const app = globalThis.cloudbase.init({ env: given.env });
       if (app.registerHost) app.registerHost(given.host, 'http');
+      else if (given.major === 1) app.registerEndPoint(`http://${given.host}/web`);
       else app.registerEndPoint(`//${given.host}/web`, 'http');
       const auth = globalThis.auth = app.auth({ persistence: 'local' });
       await (given.major === 1 ? auth.anonymousAuthProvider().signIn() : auth.signInAnonymously());

@@ -122,7 +122,9 @@ impl Auth {
             );
             return Err(AuthError::new(Reason::FailedPrecondition, message));
         }
-        let unset = doc! { "$unset": { "openid": "" }, "$set": { "updated_at_ms": scope.now_ms } };
+        // The lasting links of the user's files still name the openid.
+        let set = doc! { "former_openid": openid, "updated_at_ms": scope.now_ms };
+        let unset = doc! { "$unset": { "openid": "" }, "$set": set };
         let filter = doc! { "_id": &user.uid };
         let changed: Option<UserRecord> = self.store.update(scope, USERS, filter, unset).await?;
         match changed {

@@ -15,6 +15,7 @@ use yunbase_rules::access::Permission;
 
 use crate::error::StorageResult;
 use crate::file_service::FileService;
+use crate::files::Files;
 use crate::path::FilePath;
 use crate::record::FileRecord;
 
@@ -32,6 +33,10 @@ const OWNER_LEVEL: u32 = 3;
 /// Hexadecimal digits of a signature. The tag of the owner follows them.
 const SIGNATURE_DIGITS: usize = 32;
 const OWNER_DIGITS: usize = 16;
+/// The end users, which `yunbase-auth` writes.
+const USERS: &str = "_sys.users";
+/// The most users with one openid that are read.
+const OWNERS_MAX: usize = 8;
 
 #[derive(Serialize, Deserialize)]
 struct KeyRecord {
@@ -61,6 +66,39 @@ impl VerifiedLink {
         self.owner_tag.is_empty()
             || record.owner.is_none()
             || self.owner_tag == owner_tag(&self.key, record)
+    }
+
+    /// Whether the link names the `_openid` that the file's owner had before linking or unlinking a WeChat account.
+    pub(crate) async fn names_former_owner(
+        &self,
+        files: &Files,
+        scope: &Scope,
+        record: &FileRecord,
+    ) -> StorageResult<bool> {
+        #[derive(Deserialize)]
+        struct User {
+            #[serde(rename = "_id")]
+            uid: String,
+            former_openid: Option<String>,
+        }
+
+        let (store, mut record) = (&files.inner().store, record.clone());
+        let owner = record.owner.take().unwrap_or_default();
+        for filter in [
+            bson::doc! { "openid": &owner },
+            bson::doc! { "_id": &owner },
+        ] {
+            let users = store.page::<User>(scope, USERS, filter, &[], Vec::new(), OWNERS_MAX);
+            for user in users.await?.records {
+                for former in std::iter::once(user.uid).chain(user.former_openid) {
+                    record.owner = Some(former);
+                    if self.is_for(&record) {
+                        return Ok(true);
+                    }
+                }
+            }
+        }
+        Ok(false)
     }
 }
 

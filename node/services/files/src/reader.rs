@@ -66,8 +66,11 @@ impl<'a> Reader<'a> {
                 let judged = access.judge(scope, &rules, user, Action::Read, path, Some(&record));
                 judged.await?;
             }
-            Self::LastingLink(link) if link.is_for(&record) => {}
-            Self::LastingLink(_) => return Err(missing()),
+            Self::LastingLink(link) => {
+                if !link.is_for(&record) && !link.names_former_owner(files, scope, &record).await? {
+                    return Err(missing());
+                }
+            }
             Self::FormEditor { folder } => {
                 // End users can upload into the folder too, and then own the file.
                 let is_of_form = record.owner.is_none() && record.path.starts_with(folder);
