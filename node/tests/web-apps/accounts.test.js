@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
 const { open } = require('../browser/chromium');
 const { startStandIn } = require('../wechat/stand-in');
-const { auth, cleanups, cli, createCollection, createEnv, deploy, env, listen, request, secretFile, urls } = require('./harness');
+const { auth, cleanups, cli, createCollection, createEnv, deploy, env, listen, openApp, request, secretFile, urls } = require('./harness');
 
 const [PHONE, OPENID, PASSWORD] = ['13800000000', 'o-ann', 'correct-horse-1'];
 const texts = [];
@@ -50,20 +50,17 @@ async function signInByWechat(provider_params) {
 
 test('a customer who came by phone gets her openid and keeps her documents and files', async (t) => {
   const verification_token = await verify({ phone_number: PHONE });
-  ({ sub: uid } = await auth('signup', { phone_number: PHONE, verification_token, password: PASSWORD }));
+  ({ sub: uid } = await auth('signup', { phone_number: PHONE, verification_token, username: 'ann_lee', password: PASSWORD }));
   const [orders, chromium] = await Promise.all([createCollection(), open([2, 3])]);
   t.after(() => chromium.close());
   const pages = [];
   for (const major of [2, 3]) {
-    const page = await chromium.visit(major);
+    const page = await openApp(chromium, { major, env, host: new URL(urls[0]).host });
     await page.evaluate(async (given) => {
-      const app = globalThis.app = globalThis.cloudbase.init({ env: given.env });
-      if (app.registerHost) app.registerHost(given.host, 'http');
-      else app.registerEndPoint(`//${given.host}/web`, 'http');
-      await app.auth().signIn({ username: given.username, password: given.password });
-      globalThis.orders = app.database().collection(given.orders);
+      await globalThis.auth.signIn({ username: 'ann_lee', password: given.password });
+      globalThis.orders = globalThis.app.database().collection(given.orders);
       await globalThis.orders.add({ item: `tea ${given.major}` });
-    }, { env, host: new URL(urls[0]).host, username: `+86 ${PHONE}`, password: PASSWORD, orders, major });
+    }, { password: PASSWORD, orders, major });
     pages.push(page);
   }
   const fileID = await pages[1].evaluate(async () => (await globalThis.app.uploadFile({ cloudPath: 'a.txt', filePath: new File(['a'], 'a.txt') })).fileID);

@@ -31,4 +31,23 @@ async function auth(route, body, token) {
 const doctor = () => promisify(execFile)(process.env.YUNBASE_BIN || 'yunbase', ['doctor', '--target', devFolder, '-o', 'json'])
   .catch((error) => error).then(({ stdout }) => String(stdout));
 
-module.exports = { ...web, auth, devFolder, doctor, packages, secretFile };
+/**
+ * Opens a page on which `app` and `auth` of one major of js-sdk use the node at `host`. The page reaches no other machine.
+ * @param {{visit: (major: number) => Promise<any>}} chromium
+ * @param {{major: number, env: string, host: string}} options
+ */
+async function openApp(chromium, options) {
+  const page = await chromium.visit(options.major);
+  await page.route((/** @type {URL} */ url) => url.hostname !== '127.0.0.1', (/** @type {any} */ route) => route.abort());
+  await page.evaluate((/** @type {typeof options} */ { major, env, host }) => {
+    const globals = /** @type {any} */ (globalThis);
+    const app = globals.app = globals.cloudbase.init({ env });
+    if (major === 1) app.registerEndPoint(`http://${host}/web`);
+    else if (major === 2) app.registerEndPoint(`//${host}/web`, 'http');
+    else app.registerHost(host, 'http');
+    globals.auth = app.auth({ persistence: 'local' });
+  }, options);
+  return page;
+}
+
+module.exports = { ...web, auth, devFolder, doctor, openApp, packages, secretFile };

@@ -7,7 +7,7 @@ const path = require('node:path');
 const { test } = require('node:test');
 const { promisify } = require('node:util');
 const { open } = require('../browser/chromium');
-const { createPhone, request, secretFile, write } = require('./harness');
+const { createPhone, openApp, request, secretFile, write } = require('./harness');
 
 const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 480;
 const [env, host] = ['shop', `127.0.0.1:${port}`];
@@ -33,17 +33,13 @@ test('js-sdk 1, 2 and 3 and the Mini Program client keep their users', async (t)
   await lost.cli('db', 'collection', 'create', 'notes', '--env', env);
   const pages = [];
   for (const major of [1, 2, 3]) {
-    const page = await chromium.visit(major);
-    await page.evaluate(async (given) => {
-      const app = globalThis.cloudbase.init({ env: given.env });
-      if (app.registerHost) app.registerHost(given.host, 'http');
-      else if (given.major === 1) app.registerEndPoint(`http://${given.host}/web`);
-      else app.registerEndPoint(`//${given.host}/web`, 'http');
-      const auth = globalThis.auth = app.auth({ persistence: 'local' });
-      await (given.major === 1 ? auth.anonymousAuthProvider().signIn() : auth.signInAnonymously());
+    const page = await openApp(chromium, { major, env, host });
+    await page.evaluate(async (by) => {
+      const { app, auth } = globalThis;
+      await (by === 1 ? auth.anonymousAuthProvider().signIn() : auth.signInAnonymously());
       globalThis.notes = app.database().collection('notes');
-      await globalThis.notes.add({ by: given.major });
-    }, { env, host, major });
+      await globalThis.notes.add({ by });
+    }, major);
     pages.push(page);
   }
   const phone = createPhone();
