@@ -13,7 +13,7 @@ use bson::{Bson, Document, doc, rawdoc};
 use serde::{Deserialize, Serialize};
 use tonic::Status;
 use yunbase_auth::records::{IDENTITIES, USERS};
-use yunbase_backup::CLUSTER;
+use yunbase_backup::{CLUSTER, OTHER_HISTORY};
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::Deletion;
@@ -151,7 +151,7 @@ impl LocalCluster {
                 steps.push(Step::RemoveUsers);
                 if source == target {
                     steps.extend(
-                        self.merged(target, settings)
+                        self.merged(area, settings)
                             .await?
                             .into_iter()
                             .map(Step::Merge),
@@ -176,10 +176,13 @@ impl LocalCluster {
         })
     }
 
-    /// The collections that `env` keeps, and that may lack records of the backup because it has another history.
-    async fn merged(&self, env: &str, settings: &Settings) -> Result<Vec<&'static str>, Failure> {
+    /// The collections that the environment keeps, and that may lack records of the backup because it has another history.
+    async fn merged(&self, area: &Area, settings: &Settings) -> Result<Vec<&'static str>, Failure> {
         let is_own = settings.cluster_id == self.cluster_id();
-        let is_same = self.is_same_history(env, settings).await;
+        // Only the backup's own changes show that a disk was rolled back.
+        let (env, store) = (&area.env, self.documents());
+        let branched = store.get::<Document>(&area.scope, &area.marker, OTHER_HISTORY);
+        let is_same = branched.await?.is_none() && self.is_same_history(env, settings).await;
         // An environment that was restored from that cluster before may have revoked its credentials since.
         let is_stranger = !is_own && !self.descends_from(env, settings)?;
         let rows = state::of_environments().filter(|row| match row.restore {

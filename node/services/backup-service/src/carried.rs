@@ -1,12 +1,14 @@
 //! Carries documents of `_cluster` in the settings of a backup, as the table of state declares: forms, alert receivers, the backup
 //! schedule, revoked keys and the like.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bson::{Bson, Document, doc};
+use serde::{Deserialize, Serialize};
 use yunbase_backup::CLUSTER;
 use yunbase_base::audit::record::CLUSTER_AUDIT;
 use yunbase_base::call::{Failure, ReadLevel};
+use yunbase_base::cluster::lifecycle::{FinishedRestore, RESTORED};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::state::{Backup, Copied, Home, Restore, State, TABLE};
 use yunbase_base::system_store::{Changes, raw, record};
@@ -61,6 +63,27 @@ fn convert_secrets(
         }
     }
     Ok(())
+}
+
+/// What restores have offered to this cluster from another one. If it is missing now, it was removed on purpose.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Imported {
+    /// It is stored with the last restores of environments, under a name that none has.
+    #[serde(flatten)]
+    record: FinishedRestore,
+    /// Each is `COLLECTION/ID`.
+    documents: BTreeSet<String>,
+}
+
+impl Imported {
+    /// Records a document, and returns whether it is offered for the first time.
+    pub(super) fn is_first(&mut self, collection: &str, id: &str) -> bool {
+        self.documents.insert(format!("{collection}/{id}"))
+    }
+
+    pub(super) fn store(&self, changes: &mut Changes) -> Result<(), Failure> {
+        changes.put(RESTORED, &self.record.env, self)
+    }
 }
 
 /// The environment that a restore gives documents to.
@@ -142,15 +165,33 @@ impl LocalCluster {
         Ok(carried)
     }
 
+    pub(super) async fn imported_from(&self, cluster_id: &str) -> Result<Imported, Failure> {
+        let env = format!("{CLUSTER}/{cluster_id}");
+        let stored = self.store().kept_one(RESTORED, &env).await?;
+        let first = Imported {
+            record: FinishedRestore {
+                env,
+                ..FinishedRestore::default()
+            },
+            documents: BTreeSet::new(),
+        };
+        Ok(stored.map_or(first, |kept| kept.record))
+    }
+
     /// Adds the settings that the cluster lacks. If they are its own, it gets only facts: a missing setting was removed on purpose.
     pub(super) async fn import_for_cluster(
         &self,
         mut carried: Carried,
         is_own: bool,
+        imported: &mut Imported,
     ) -> Result<(), Failure> {
         let secrets = SecretBox::of_cluster(self.map.clone());
         for row in rows(CLUSTER).filter(|row| !is_own || row.restore == Restore::Merge) {
             let mut documents = carried.remove(row.name).unwrap_or_default();
+            documents.retain(|one| {
+                row.restore == Restore::Merge
+                    || imported.is_first(row.name, one.get_str("_id").unwrap_or_default())
+            });
             for document in &mut documents {
                 convert_secrets(row, document, &|place, text| {
                     secrets.encrypt(CLUSTER, place, text)

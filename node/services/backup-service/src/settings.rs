@@ -134,7 +134,9 @@ impl LocalCluster {
         let (store, is_own) = (self.store(), settings.cluster_id == self.cluster_id());
         let revoked = settings.documents.get(REVOKED_KEYS).into_iter().flatten();
         let revoked: Vec<_> = revoked.filter_map(|key| key.get("_id").cloned()).collect();
-        self.import_for_cluster(settings.documents, is_own).await?;
+        let mut imported = self.imported_from(&settings.cluster_id).await?;
+        self.import_for_cluster(settings.documents, is_own, &mut imported)
+            .await?;
         for key in store
             .kept::<KeyRecord>(KEYS, doc! { "_id": { "$in": revoked } })
             .await?
@@ -146,10 +148,11 @@ impl LocalCluster {
         }
         for operator in &settings.operators {
             let present = store.kept_one::<OperatorRecord>(OPERATORS, &operator.name);
-            if present.await?.is_none() {
+            if imported.is_first(OPERATORS, &operator.name) && present.await?.is_none() {
                 changes.add(OPERATORS, &operator.name, operator)?;
             }
         }
+        imported.store(changes)?;
         self.import_keys(settings.keys, changes).await
     }
 

@@ -50,6 +50,8 @@ use crate::format::{Collection, Event, Item, Kind, encode, object_path};
 use crate::lock::Lock;
 use crate::repository::Repository;
 
+/// The kind of the note, and the id of a document in the marker, which say that the cluster does not continue the backup.
+pub const OTHER_HISTORY: &str = "other_history";
 const PAGES_AT_ONCE: usize = 4;
 /// Steps between two records of progress, each of which costs a commit.
 const CHECKPOINT_STEPS: u64 = 8;
@@ -281,6 +283,9 @@ impl Restore {
     /// Gives the node what it cannot find in the restored documents.
     async fn write_marker(&self) -> Result<()> {
         let mut documents = vec![doc! { "_id": ERASURES_LOADED }];
+        if self.notes.iter().any(|note| note.kind == OTHER_HISTORY) {
+            documents.push(doc! { "_id": OTHER_HISTORY });
+        }
         for (id, erasure) in &self.erasures {
             documents.push(doc! { "_id": format!("{ERASURE_PREFIX}{id}"), "erasure": erasure });
         }

@@ -243,7 +243,7 @@ impl Candidates<'_> {
             Relation::Diverged | Relation::Foreign
         ) {
             let text = "check the keys, operators and sessions that were revoked, because this cluster does not continue the timeline of the backup";
-            notes.extend(note("other_history", text, vec![chosen.timeline()]));
+            notes.extend(note(super::OTHER_HISTORY, text, vec![chosen.timeline()]));
         }
         let others = timeline::ends(&self.chains).into_iter();
         let others =
