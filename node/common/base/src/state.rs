@@ -142,8 +142,14 @@ pub fn find(env: &str, collection: &str) -> Option<&'static State> {
 
 /// Whether a collection needs a row and has none.
 pub fn lacks_row(env: &str, collection: &str) -> bool {
+    // The sign-in of operators keeps its secret and its counters in `_cluster`, under the names that environments use.
     let needs_row = env == CLUSTER_ENV || collection.starts_with("_sys.");
-    needs_row && !collection.starts_with(RESTORE_MARKER_PREFIX) && find(env, collection).is_none()
+    let home = if collection.starts_with("_sys.") {
+        ""
+    } else {
+        env
+    };
+    needs_row && !collection.starts_with(RESTORE_MARKER_PREFIX) && find(home, collection).is_none()
 }
 
 #[cfg(test)]
@@ -181,7 +187,8 @@ mod tests {
             ("_restoring/prod", "_sys.restore.0a", false),
             (CLUSTER_ENV, "forms", false),
             (CLUSTER_ENV, "coupons", true),
-            (CLUSTER_ENV, "_sys.users", true),
+            (CLUSTER_ENV, "_sys.throttle", false),
+            (CLUSTER_ENV, "_sys.coupons", true),
         ] {
             assert_eq!(lacks_row(env, collection), lacks, "{env} {collection}");
         }
