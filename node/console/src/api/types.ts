@@ -491,6 +491,11 @@ export interface CodeSender {
   hasSecret: boolean;
   /** Set by the cluster. */
   updatedAtMs: number;
+  /**
+   * What a user's addresses are told when one changes: a text for `smtp` and `function` (empty = a default one), or the id of an SMS
+   * template without variables (empty = no notice). `aliyun-verify` cannot send it.
+   */
+  notice: string;
 }
 
 export interface CodeSenderInput {
@@ -525,6 +530,11 @@ export interface CodeSenderInput {
   hasSecret?: boolean | undefined;
   /** Set by the cluster. */
   updatedAtMs?: number | undefined;
+  /**
+   * What a user's addresses are told when one changes: a text for `smtp` and `function` (empty = a default one), or the id of an SMS
+   * template without variables (empty = no notice). `aliyun-verify` cannot send it.
+   */
+  notice?: string | undefined;
 }
 
 export type CodeSenderResponse = Record<string, never>;
@@ -1041,6 +1051,40 @@ export interface EnvironmentMove {
   pausedMs: number;
 }
 
+export interface EraseUserRequest {
+  env?: string | undefined;
+  /** As in `ExportUserRequest`. */
+  user?: string | undefined;
+  /** Collections whose documents stay, with an `_openid` that no user has. */
+  keep?: string[] | undefined;
+  /** Only counts. */
+  dryRun?: boolean | undefined;
+}
+
+export interface EraseUserResponse {
+  /** The id of the account; empty if there is none. */
+  uid: string;
+  /** The values of `_openid` that are the user's. */
+  owners: string[];
+  /** The collections that have documents of the user. */
+  collections: ErasedCollection[];
+  /** The functions whose triggers receive the erasure, to remove the app's other data. */
+  functions: string[];
+  /** Nodes that did not respond. They keep the user's traces in memory for up to a day. */
+  silentNodes: number[];
+}
+
+export interface ErasedCollection {
+  collection: string;
+  /** Whether this is a dropped collection that can still be brought back. */
+  isDropped: boolean;
+  documents: number;
+  /** `remove`; `detach` for a collection in `keep`; or `retain`. */
+  action: string;
+  /** Why they are retained. */
+  reason: string;
+}
+
 export interface ErrorAnswer {
   code: 'canceled' | 'unknown' | 'invalid_argument' | 'deadline_exceeded' | 'not_found' | 'already_exists' | 'permission_denied' | 'resource_exhausted' | 'failed_precondition' | 'aborted' | 'out_of_range' | 'unimplemented' | 'internal' | 'unavailable' | 'data_loss' | 'unauthenticated';
   /** A description of the error and how to fix it. */
@@ -1079,6 +1123,25 @@ export interface Explain {
   update?: Update | undefined;
   remove?: Remove | undefined;
   aggregate?: Aggregate | undefined;
+}
+
+export interface ExportUserRequest {
+  env?: string | undefined;
+  /** Any of the user's ids; or the id of a deleted user; or an `_openid` that no user has. */
+  user?: string | undefined;
+  /** The `next` of the previous page. */
+  after?: string | undefined;
+}
+
+export interface ExportUserResponse {
+  /** The id of the account; empty if there is none. */
+  uid: string;
+  /** The collection of this page: one of the app, or a system collection such as `_sys.users` or `_sys.files`. */
+  collection: string;
+  /** In relaxed Extended JSON, without hashes of passwords and tokens. In `_sys.files`, `_id` is the path of a file. */
+  documents: string[];
+  /** Empty after the last page, which may have no documents. */
+  next: string;
 }
 
 /** Consecutive chunks of a file or a package. */
@@ -1953,6 +2016,12 @@ export interface ListTicketKeysResponse {
   keys: TicketKey[];
 }
 
+export interface ListUserAddressesRequest {
+  env?: string | undefined;
+  /** The uid, user name, address, openid, unionid or custom id. */
+  user?: string | undefined;
+}
+
 /** Requests identify the user by `uid` or, if that is empty, by `username`. */
 export interface ListUsersRequest {
   env?: string | undefined;
@@ -2700,8 +2769,9 @@ export interface RestoreJob {
 /** Something to know before confirming a restore. */
 export interface RestoreNote {
   /**
-   * `damaged_backup`, `other_history`, `other_timeline`, `returning_users`, `forgotten_revocations`, `old_credentials`,
-   * `policy`, `payments`, `rules`, `timers` or `expiry`.
+   * `damaged_backup`, `other_history`, `other_timeline`, `returning_users`, `old_credentials`, `policy`, `payments`, `rules`,
+   * `timers`, `expiry`, `outside_calls`, `unhandled_changes`, `merged`, `replaced_secrets`, `not_backed_up`, `revoked_keys` or
+   * `unread_erasures`.
    */
   kind: string;
   text: string;
@@ -3095,6 +3165,16 @@ export interface SetServiceRequest {
   service?: OutsideServiceInput | undefined;
   /** Only checks the settings. */
   dryRun?: boolean | undefined;
+}
+
+export interface SetUserAddressRequest {
+  env?: string | undefined;
+  /** The uid, user name, address, openid, unionid or custom id. */
+  user?: string | undefined;
+  /** An e-mail address or a phone number. */
+  address?: string | undefined;
+  /** Takes the address away instead. */
+  remove?: boolean | undefined;
 }
 
 export interface SetUserDisabledRequest {
@@ -3578,6 +3658,20 @@ export interface UpgradeStatus {
   nodes: NodeUpgrade[];
 }
 
+export interface UserAddress {
+  address: string;
+  /** It was replaced, and signs nobody in. */
+  isFormer: boolean;
+  /** When it was added or, if it is a former one, replaced. */
+  changedAtMs: number;
+}
+
+export interface UserAddressList {
+  uid: string;
+  /** The present ones first, then the former ones, oldest first. */
+  addresses: UserAddress[];
+}
+
 /**
  * * `WARN`: A document that does not satisfy the schema is stored and counted.
  * * `STRICT`: A document that does not satisfy the schema is rejected.
@@ -4008,6 +4102,13 @@ export interface Methods {
   'Payments/LookUpPayOrder': { request: PayItemRequest; answer: PayItemResponse };
   /** Stops looking up an order. Its notice is still accepted. */
   'Payments/DiscardPayOrder': { request: PayItemRequest; answer: PayItemResponse };
+  /** Returns a page of the user's documents. Needs the right to see users. */
+  'PersonalData/ExportUser': { request: ExportUserRequest; answer: ExportUserResponse };
+  /**
+   * Removes the user's account, documents and files, also from later restores. Needs the right to change users. If it fails,
+   * repeat it.
+   */
+  'PersonalData/EraseUser': { request: EraseUserRequest; answer: EraseUserResponse };
   /** Returns the load of each group, and the steps that would balance the cluster. */
   'Placement/GetBalance': { request: GetBalanceRequest; answer: Balance };
   /** Starts or stops automatic balancing. Steps that have begun are completed. */
@@ -4115,6 +4216,10 @@ export interface Methods {
   'Upstreams/RemoveAiProvider': { request: RemoveUpstreamRequest; answer: RemoveUpstreamResponse };
   /** Returns the tokens used, by day and model, and by the heaviest users of today. */
   'Upstreams/GetAiUsage': { request: GetAiUsageRequest; answer: GetAiUsageResponse };
+  /** Returns the addresses of a user, and those that were replaced in the last 30 days. */
+  'UserAddresses/ListUserAddresses': { request: ListUserAddressesRequest; answer: UserAddressList };
+  /** Gives a user an address without a code, in place of the one of its kind, or removes it. Ends all sessions of the user. */
+  'UserAddresses/SetUserAddress': { request: SetUserAddressRequest; answer: UserAddressList };
   /** Returns the last visit of each given user who has one. */
   'Visits/GetLastVisits': { request: GetLastVisitsRequest; answer: GetLastVisitsResponse };
   /** Returns the number of users on each of the last days, oldest first. Days are those of China Standard Time (UTC+8). */

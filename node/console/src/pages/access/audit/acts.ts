@@ -40,7 +40,19 @@ export const CLUSTER_ACTS = {
 
 /** Acts in the log of an environment. */
 export const ENVIRONMENT_ACTS = {
-  user: ['create', 'disable', 'enable', 'reset_password', 'set_address', 'remove_address', 'revoke_sessions', 'impersonate', 'delete', 'export', 'erase'],
+  user: [
+    'create',
+    'disable',
+    'enable',
+    'reset_password',
+    'set_address',
+    'remove_address',
+    'revoke_sessions',
+    'impersonate',
+    'delete',
+    'export',
+    'erase',
+  ],
   login: [
     'set_wechat',
     'remove_wechat',

@@ -71,7 +71,11 @@ function Erase({ user, onClose, onDone }: { user: EndUser; onClose: () => void; 
   const name = user.username || user.uid;
   const [typed, setTyped] = useState('');
   const [keep, setKeep] = useState<string[]>([]);
-  const { data, error, refetch } = useCall('PersonalData/EraseUser', { env, user: user.uid, dryRun: true }, { timeoutMs: TIMEOUT_MS });
+  const { data, error, refetch } = useCall(
+    'PersonalData/EraseUser',
+    { env, user: user.uid, dryRun: true },
+    { timeoutMs: TIMEOUT_MS },
+  );
   const erase = useChange(() => call('PersonalData/EraseUser', { env, user: user.uid, keep }, { timeoutMs: TIMEOUT_MS }), {
     refreshes: ['Auth/ListUsers', 'Audit/ReadAudit'],
     onDone: ({ silentNodes }) => {
@@ -83,7 +87,8 @@ function Erase({ user, onClose, onDone }: { user: EndUser; onClose: () => void; 
   const treatment = ({ collection, action }: ErasedCollection) => {
     if (action === 'retain') return t('retained');
     if (collection.startsWith('_sys.')) return t('removed');
-    const choose = (isKept: boolean) => setKeep([...keep.filter((other) => other !== collection), ...(isKept ? [collection] : [])]);
+    const choose = (isKept: boolean) =>
+      setKeep([...keep.filter((other) => other !== collection), ...(isKept ? [collection] : [])]);
     return (
       <Checkbox isSelected={keep.includes(collection)} onChange={choose}>
         {t('keep')}

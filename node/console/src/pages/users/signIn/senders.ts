@@ -13,7 +13,18 @@ export type Provider = (typeof PROVIDERS)[Channel][number];
 
 /** The text of each field of the form. */
 export type Draft = Record<
-  'url' | 'from' | 'user' | 'secret' | 'template' | 'subject' | 'notice' | 'appId' | 'variables' | 'function' | 'countries' | 'dailyLimit',
+  | 'url'
+  | 'from'
+  | 'user'
+  | 'secret'
+  | 'template'
+  | 'subject'
+  | 'notice'
+  | 'appId'
+  | 'variables'
+  | 'function'
+  | 'countries'
+  | 'dailyLimit',
   string
 >;
 
