@@ -1,10 +1,11 @@
 'use strict';
-// One repository and several histories: a disk that is rolled back, a clone, and a second cluster.
+// One repository and several histories: a disk that is rolled back, a clone, a second cluster, and a wrong clock.
 
 const assert = require('node:assert/strict');
+const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
-const { before, test } = require('node:test');
+const { before, describe, test } = require('node:test');
 const { scratch, write } = require('../internet/programs');
 const { until } = require('../mini-program/client-phone');
 const { Site, stop } = require('./operator');
@@ -100,4 +101,78 @@ test('a choice between two clusters is refused until one is named', async () => 
   assert.deepEqual((await restored('--at', at, '--cluster', cluster)).filter((id) => id.startsWith('x')), ['x-first']);
   // Neither schedule holds a lock while it follows its changes.
   assert.equal((await site.value('backup', 'prune', ...repo)).deleted_backups, 0);
+});
+
+test('the empty backup of a replacement server is not preferred to that of the lost one', async () => {
+  const [replacement, place] = [new Site(24360), ['--repo', path.join(scratch, 'replaced')]];
+  const [{ cluster }] = await site.rows('backup', 'create', ...place, '--all');
+  await replacement.bootstrap();
+  await replacement.cli('backup', 'create', ...place, '--all');
+  for (const scope of [['--all'], ['--env', 'prod']]) {
+    await replacement.refuses(['backup', 'restore', ...place, ...scope, '--yes'], 6, new RegExp(`several histories[^]*of cluster ${cluster}, until \\S+ another cluster`));
+  }
+  await replacement.cli('backup', 'drill', ...place);
+  await replacement.cli('backup', 'restore', ...place, '--all', '--cluster', cluster, '--yes');
+  assert.deepEqual(await replacement.ids('orders'), await site.ids('orders'));
+
+  // The lost server had backed up only an environment that the replacement lacks.
+  place[1] += '-one';
+  await site.cli('backup', 'create', ...place, '--env', 'copy');
+  await replacement.cli('env', 'delete', 'copy', '--yes');
+  await replacement.cli('backup', 'create', ...place, '--all');
+  await replacement.refuses(['backup', 'restore', ...place, '--all', '--yes'], 6, /several histories[^]*environment `copy` of cluster/);
+  await stop(replacement.nodes[0]);
+});
+
+describe('a clock that was wrong for a moment', { concurrency: true }, () => {
+  for (const [number, offset] of ['+8h', '+30d', '-8h'].entries()) {
+    test(`after ${offset}, a restore has all orders, and an earlier moment only its own`, async () => {
+      const shop = new Site(24700 + 20 * number, { alert_delay_s: 1 });
+      const variables = { ...shop.variables, YUNBASE_BACKUP_REPO: path.join(scratch, `clock${number}`) };
+      const LD_PRELOAD = execFileSync('faketime', ['-m', 'now', 'printenv', 'LD_PRELOAD'], { encoding: 'utf8' }).trim();
+      let orders = 0;
+      const order = (count) => shop.cli('db', 'insert', 'orders', JSON.stringify(Array.from({ length: count }, () => ({ _id: `o${orders++}` }))));
+      const count = async (...words) => {
+        await shop.cli('backup', 'restore', '--as', 'copy', '--yes', ...words);
+        return (await shop.ids('orders', 'copy')).length;
+      };
+      const restart = async (clock) => {
+        await stop(shop.nodes[0]);
+        shop.variables = { ...variables, ...clock };
+        await shop.restart(shop.nodes[0], clock);
+      };
+      const reported = () => until(async () => {
+        assert.deepEqual(await shop.findings(/ahead/), ['backup_ahead']);
+        assert.match(await shop.cli('alert', 'firing'), /backup_ahead/);
+      });
+
+      shop.variables = variables;
+      await shop.bootstrap();
+      await shop.cli('db', 'collection', 'create', 'orders');
+      await shop.cli('backup', 'schedule', 'set');
+      await shop.archived();
+      await order(5);
+      const early = await shop.archived();
+      await order(5);
+      await shop.archived();
+
+      await restart({ LD_PRELOAD, FAKETIME: offset, FAKETIME_DONT_FAKE_MONOTONIC: '1' });
+      await order(1);
+      await until(async () => (await count()) === 11);
+      if (offset.startsWith('-')) await reported();
+      await restart({});
+      if (offset.startsWith('+')) await reported();
+      await until(async () => Date.parse((await shop.rows('backup', 'list')).at(-1).from) < Date.now());
+      await order(100);
+      assert.deepEqual([await count('--at', await shop.archived()), await count(), await count('--at', early)], [111, 111, 5]);
+
+      await shop.cli('backup', 'schedule', 'remove');
+      await order(1);
+      await shop.cli('backup', 'create');
+      assert.equal(await count(), 112);
+      await until(() => shop.cli('backup', 'prune', '--keep', '1s'));
+      assert.equal(await count(), 112);
+      await stop(shop.nodes[0]);
+    });
+  }
 });
