@@ -66,7 +66,11 @@ impl LocalCluster {
             .await
             .map_err(failed)?;
         let open = match open {
-            None if last.plan == area.plan => return Ok(proto::FinishRestoreResponse {}),
+            None if last.plan == area.plan => {
+                self.catch_up().await;
+                self.announce_erasures(&area).await.map_err(failed)?;
+                return Ok(proto::FinishRestoreResponse {});
+            }
             Some(open)
                 if open.record.plan == area.plan
                     && open.record.creates_environment == exists.is_none() =>
@@ -96,10 +100,11 @@ impl LocalCluster {
             // An earlier attempt of this call has moved the collections.
             None => open,
         };
-        self.announce_erasures(&area).await.map_err(failed)?;
         changes.expect_id(RESTORES, env, &open);
         changes.remove(RESTORES, env);
         self.commit(changes).await?;
+        // A new environment exists only now.
+        self.announce_erasures(&area).await.map_err(failed)?;
         Ok(proto::FinishRestoreResponse {})
     }
 
