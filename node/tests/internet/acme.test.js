@@ -108,9 +108,11 @@ test('the certificate is renewed, with the challenge answered by a node that did
   for (const { server } of cluster.nodes) assert.doesNotMatch(server.log, /failed to obtain|PRIVATE KEY/);
 });
 
-test('with backups and drills, doctor finds nothing', async () => {
+test('with backups, drills and a recovery file, doctor finds nothing', async () => {
   const password = write('backup.password', 'long enough');
   await cluster.cli('backup', 'schedule', 'set', '--all', '--drill-every', '7d', '--repo', `${password}.repository`, '--password-file', password);
+  const save = ['recovery', 'save', `${password}.recovery`, '--config', cluster.nodes[0].config, '--repo', `${password}.repository`, '--password-file', password];
+  assert.equal((await cluster.attempt(save, { YUNBASE_RECOVERY_PASSPHRASE: 'long enough as well' })).status, 0);
   await until(async () => assert.equal(await cluster.cli('doctor'), ''));
 });
 

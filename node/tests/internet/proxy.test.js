@@ -74,9 +74,11 @@ test('/metrics is not exposed, even with the token', async () => {
   assert.equal(response.status, 404);
 });
 
-test('with backups and drills, doctor finds nothing', async () => {
+test('with backups, drills and a recovery file, doctor finds nothing', async () => {
   const password = write('backup.password', 'long enough');
   await cluster.cli('backup', 'schedule', 'set', '--all', '--drill-every', '7d', '--repo', `${password}.repository`, '--password-file', password);
+  const save = ['recovery', 'save', `${password}.recovery`, '--config', cluster.nodes[0].config, '--repo', `${password}.repository`, '--password-file', password];
+  assert.equal((await cluster.attempt(save, { YUNBASE_RECOVERY_PASSPHRASE: 'long enough as well' })).status, 0);
   await until(async () => assert.equal(await cluster.cli('doctor'), ''));
 });
 

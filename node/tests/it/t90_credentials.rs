@@ -141,6 +141,7 @@ fn doctor_is_clean_once_its_fixes_are_applied_to_an_existing_cluster() {
         "metrics_public",
         "anonymous_sign_in",
         "backup_schedule",
+        "recovery_file_missing",
     ] {
         assert!(found.contains(&check.to_owned()), "{found:?}");
     }
@@ -176,6 +177,11 @@ fn doctor_is_clean_once_its_fixes_are_applied_to_an_existing_cluster() {
         ]
         .concat(),
     );
+    let mut save = hosts.command(&["recovery", "save", &format!("{repository}.recovery")]);
+    save.args(["--repo", &repository, "--password-file", &password])
+        .args(["--passphrase-file", &password, "--config"])
+        .arg(hosts.config(1));
+    assert!(save.status().unwrap().success());
     eventually("a clean report", || checks(&hosts).is_empty());
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tonic::Status;
-use yunbase_backup::{CLUSTER, Error, drill};
+use yunbase_backup::{CLUSTER, Error, drill, is_later};
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::Changes;
@@ -187,7 +187,9 @@ async fn is_due(
     } else {
         every_ms.min(RETRY_MS)
     };
-    let is_time = every_ms > 0 && now_ms() - last.ended_at_ms >= pause_ms;
+    // A drill that is dated in the future must not hold off the next.
+    let is_old = now_ms() - last.ended_at_ms >= pause_ms || is_later(last.ended_at_ms, now_ms());
+    let is_time = every_ms > 0 && is_old;
     Ok(last.is_requested || (is_time && cluster.state(schedule, env).await?.until_ms > 0))
 }
 

@@ -10,7 +10,7 @@ use yunbase_backup::{Cluster as _, Error, Everything, Repository, Restore, shown
 use yunbase_base::call::is_system;
 use yunbase_base::collections::check_env_name;
 use yunbase_client::proto::{RestorePlan, StartRestoreRequest};
-use yunbase_proto::{CancelRestoreRequest, RunRestoreRequest};
+use yunbase_proto::{CancelRestoreRequest, RestoreNote, RunRestoreRequest};
 
 use super::remote::Remote;
 use super::{RepositoryArgs, Shared, confirm};
@@ -278,9 +278,10 @@ pub(crate) fn explain(restore: &Restore) {
     let source = described.source.unwrap_or_default();
     let (target, at) = (&plan.target, shown(plan.at_ms));
     if target == yunbase_backup::CLUSTER {
-        return eprintln!(
-            "add the operators, keys and settings of {at}, if they are from another cluster"
-        );
+        eprintln!("add the operators, keys and settings of {at}, if they are from another cluster");
+        // The notes on histories are repeated for each environment.
+        let is_own = |note: &&RestoreNote| !note.kind.starts_with("other_");
+        return described.notes.iter().filter(is_own).for_each(warn);
     }
     let action = if plan.creates_environment {
         "create"
@@ -314,10 +315,12 @@ pub(crate) fn explain(restore: &Restore) {
             "  {action:<7} users, files, functions with their variables and secrets, the site and the policy"
         );
     }
-    for note in described.notes {
-        eprintln!(
-            "  warning: {}",
-            note.text.replace(char::is_control, "\u{fffd}")
-        );
-    }
+    described.notes.iter().for_each(warn);
+}
+
+fn warn(note: &RestoreNote) {
+    eprintln!(
+        "  warning: {}",
+        note.text.replace(char::is_control, "\u{fffd}")
+    );
 }

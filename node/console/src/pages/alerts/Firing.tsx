@@ -19,6 +19,7 @@ const EVERY_MS = 5_000;
 function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: string } {
   switch (kind) {
     case 'backup_old':
+    case 'backup_ahead':
     case 'drill_failed':
       return { to: ['backups'] };
     case 'notices_undelivered':

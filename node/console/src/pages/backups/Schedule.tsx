@@ -3,13 +3,14 @@ import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
 import { useChange } from '@/api/hooks';
-import type { BackupSchedule } from '@/api/types';
+import type { BackupSchedule, BackupState } from '@/api/types';
 import { notify } from '@/app/notify';
 import { Section } from '@/app/Page';
 import { Button } from '@/ui/Button';
 import { Facts } from '@/ui/Facts';
 import { FormDialog } from '@/ui/FormDialog';
 import { useFormat } from '@/ui/format';
+import { Note } from '@/ui/notes';
 import { Text } from '@/ui/Text';
 import styles from './backups.module.css';
 import { useIntervalText } from './IntervalField';
@@ -49,6 +50,26 @@ export function Schedule({ schedule, onEdit }: { schedule: BackupSchedule; onEdi
       />
       {isRemoving && <RemoveSchedule onClose={() => setRemoving(false)} />}
     </Section>
+  );
+}
+
+/** Offers to resume a restored schedule, which setting it again does. */
+export function Paused({ schedule, states }: { schedule: BackupSchedule; states: readonly BackupState[] }) {
+  const { t } = useTranslation('backups');
+  // The schedule may name environments that have been deleted, which the cluster would refuse.
+  const environments = schedule.environments.filter((name) => states.some(({ env }) => env === name));
+  const resume = useChange(() => call('Backups/SetBackupSchedule', { schedule: { ...schedule, environments } }), {
+    refreshes: ['Backups/GetBackupSchedule', 'Doctor/Diagnose', 'Audit/ReadAudit'],
+  });
+  const button = (
+    <Button small onPress={() => resume.mutate()}>
+      {t('schedule.resume')}
+    </Button>
+  );
+  return (
+    <Note tone="warn" actions={button}>
+      {t('schedule.paused')}
+    </Note>
   );
 }
 

@@ -9,7 +9,7 @@ import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import styles from './backups.module.css';
 import { EnvironmentName } from './EnvironmentName';
-import { CLUSTER, type Coverage } from './periods';
+import { CLUSTER, type Coverage, PAUSED } from './periods';
 
 export interface StatesProps {
   coverage: readonly Coverage[];
@@ -60,10 +60,11 @@ export function States({ coverage, onRestore }: StatesProps) {
   );
 }
 
-const TONES = { failing: 'danger', unscheduled: 'plain', waiting: 'warn', ok: 'ok' } as const;
+const TONES = { failing: 'danger', unscheduled: 'plain', paused: 'warn', waiting: 'warn', ok: 'ok' } as const;
 
 function stateOf({ isScheduled, untilMs, error }: Coverage): keyof typeof TONES {
   if (!isScheduled) return 'unscheduled';
+  if (error === PAUSED) return 'paused';
   if (error) return 'failing';
   return untilMs ? 'ok' : 'waiting';
 }
@@ -77,7 +78,7 @@ function State({ of }: { of: Coverage }) {
       <Badge hasDot tone={TONES[state]}>
         {t(`states.${state}`)}
       </Badge>
-      {of.error && <Text className={styles.detail}>{of.error}</Text>}
+      {state === 'failing' && <Text className={styles.detail}>{of.error}</Text>}
       {of.damagedFiles > 0 && <span className={styles.detail}>{t('states.damaged', { count: of.damagedFiles })}</span>}
     </>
   );

@@ -12,10 +12,10 @@ import { Skeleton } from '@/ui/Progress';
 import { BackupList, DamagedBackups } from './BackupList';
 import { Drills } from './Drills';
 import { OpenRestores } from './OpenRestores';
-import { CLUSTER, coverageOf, flatten } from './periods';
+import { CLUSTER, coverageOf, flatten, PAUSED } from './periods';
 import { RestoreDialog } from './RestoreDialog';
 import { Restores } from './Restores';
-import { Schedule } from './Schedule';
+import { Paused, Schedule } from './Schedule';
 import { ScheduleForm } from './ScheduleForm';
 import { States } from './States';
 import { Timeline } from './Timeline';
@@ -82,6 +82,7 @@ export default function BackupsPage() {
       )}
       {schedule && (
         <>
+          {data.states.some((state) => state.error === PAUSED) && <Paused schedule={schedule} states={data.states} />}
           <Schedule schedule={schedule} onEdit={() => setEditing(true)} />
           <States coverage={coverage} onRestore={setRestoring} />
           <DamagedBackups damaged={damaged} />
