@@ -89,6 +89,11 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("file_path_invalid", "invalid file path `{path}`: {detail}"),
     // Users, operators and sign-in.
     ("user_missing", "the user does not exist"),
+    ("user_missing", "no user has the id, openid, name or address `{id}`; see `yunbase user list`"),
+    ("user_ambiguous", "`{id}` is ambiguous: it is {detail}; specify the user by uid"),
+    ("user_address_taken", "the address belongs to another user; remove it there with `yunbase user address '{user}' --remove '{address}'`"),
+    ("email_invalid", "the e-mail address is not valid; use a form such as ann@example.com"),
+    ("phone_invalid", "the phone number is not valid; use a form such as 13800000000 or +852 61230000"),
     ("user_exists", "the user name is already taken; choose another"),
     ("user_name_invalid", "a user name must consist of {least} to {most} letters, digits, `_`, `-` and `.`, including at least one letter"),
     ("user_password_invalid", "a password must have {least} to {most} characters, including at least one letter and one digit"),
