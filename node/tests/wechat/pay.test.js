@@ -11,7 +11,7 @@ const { call, db, dev, eventually, rows } = harness;
 /** Covers an election and the takeover of a call that was running on the dead node. */
 const PATIENCE_MS = 90_000;
 
-let wechat, cli, file, ann, mchId;
+let wechat, cli, file, post, signIn, ann, mchId;
 
 function setMerchant(changes) {
   const all = { ...wechat.pay.credentials, ...changes };
@@ -21,7 +21,7 @@ function setMerchant(changes) {
 
 test.before(async () => {
   const fixture = await setUp(harness, []);
-  ({ wechat, cli, file } = fixture);
+  ({ wechat, cli, file, post, signIn } = fixture);
   ({ mchId } = wechat.pay.credentials);
   ann = await fixture.signIn('o-ann');
   await Promise.all([setMerchant(), ...['notices', 'refusals', 'carts'].map((name) => db().createCollection(name))]);
@@ -109,6 +109,23 @@ for (const [relay, version] of Object.entries(RELAYS)) {
     assert.equal((await received(outTradeNo)).length, 2);
   });
 }
+
+test('a user is no payer until she links WeChat, and then pays under her openid', async () => {
+  const query = `?client_id=${dev.env}`;
+  const { sub, access_token } = await post(`/auth/v1/signup${query}`, { username: 'bo_bo', password: 'correct-horse-1' });
+  const outTradeNo = newNumber();
+  const place = (token, changes) => call('relay4', {
+    method: 'cloudPay.unifiedOrder', argument: { body: '茶', outTradeNo, totalFee: 990, envId: dev.env, functionName: 'relay4', ...changes },
+  }, { token, node: dev.http[0] });
+  for (const changes of [{}, { openid: sub }]) assert.match((await place(access_token, changes)).returnMsg, /`openid` must be/);
+
+  const { provider_token } = await post(`/auth/v1/provider/token${query}`, { provider_id: APPID, provider_code: 'o-bo' });
+  assert.equal((await post('/auth/v1/user/provider/bind', { provider_token }, access_token)).status, 200);
+  const notice = wechat.pay.requestPayment((await place(await signIn('o-bo'))).payment);
+  assert.deepEqual(notice.resource.payer, { openid: 'o-bo' });
+  await wechat.pay.send(notice);
+  await delivered(outTradeNo);
+});
 
 test('a callback and the functions that it calls run for the payer', async () => {
   for (const _openid of ['o-ann', 'o-bob', 'o-cat']) await db().collection('carts').add({ _openid, paid: false });

@@ -141,7 +141,8 @@ impl Identities {
         else {
             return KnownAs::default();
         };
-        let key = (call.env.clone(), user.uid.clone());
+        // Linking a WeChat account changes the openid together with the other ids.
+        let key = (call.env.clone(), format!("{}/{}", user.uid, user.openid));
         if let Some(known) = self.known.get(&key) {
             return known;
         }
