@@ -83,6 +83,23 @@ async function viewUrl(token) {
   return async () => (await fetch(`${site.url}/storage/${env}/shared.txt?viewer=${data.token}`)).status;
 }
 
+/** Opens the socket of watches. */
+async function logIn(token) {
+  const { data: { signStr } } = await post(`/web?env=${env}`, { action: 'auth.wsWebSign', env, access_token: token });
+  const socket = new WebSocket(`ws://127.0.0.1:${site.nodes[0].http}/realtime`);
+  socket.on('close', (code) => void (socket.closedWith = code));
+  socket.tell = (msgType, msgData) => socket.send(JSON.stringify({ msgType, requestId: 'r', watchId: 'w', msgData, exMsgData: { signStr } }), () => {});
+  socket.ask = async (...message) => {
+    socket.tell(...message);
+    return JSON.parse((await once(socket, 'message'))[0]).msgData;
+  };
+  await once(socket, 'open');
+  await socket.ask('LOGIN', { envId: env });
+  const ping = setInterval(() => socket.tell('PING'), 10000);
+  cleanups.push(() => clearInterval(ping), () => socket.terminate());
+  return socket;
+}
+
 const isAdmitted = (status) => async () => (await status()) !== 403;
 
 const GRANTS = {
@@ -94,16 +111,8 @@ const GRANTS = {
   upload: async (token, _, inEnv) => isAdmitted(await uploadUrl(token, inEnv)),
   view: async (token) => isAdmitted(await viewUrl(token)),
   async watch(token) {
-    const socket = new WebSocket(`ws://127.0.0.1:${site.nodes[0].http}/realtime`);
-    const opened = once(socket, 'open');
-    const { data: { signStr } } = await post(`/web?env=${env}`, { action: 'auth.wsWebSign', env, access_token: token });
-    await opened;
-    socket.send(JSON.stringify({ msgType: 'LOGIN', requestId: 'r', msgData: { envId: env }, exMsgData: { signStr } }));
-    const ping = setInterval(() => socket.send(JSON.stringify({ msgType: 'PING', requestId: 'p' }), () => {}), 5000);
-    cleanups.push(() => clearInterval(ping), () => socket.terminate());
-    let code;
-    socket.on('close', (given) => void (code = given));
-    return () => code !== 3050;
+    const socket = await logIn(token);
+    return () => socket.closedWith !== 3050;
   },
 };
 const OF_USERS = Object.keys(GRANTS);
@@ -283,14 +292,18 @@ test('15 seconds without a quorum admit nothing new and end nothing', async () =
   const [working, upload, view] = await Promise.all([open(kinds, token), uploadUrl(token), viewUrl(token)]);
   const door = await Door.open(new URL(site.url).host);
   cleanups.push(() => door.close());
+  const [resuming, notes] = [await logIn(token), { envId: env, collName: 'notes' }];
+  const { queryID, currEvent } = await resuming.ask('INIT_WATCH', { ...notes, query: '{}' });
   const watch = new Watch((await js3({ accessKey: other.token }, door.host)).database().collection('notes').where({}));
   await watch.until('the first result', ({ snapshots }) => snapshots.length > 0);
 
   const signal = (name) => site.nodes.slice(1).forEach(({ server }) => server.child.kill(name));
   signal('SIGSTOP');
+  resuming.tell('REBUILD_WATCH', { ...notes, queryID, eventID: currEvent });
   const [statuses] = await Promise.all([Promise.all([upload(), view()]), sleep(15000)]);
   signal('SIGCONT');
   for (const status of statuses) assert.ok(status >= 500, String(status));
+  assert.equal(resuming.closedWith, 1013, 'the official SDKs retry after a closed socket, but not after an error');
 
   await until(async () => assert.deepEqual([await upload(), await view()], [200, 200]));
   await site.cli('db', 'insert', 'notes', '{"_id": "after"}');
