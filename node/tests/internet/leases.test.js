@@ -169,10 +169,10 @@ describe('open work ends', { concurrency: true }, () => {
     await assertEnds(() => post(`/auth/v1/user/signout?client_id=${env}`, {}, token), OF_USERS, token);
   });
 
-  for (const words of [['disable'], ['delete', '--yes']]) {
-    test(`after user ${words[0]}`, async () => {
+  for (const verb of ['disable', 'delete']) {
+    test(`after user ${verb}`, async () => {
       const { username, token } = await createUser();
-      await assertEnds(() => site.cli('user', ...words, username), OF_USERS, token);
+      await assertEnds(() => site.cli('user', verb, username), OF_USERS, token);
     });
   }
 
@@ -185,7 +185,8 @@ describe('open work ends', { concurrency: true }, () => {
 
   test('when its operator is removed', async () => {
     const [{ password }] = await site.rows('operator', 'add', 'leaver', '--role', `developer@${env}`);
-    const { access_token: token } = await post('/operators/v1/sign-in', { name: 'leaver', password });
+    const answer = await post('/operators/v1/sign-in', { name: 'leaver', password });
+    const token = answer.access_token ?? assert.fail(JSON.stringify(answer));
     await assertEnds(() => site.cli('operator', 'remove', 'leaver'), [...STREAMS, 'upload'], token);
   });
 
