@@ -137,7 +137,7 @@ async function startServers() {
 }
 
 /**
- * Deploys each function with code that returns `result`. No response has a `Cache-Control` of the function's own.
+ * Deploys each function with code that returns `result`. Only HTTP functions state a lifetime for their responses.
  * @param {string} result
  * @param {Record<string, object[]>} triggers By function. Those named `server*` are HTTP functions.
  */
@@ -146,7 +146,8 @@ async function deploy(result, triggers) {
     write(`${result}/${name}/config.json`, JSON.stringify({ timeout: 60, triggers: list }));
     if (name.startsWith('server')) {
       write(`${result}/${name}/scf_bootstrap`, '#!/bin/sh\nexec node app.js\n');
-      write(`${result}/${name}/app.js`, `require('http').createServer((_, response) => response.end('"${result}"')).listen(process.env.PORT || 9000);`);
+      const respond = `(_, response) => response.setHeader('cache-control', 'max-age=3600').end('"${result}"')`;
+      write(`${result}/${name}/app.js`, `require('http').createServer(${respond}).listen(process.env.PORT || 9000);`);
     } else {
       write(`${result}/${name}/index.js`, `exports.main = async () => '${result}';`);
     }
