@@ -178,8 +178,8 @@ test('code senders, push handlers and payment callbacks are closed to users', as
 test('the error of a code sender shows no code in its trace or its log', async () => {
   await cluster.cli('policy', 'set', 'sign_up_by_code=true');
   await post('/auth/v1/verification?client_id=prod', undefined, { phone_number: '13800000000' }, { 'x-request-id': 'sends-a-code' });
-  for (const words of [['fn', 'logs', 'sender'], ['trace', 'sends-a-code']]) {
-    await until(async () => assert.match(await cluster.cli(...words), /"code":"\*{6}"/));
+  for (const words of [['fn', 'logs', 'sender', '--errors'], ['trace', 'sends-a-code']]) {
+    await until(async () => assert.match(await cluster.cli(...words), /code[\\":]+\*{6}/));
     assert.doesNotMatch(await cluster.cli(...words, '-o', 'json'), /code[\\":]+\d{6}/);
   }
 });
