@@ -5,7 +5,7 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const { writeFileSync } = require('node:fs');
 const path = require('node:path');
-const { ANEW, call, cli, collection, dev, eventually, folderOf, install, newFunction } = require('./harness');
+const { ANEW, call, cli, cliAside, collection, dev, eventually, folderOf, install, newFunction } = require('./harness');
 const { newUser, newWechatUser } = require('./callers');
 
 const PROVIDED = ['wx-server-sdk', '@cloudbase/node-sdk'];
@@ -54,9 +54,6 @@ const [shop, outer, server] = [newFunction(), newFunction(), newFunction()];
 let orders, name, ann, webUser;
 
 test.before(async () => {
-  [ann, webUser] = await Promise.all([newWechatUser(), newUser()]);
-  orders = await collection([ann.openid, 'o-bob'].map((_openid) => ({ _openid, state: 'open' })));
-  name = orders.collectionName;
   const folder = folderOf({
     [shop]: {
       source: `${run}; exports.main = (event) => run(event.body ? JSON.parse(event.body) : event, require('wx-server-sdk').getWXContext().OPENID)`,
@@ -72,7 +69,10 @@ test.before(async () => {
   writeFileSync(path.join(folder, server, 'scf_bootstrap'), '#!/bin/bash\nnode index.js\n');
   writeFileSync(path.join(folder, shop, 'package.json'), JSON.stringify({ dependencies: Object.fromEntries(OWN.map((sdk) => [sdk, '0'])) }));
   install(path.join(folder, shop));
-  cli('deploy', folder);
+  await cliAside('deploy', folder);
+  [ann, webUser] = await Promise.all([newWechatUser(), newUser()]);
+  orders = await collection([ann.openid, 'o-bob'].map((_openid) => ({ _openid, state: 'open' })));
+  name = orders.collectionName;
 });
 
 const node = dev.http[0];
@@ -108,10 +108,10 @@ test('an HTTP function decides by each request', async () => {
 
 test('an administrator and a timer still get all documents, and the log warns', async () => {
   const timer = newFunction();
-  const source = `${run}; exports.main = async () => console.log(JSON.stringify(await run({ name: '${name}', cases: ['get'] })))`;
+  const source = `${run}; exports.main = async () => console.log('found', (await run({ name: '${name}', cases: ['get'] })).get)`;
   cli('deploy', folderOf({ [timer]: { source, timeout: 60, triggers: [{ name: 'tick', type: 'timer', config: '* * * * * * *' }] } }));
   try {
-    await eventually(1, () => assert.match(cli('fn', 'logs', timer), /`_openid` is undefined.*if that is intended[^]*{"get":2}/), 60_000);
+    await eventually(1, () => assert.match(cli('fn', 'logs', timer), /`_openid` is undefined.*if that is intended[^]*found 2/), 60_000);
   } finally {
     cli('fn', 'delete', timer, '--yes');
   }
