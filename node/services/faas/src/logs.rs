@@ -586,6 +586,7 @@ mod tests {
         let mut waiting = Waiting::default();
         for number in 0..LOG_CALLS_MAX as i64 + 5 {
             waiting.push(Entry {
+                user: None,
                 env: ENV.into(),
                 call: call(number, "a", ""),
                 bytes: 1,
