@@ -26,7 +26,7 @@ async function post(route, token, body = {}, headers = {}) {
   const response = await fetch(url + route, { method: 'POST', headers: { ...own, ...headers }, body: JSON.stringify(body) });
   return { status: response.status, body: await response.json() };
 }
-const call = (name, ...rest) => post(`/v1/functions/${name}`, ...rest);
+const call = (name, ...rest) => post(`/v1/functions/${name}?env=prod`, ...rest);
 const auth = async (route, body, token) => (await post(`/auth/v1/${route}?client_id=prod`, token, body)).body;
 const invoke = async (token, members) => (await post('/web?env=prod', undefined,
   { action: 'functions.invokeFunction', env: 'prod', access_token: token, request_data: '{}', ...members })).body;
