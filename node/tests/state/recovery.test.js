@@ -12,6 +12,8 @@ const { run, scratch, start, write } = require('../internet/programs');
 const { until } = require('../mini-program/client-phone');
 const { PASSWORD, Site } = require('../recovery/operator');
 const { FILE, PAGES, PASSPHRASE, SAMPLE, commandsOf, destroy, recoverByPage, saveByPage } = require('./recovery-page');
+const { Shop } = require('./shop');
+const { assertRows, stateOf } = require('./table');
 
 const passphrase = { YUNBASE_RECOVERY_PASSPHRASE: PASSPHRASE };
 /** Runs the command as on a new machine, without the variables of a site. */
@@ -26,45 +28,13 @@ async function refused(outcome, exit, message) {
 const triggers = async (site, env) => (await site.rows('policy', 'show', '--env', env)).find(({ setting }) => setting === 'triggers').value;
 const findings = (site, expected) => until(async () => assert.deepEqual(await site.findings(/recovery|backup_paused/), expected));
 
-/** Fills a site, and returns the check of a recovered one. The check may add to the shop. */
-async function openShop(site) {
-  const orders = ['first'];
-  for (const name of ['orders', 'seen']) await site.cli('db', 'collection', 'create', name);
-  await site.cli('db', 'insert', 'orders', '{"_id": "first"}');
-  await site.cli('storage', 'cp', write('tea.txt', 'tea'), ':tea.txt');
-  await site.cli('user', 'create', 'alice');
-  await site.cli('operator', 'add', 'admin', '--role', 'owner');
-  await site.cli('env', 'create', 'staging');
-  await site.cli('policy', 'set', 'triggers=false', '--env', 'staging');
-  const source = `const cloud = require('wx-server-sdk');
-    cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
-    exports.main = () => cloud.database().collection('seen').add({ data: {} });`;
-  await site.deploy({ seen: { source, triggers: [{ name: 'seen', type: 'change', collection: 'orders', kinds: ['insert'] }] } });
-  return async () => {
-    assert.deepEqual(await site.ids('orders'), orders);
-    assert.equal(String(await site.download('tea.txt')), 'tea');
-    assert.match(await site.cli('user', 'list'), /alice/);
-    assert.match(await site.cli('operator', 'list'), /admin/);
-    assert.deepEqual([await triggers(site, 'prod'), await triggers(site, 'staging')], ['true', 'false']);
-    const seen = (await site.ids('seen')).length;
-    orders.push(`later${orders.length}`);
-    await site.cli('db', 'insert', 'orders', JSON.stringify({ _id: orders.at(-1) }));
-    await until(async () => (await site.ids('seen')).length > seen);
-  };
-}
-
 describe('one server with its backups in a bucket', () => {
-  const [bucket, site] = [new Site(26100), new Site(26120)];
+  const [bucket, site] = [new Site(26100), Shop.site(26120)];
   const repo = `s3://prod/backups?endpoint=http://127.0.0.1:${bucket.port + 12}`;
   const elsewhere = ['--data-dir', path.join(scratch, 'elsewhere'), '--config', path.join(scratch, 'elsewhere.toml')];
   const firstFile = `${FILE}.first`;
-  let node, checkShop, revoked;
-
-  /** Waits until the backups of the running cluster have all that it has. */
-  async function archived() {
-    const at = new Date().toISOString();
-    await until(async () => (await site.value('backup', 'schedule', 'show')).environments.every((state) => state.until > at));
-  }
+  const shop = new Shop(site);
+  let node, clients, revoked;
 
   before(async () => {
     [, node] = await Promise.all([bucket.bootstrap(), site.bootstrap()]);
@@ -72,8 +42,9 @@ describe('one server with its backups in a bucket', () => {
       AWS_ACCESS_KEY_ID: bucket.secretId, AWS_SECRET_ACCESS_KEY: bucket.secretKey,
       YUNBASE_BACKUP_REPO: repo, YUNBASE_BACKUP_PASSWORD_FILE: write(`${site.port}/backup.password`, PASSWORD),
     });
-    checkShop = await openShop(site);
-    await site.cli('backup', 'schedule', 'set', '--all');
+    await site.cli('env', 'create', 'staging');
+    await site.cli('policy', 'set', 'triggers=false', '--env', 'staging');
+    clients = await shop.open();
   });
 
   test('doctor says when the file is missing, and when it is outdated', async () => {
@@ -117,7 +88,7 @@ describe('one server with its backups in a bucket', () => {
     test(`the commands of ${page} bring a destroyed shop back into service`, async () => {
       const kept = ['master.key', 'metrics.token', 'secret.key', 'backup.password'].map((name) => path.join(path.dirname(node.config), name));
       const contents = kept.map((file) => fs.readFileSync(file, 'utf8'));
-      await archived();
+      const { state: lost } = await shop.stored();
       await destroy(site);
       assert.match(await recoverByPage(page, site), /left to do:\n {2}1\. start the node/);
 
@@ -127,8 +98,10 @@ describe('one server with its backups in a bucket', () => {
       assert.match(fs.readFileSync(node.config, 'utf8'), /^zone = "east"$/m);
       assert.doesNotMatch(fs.readFileSync(node.config, 'utf8'), /bootstrap/);
       await site.refuses(['key', 'list'], 3, /./, revoked);
-      assert.deepEqual((await site.rows('key', 'list')).map((key) => key.secret_id), [site.secretId]);
-      await checkShop();
+      assert.deepEqual((await site.rows('key', 'list')).map((key) => key.secret_id).sort(), [site.secretId, clients.key.secretId].sort());
+      assertRows(await stateOf(shop), ({ name }) => lost[name]);
+      assert.equal(await triggers(site, 'staging'), 'false');
+      await shop.assertOpen(clients);
       assert.equal((await site.value('backup', 'schedule', 'show')).paused, false);
 
       await findings(site, ['recovery_file_missing']);

@@ -1,0 +1,102 @@
+'use strict';
+// A new cluster takes the place of a lost one without a recovery file.
+
+const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { scratch, write } = require('../internet/programs');
+const { until } = require('../mini-program/client-phone');
+const { PRELUDE, Shop, bearer } = require('./shop');
+const { BACKED_UP, read, stateOf } = require('./table');
+
+const idsOf = (documents) => documents.map(({ _id }) => _id);
+
+test('a restore into a fresh environment that is in use adds what the lost one had, once', async (t) => {
+  const shop = new Shop(Shop.site(26320));
+  t.after(() => {
+    fs.rmSync(path.join(scratch, 'functions'), { recursive: true });
+    return shop.site.nodes[0].server.kill();
+  });
+  await shop.site.bootstrap();
+  const clients = await shop.open();
+  const [{ state: lost }, [{ cluster }]] = [await shop.stored(), await shop.site.rows('backup', 'list')];
+
+  await shop.replace();
+  const { site, rpc, site: { env } } = shop;
+  await Promise.all([shop.connectWechat(), shop.deploy('fresh'), site.cli('db', 'collection', 'create', 'payments')]);
+  await shop.pay(await shop.order(await shop.signIn('o-early'), 'test-payment'));
+  const fresh = await stateOf(shop);
+  const restore = ['backup', 'restore', '--all', '--cluster', cluster, '--yes'];
+  await site.refuses(restore, 0, /added to the present ones in: _sys\.sessions, .*_sys\.audit, .*_sys\.pay_orders/);
+
+  const state = await stateOf(shop);
+  const lacking = (from, names) => names.flatMap((name) => idsOf(from[name]).filter((id) => !idsOf(state[name]).includes(id)).map((id) => `${name} ${id}`));
+  // The jobs of /tcb have ended with their cluster.
+  assert.deepEqual(lacking(lost, BACKED_UP.map(({ name }) => name).filter((name) => name !== '_sys.transfer_jobs')), []);
+  assert.deepEqual(lacking(fresh, ['_sys.audit', '_sys.pay_orders', '_sys.pay_notices']), []);
+  assert.deepEqual((await rpc('Payments/ListPayOrders', { env })).orders.map(({ number }) => number).sort(), ['open-first', 'refund-paid-1']);
+  await site.cli('policy', 'set', 'triggers=true');
+  await shop.pay(clients.openOrder);
+  await shop.assertOpen(clients);
+
+  await rpc('PublishableKeys/DeletePublishableKey', { env, key: clients.publishableKey });
+  await rpc('Cluster/DeleteKey', { secretId: clients.key.secretId });
+  await rpc('Auth/RevokeSessions', { env, uid: clients.web.sub });
+  await rpc('Auth/SetUserDisabled', { env, uid: clients.anonymous.sub, disabled: true });
+  await rpc('Auth/DeleteTicketKey', { env, privateKeyId: (await rpc('Auth/ListTicketKeys', { env })).keys[0].privateKeyId });
+  await rpc('Upstreams/RemoveService', { env, name: 'stock-first' });
+  await rpc('Forms/RemoveForm', { env, collection: 'products' });
+  await rpc('Operators/RemoveOperator', { name: 'editor-first' });
+  await rpc('Alerts/RemoveAlertReceiver', { name: 'first' });
+  const revoked = await stateOf(shop);
+  await site.cli(...restore);
+  const again = await stateOf(shop);
+  const access = (all) => Object.fromEntries(['_sys.sessions', '_sys.ticket_keys', '_sys.services', 'keys', 'forms', 'operators', 'operator_wechat_links', 'alert_receivers']
+    .map((name) => [name, idsOf(all[name])]));
+  for (const token of [clients.publishableKey, bearer(clients.key)]) await assert.rejects(shop.documents(token, 'products'), { status: 401 });
+  for (const session of [clients.web, clients.anonymous]) await assert.rejects(shop.renew(session));
+  await shop.renew(clients.customer.session);
+  assert.deepEqual(access(again), access(revoked));
+});
+
+test('unhandled changes are listed, and a revoked first key stays revoked', async () => {
+  const shop = new Shop(Shop.site(26340));
+  await shop.site.bootstrap();
+  let { site } = shop;
+  const first = { secretId: site.secretId, secretKey: site.secretKey };
+  const owner = await shop.rpc('Cluster/CreateKey');
+  Object.assign(site, { secretId: owner.secretId, secretKey: owner.secretKey });
+  await site.cli('key', 'delete', first.secretId);
+
+  for (const name of ['orders', 'attempts']) await site.cli('db', 'collection', 'create', name);
+  const source = `${PRELUDE}exports.main = async ({ DocumentId }) => {
+    await db.collection('attempts').doc(DocumentId).set({ data: { done: true } });
+    if (DocumentId === 'failing') throw new Error('not now');
+  };`;
+  await site.deploy({ ship: { source, triggers: [{ name: 'ship', type: 'change', collection: 'orders', kinds: ['insert'], filter: { paid: true }, retries: 20 }] } });
+  await site.cli('backup', 'schedule', 'set', '--all');
+  await shop.archived();
+  for (const order of [{ _id: 'handled', paid: true }, { _id: 'unpaid' }, { _id: 'failing', paid: true }]) {
+    await site.cli('db', 'insert', 'orders', JSON.stringify(order));
+    if (order.paid) await until(async () => idsOf(await read(shop, 'attempts')).includes(order._id));
+  }
+  const single = `${site.variables.YUNBASE_BACKUP_REPO}-single`;
+  await site.cli('backup', 'create', '--repo', single);
+  await shop.archived();
+  assert.deepEqual(await read(shop, '_sys.function_dead_letters'), []);
+
+  await shop.replace({ bootstrap_env: '', bootstrap_secret_id: first.secretId, bootstrap_secret_key_file: write('kept.key', first.secretKey) });
+  site = Object.assign(shop.site, first);
+  await site.refuses(['backup', 'restore', '--all', '--yes'], 0, new RegExp(`were revoked.*${first.secretId}[^]*_sys.function_dead_letters\`, for: orders`));
+  await site.refuses(['key', 'list'], 3, /./);
+  Object.assign(site, { secretId: owner.secretId, secretKey: owner.secretKey });
+  await site.cli('backup', 'restore', '--repo', single, '--as', 'single', '--yes');
+  for (const env of ['prod', 'single']) {
+    const letters = (await read(shop, '_sys.function_dead_letters', env)).map(({ event }) => JSON.parse(event));
+    assert.deepEqual(letters.map(({ Collection, Operation, DocumentId }) => [Collection, Operation, DocumentId]), [['orders', 'write', 'failing']], env);
+  }
+  await site.nodes[0].server.kill();
+  await site.restart(site.nodes[0]);
+  await assert.rejects(shop.rpc('Cluster/ListKeys', {}, bearer(first)), { status: 401 });
+});

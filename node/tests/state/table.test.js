@@ -1,0 +1,178 @@
+'use strict';
+// Each row of the table of state behaves as it is declared. The tests run in order on one shop.
+
+const assert = require('node:assert/strict');
+const { before, test } = require('node:test');
+const { until } = require('../mini-program/client-phone');
+const { APP } = require('./outside');
+const { Shop, bearer } = require('./shop');
+const { BACKED_UP, TABLE, assertRows, read, stateOf, withSettings } = require('./table');
+
+/** These have one document, which never changes. */
+const CONSTANT = ['_sys.settings', '_sys.file_link_keys', 'operator_wechat_settings', 'backup_schedule'];
+
+const shop = new Shop(Shop.site(26300));
+const custom = (row, cases) => cases[row.name] ?? assert.fail(`the test does not say what becomes of ${row.name}`);
+const callsOutside = ({ wechat, mail, requests } = shop.outside) => [...wechat.requests.map(({ path }) => path), ...mail, ...requests.filter((one) => one !== '/alerts')];
+let clients, first, at;
+
+/** Checks that an environment has nothing of the rows that backups lack. */
+async function assertLacks(env) {
+  const { described } = await shop.rpc('Data/Execute', { env, listCollections: {} });
+  const lacked = TABLE.filter((row) => row.home === 'Environment' && !row.isBackedUp).map(({ name }) => name);
+  assert.deepEqual(described.documents.filter(({ name }) => lacked.includes(name)), []);
+}
+
+async function restore(...words) {
+  const { status, stderr } = await shop.site.attempt(['backup', 'restore', ...words, '--yes']);
+  assert.equal(status, 0, stderr);
+  return stderr;
+}
+
+before(async () => {
+  await shop.site.bootstrap();
+  clients = await shop.open();
+  ({ state: first, at } = await shop.stored());
+});
+
+test('the shop fills every collection that backups have', () => {
+  assert.deepEqual(BACKED_UP.map(({ name }) => name).filter((name) => first[name].length === 0), []);
+});
+
+test('a drill calls no merchant, sender or service', async () => {
+  // Only the original may follow the open orders.
+  await shop.site.cli('policy', 'set', 'triggers=false');
+  const calls = callsOutside();
+  // The schedule's first drill may still be running.
+  await until(() => shop.site.cli('backup', 'drill', '--env', 'prod'));
+  assert.deepEqual(callsOutside(), calls);
+  await shop.site.cli('policy', 'unset', 'triggers');
+});
+
+test('a copy', async () => {
+  const plan = await restore('--as', 'copy', '--at', at);
+  const [warning] = plan.match(/outside_calls=false --env copy.*/) ?? assert.fail(plan);
+  for (const party of ['senders', 'server APIs', 'services', 'AI providers', 'merchants']) assert.ok(warning.includes(party), warning);
+  assertRows(await stateOf(shop, 'copy'), ({ name, home, copy, emptied }) => {
+    if (home === 'Cluster') return first[name];
+    if (name === 'policies') return withSettings(first[name], { triggers: 'false' });
+    if (name === 'aliases') return [...first[name], { _id: 'prod' }];
+    if (copy === 'Without') return first[name].map((document) => ({ ...document, [emptied]: [] }));
+    return copy === 'Drop' ? [] : first[name];
+  });
+  await assertLacks('copy');
+});
+
+test('outside_calls=false keeps a copy from every outside party, also after another restore', async () => {
+  const token = bearer(shop.site);
+  const admin = (action, fields) => {
+    const body = new FormData();
+    for (const [name, value] of Object.entries({ action, envName: 'copy', ...fields })) body.append(name, value);
+    return fetch(`${shop.site.url}/admin`, { method: 'POST', body, headers: { authorization: `Bearer ${token}` } }).then((response) => response.text());
+  };
+  const attempts = {
+    '/v3/pay/transactions/out-trade-no/paid-1': () => admin('wx.wxPayApi', { apiName: 'queryOrder', requestData: new Blob(['{"out_trade_no": "paid-1"}']) }),
+    '/wxa/genwxashortlink': () => admin('wx.openApi', { apiName: 'first.generate', requestData: new Blob(['{"page_url": "a"}']) }),
+    'RCPT TO:<copy@example.com>': () => shop.rpc('CodeSenders/TestCodeSender', { env: 'copy', to: 'copy@example.com' }),
+    '/stock/copy': () => shop.request('/v1/cloudrun/stock/copy?env=copy', undefined, token),
+    '/ai/chat/completions Bearer test-only-ai-key': () => shop.ask(token, 'copy'),
+  };
+  const count = (call) => callsOutside().filter((one) => one === call).length;
+  for (const [call, attempt] of Object.entries(attempts)) {
+    const before = count(call);
+    const outcome = await attempt();
+    assert.equal(count(call), before + 1, `${call}: ${JSON.stringify(outcome)}`);
+  }
+  await shop.site.cli('policy', 'set', 'outside_calls=false', '--env', 'copy');
+  await restore('--as', 'copy', '--at', at);
+  for (const [call, attempt] of Object.entries(attempts)) {
+    const before = count(call);
+    assert.match(JSON.stringify(await attempt().catch(String)), /outside_calls/, call);
+    assert.equal(count(call), before, call);
+  }
+  await assert.rejects(shop.auth('verification', { email: 'copy@example.com' }, 'copy'));
+  assert.equal(count('RCPT TO:<copy@example.com>'), 1);
+  await shop.site.cli('env', 'delete', 'copy', '--yes');
+  await shop.site.cli('env', 'purge', 'copy', '--yes');
+});
+
+test('a restore in place', async () => {
+  await shop.trade('second');
+  const second = await stateOf(shop);
+  const unchanged = BACKED_UP.map(({ name }) => name).filter((name) => JSON.stringify(first[name]) === JSON.stringify(second[name]));
+  assert.deepEqual(unchanged, CONSTANT);
+  await restore('--at', at);
+
+  const state = await stateOf(shop);
+  const uids = first['_sys.users'].map(({ _id }) => _id);
+  const removed = state['_sys.removed_users'].map(({ _id }) => _id);
+  const unknown = second['_sys.users'].map(({ _id }) => _id).filter((uid) => !uids.includes(uid));
+  assert.deepEqual(removed.toSorted(), [...second['_sys.removed_users'].map(({ _id }) => _id), ...unknown].sort());
+  assertRows(state, (row) => {
+    const [past, present] = [first[row.name], second[row.name]];
+    if (row.name === '_sys.removed_users') return undefined;
+    if (row.restore === 'RollBack') return past;
+    if (row.restore === 'Revocable') return present.filter(({ uid }) => !unknown.includes(uid));
+    if (row.restore !== 'Custom') return present;
+    return custom(row, {
+      '_sys.users': past, '_sys.identities': past, '_sys.function_timers': past, '_sys.function_changes': past, '_sys.function_dead_letters': past,
+      policies: past, aliases: present, keys: present, operators: present, audit: present,
+    });
+  });
+  assert.equal((await shop.documents(clients.customer.session.access_token, 'orders')).list.length, 2);
+  await shop.assertOpen(clients);
+});
+
+test("a user's deletion", async () => {
+  const customer = await shop.customer('bea');
+  await shop.settle(customer);
+  const [before, uid] = [await stateOf(shop), customer.session.sub];
+  await shop.site.cli('user', 'delete', uid);
+  const state = await stateOf(shop);
+  assertRows(state, ({ name, user }) => {
+    if (name === '_sys.removed_users') return undefined;
+    if (user !== 'Account') return before[name];
+    const others = before[name].filter((document) => !JSON.stringify(document).includes(uid));
+    assert.notEqual(others.length, before[name].length, name);
+    return others;
+  });
+  assert.deepEqual(state['_sys.removed_users'].find(({ _id }) => _id === uid).owners.toSorted(), [uid, customer.openid].sort());
+});
+
+test('a new cluster', async () => {
+  const { state: lost } = await shop.stored();
+  await shop.replace({ bootstrap_env: '' });
+  const plan = await restore('--all');
+  assert.match(plan, /not in a backup .*: _sys\.keys\n/);
+  assert.match(plan, /not in a backup .*: acme\n/);
+  assertRows(await stateOf(shop), ({ name }) => (name === 'policies' ? withSettings(lost[name], { triggers: 'false' }) : lost[name]));
+  assert.equal((await shop.site.value('backup', 'schedule', 'show')).paused, true);
+  await shop.site.cli('policy', 'set', 'triggers=true');
+  await assertLacks('prod');
+  await assert.rejects(shop.documents(clients.anonymous.access_token, 'products'), /ACCESS_TOKEN_EXPIRED/);
+  await shop.assertOpen(clients);
+});
+
+test('a purge', async () => {
+  const { site, rpc } = shop;
+  await site.cli('backup', 'schedule', 'resume');
+  const statuses = async () => [...(await rpc('Restores/ListDrills')).drills ?? [], ...(await rpc('Backups/GetBackupSchedule')).states].filter(({ env }) => env === 'prod');
+  await until(async () => assert.equal((await statuses()).length, 2));
+  const before = await stateOf(shop);
+  await site.cli('env', 'delete', 'prod', '--yes');
+  await site.cli('env', 'purge', 'prod', '--yes');
+  await until(async () => assert.deepEqual(await statuses(), []));
+
+  for (const env of ['prod', 'unused']) await site.cli('env', 'create', env);
+  const [state, unused] = [await stateOf(shop), await stateOf(shop, 'unused')];
+  const revoked = [...before.revoked_keys, ...before.keys].map(({ _id }) => _id);
+  assert.deepEqual(state.revoked_keys.map(({ _id }) => _id).sort(), revoked.sort());
+  assert.deepEqual(state['_sys.audit'].filter(({ _id }) => before['_sys.audit'].some((entry) => entry._id === _id)), []);
+  assertRows(state, ({ name, home }) => {
+    if (name === 'revoked_keys') return undefined;
+    return home === 'Cluster' ? before[name] : name === 'policies' ? unused[name] : [];
+  });
+  assert.deepEqual(await read(shop, 'orders'), []);
+  assert.notEqual((await rpc('WechatSignIn/GetWechatSignInOffer', {}, '')).appid, APP.appid);
+  assert.ok(!(await fetch(clients.customer.link)).ok);
+});
