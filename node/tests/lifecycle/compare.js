@@ -2,7 +2,7 @@
 // Compares the node with the model, over HTTP.
 
 const { isDeepStrictEqual } = require('node:util');
-const { NAMES, REFUSED } = require('./model');
+const { FUNCTION, NAMES, REFUSED } = require('./model');
 const { claims, refusal } = require('./system');
 
 /** @typedef {import('./model').Model} Model */
@@ -77,6 +77,19 @@ async function compareAuthority(system, env, { users, sessions, ticketKeys, alia
   expect('triggers', env, settings.find(({ name }) => name === 'triggers').value, String(triggers));
 }
 
+/** @param {System} system @param {string} env @param {import('./model').Environment} expected */
+async function compareFeatures(system, env, { version, forms, payments }) {
+  const called = await system.request(`/v1/functions/${FUNCTION}?env=${env}`, {}, `${system.secretId}.${system.secretKey}`).then((result) => result.version, refusal);
+  expect('function', env, called, version ?? REFUSED);
+  /** @type {{forms?: any[]}} */
+  const listed = await system.rpc('Forms/ListForms', { env });
+  expect('forms', env, Object.fromEntries((listed.forms ?? []).map(({ collection, title, editors = [] }) => [collection, { title, editors }])), forms);
+  // A notice may move from the first list to the second meanwhile.
+  const pending = column((await system.rpc('Wechat/ListPayNotices', { env })).notices, 'outTradeNo');
+  const finished = column(column((await system.rpc('Payments/ListFinishedPayNotices', { env })).notices, 'notice'), 'outTradeNo');
+  expect('payments', env, [...new Set([...pending, ...finished])].sort(), Object.keys(payments).sort());
+}
+
 /** Uses every access token and secret key that was ever issued. @param {System} system @param {Model} model */
 async function compareAccess(system, model) {
   for (const { id, env } of model.tokens) {
@@ -102,6 +115,7 @@ async function compare(system, model) {
   for (const [env, expected] of Object.entries(model.live)) {
     await compareData(system, env, expected);
     await compareAuthority(system, env, expected);
+    await compareFeatures(system, env, expected);
   }
   await compareAccess(system, model);
 }

@@ -89,6 +89,11 @@ const PROCEDURES = [
     const userRevocation = generator.pick(['revokeSessions', 'disableUser', 'resetPassword', 'deleteUser']);
     generator.outline([revocation, userRevocation, 'restoreInPlace', 'tryCredentials'], { ...given, moment });
   },
+  function eraseAndRestore(generator, env) {
+    const token = generator.add('signInAnonymously', { env });
+    generator.outline(['writeAsUser', 'deployFunction', 'setForm', 'backUp', 'takePayment', 'eraseUser'], { env, token });
+    generator.add(generator.pick(['restoreInPlace', 'restoreCopy', 'restoreCollection']), { env });
+  },
   function rollBack(generator, env) {
     generator.outline(['setSchedule', 'saveDisk', 'write', 'putFile', 'awaitSchedule', 'rollBackDisk', 'write', 'awaitSchedule'], { env });
     generator.add('restoreCopy', { env, moment: undefined });

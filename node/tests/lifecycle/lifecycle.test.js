@@ -6,20 +6,41 @@ const { test } = require('node:test');
 const { generate } = require('./generator');
 const { verify } = require('./runner');
 const { shrink } = require('./shrinker');
-const { KINDS } = require('./steps');
+const { KINDS, possible } = require('./steps');
 
 const SHRINK_SECONDS = 30;
-/** Release 0.2.0 fails each seed at the end of `reaches`. After a change to the generator, choose seeds for which it still does. */
+/** Release 0.2.0 failed at the end of each `reaches`. After a change to the generator, choose seeds that still reach it. */
 const SEEDS = [
-  { seed: 570, name: 'a new environment does not get the rules of a purged one', reaches: /purgeEnv createEnv createEnv .* signInAnonymously/ },
-  { seed: 3243, name: 'the backup follows a disk rollback', reaches: /awaitSchedule rollBackDisk write awaitSchedule restoreCopy/ },
-  { seed: 2619, name: 'a restore does not bring back revoked credentials', reaches: /backUp deleteTicketKey disableUser restoreInPlace/ },
+  { seed: 793, name: 'a new environment does not get the rules of a purged one', reaches: /purgeEnv createEnv createEnv .* signInAnonymously/ },
+  { seed: 1902, name: 'the backup follows a disk rollback', reaches: /awaitSchedule rollBackDisk write awaitSchedule restoreCopy/ },
+  { seed: 968, name: 'a restore does not bring back revoked credentials', reaches: /backUp deleteTicketKey disableUser restoreInPlace/ },
 ];
+/** The kinds of each sequence's steps, with the arguments that differ from `ARGUMENTS`. Ids count from 1. */
+const SEQUENCES = {
+  'a prune keeps the backup that reaches furthest, although that of a clone began later': ['createEnv', 'setSchedule', 'runClone', 'prune'],
+  'a restore has the writes from during and after a wrong clock': [
+    'createEnv', 'createCollection', 'setSchedule', 'awaitSchedule', 'writeWithWrongClock', 'write', 'awaitSchedule', 'restoreCopy', { kind: 'restoreInPlace', moment: 7 },
+  ],
+  'payments, forms and an erasure outlast a restore, and the function does not': [
+    'createEnv', 'createCollection', 'signInAnonymously', 'writeAsUser', 'deployFunction', 'setForm', 'backUp',
+    'deployFunction', 'takePayment', 'removeForm', 'renameCollection', 'eraseUser', 'deleteFunction', 'restoreCopy', 'restoreInPlace',
+  ],
+  'a restore of the timeline that a disk rollback has lost brings back its payments': [
+    'createEnv', 'deployFunction', 'takePayment', 'saveDisk', 'takePayment', 'backUp', 'rollBackDisk', 'takePayment', 'restoreInPlace',
+  ],
+};
+const ARGUMENTS = { env: 'shop', collection: 'pay', to: 'notes', document: 'a', file: 'a.txt', token: 3 };
+const stepsOf = (sequence) => sequence.map((one, at) => {
+  const step = { ...ARGUMENTS, ...(one === 'restoreCopy' && { target: 'copy' }), ...(one.kind ? one : { kind: one }) };
+  return { id: at + 1, kind: step.kind, ...Object.fromEntries(KINDS[step.kind].takes.map((name) => [name, step[name]])) };
+});
 const kindsOf = (steps) => steps.map(({ kind }) => kind);
 
 test('the seeds reach their situations, and every kind of step', () => {
   for (const { seed, reaches } of SEEDS) assert.match(kindsOf(generate(seed)).join(' '), reaches);
-  assert.deepEqual(new Set(SEEDS.flatMap(({ seed }) => kindsOf(generate(seed)))), new Set(Object.keys(KINDS)));
+  const sequences = Object.values(SEQUENCES).map(stepsOf);
+  assert.deepEqual(sequences.map(possible), sequences);
+  assert.deepEqual(new Set([...SEEDS.map(({ seed }) => generate(seed)), ...sequences].flatMap(kindsOf)), new Set(Object.keys(KINDS)));
 });
 
 test('a sequence shrinks to the failing step and those that it needs', async () => {
@@ -33,5 +54,4 @@ test('a sequence shrinks to the failing step and those that it needs', async () 
 
 for (const { seed, name } of SEEDS) test(`seed ${seed}: ${name}`, () => verify(generate(seed), SHRINK_SECONDS));
 
-test('a prune keeps the backup that reaches furthest, although that of a clone began later', () =>
-  verify(['createEnv', 'setSchedule', 'runClone', 'prune'].map((kind, at) => ({ id: at + 1, kind, env: 'shop' })), 0));
+for (const [name, sequence] of Object.entries(SEQUENCES)) test(name, () => verify(stepsOf(sequence), 0));

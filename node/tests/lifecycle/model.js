@@ -14,6 +14,9 @@ const NAMES = {
   group: [1, 2, 3],
 };
 const REFUSED = 'refused';
+const FUNCTION = 'probe';
+/** The operator who edits all forms. */
+const EDITOR = 'lin';
 
 /**
  * @typedef {{mode: string, documents: Record<string, {value: number, owner?: number}>}} Collection
@@ -30,6 +33,11 @@ const REFUSED = 'refused';
  * @property {number[]} keys
  * @property {Record<string, number>} aliases The step that added each.
  * @property {boolean} triggers
+ * @property {number} [version] The step that deployed the function.
+ * @property {Record<string, {title: string, editors: string[]}>} forms By collection.
+ * @property {Record<string, true>} payments By order number.
+ * @property {Record<string, User>} removed Users as they were when a deletion or a restore removed them.
+ * @property {Record<string, number>} erasures The user of each.
  *
  * @typedef {object} Disk What a rollback takes back.
  * @property {Record<string, Environment>} live
@@ -39,6 +47,17 @@ const REFUSED = 'refused';
  * @property {boolean} isScheduled
  * @property {number[]} history The moments that lead to this state.
  */
+
+/** @param {Environment} environment @param {number | string} id @param {number} user */
+function erase(environment, id, user) {
+  for (const { documents } of [...Object.values(environment.collections), ...environment.dropped.map(({ collection }) => collection)]) {
+    for (const name of Object.keys(documents)) if (documents[name].owner === user) delete documents[name];
+  }
+  delete environment.users[user];
+  delete environment.removed[user];
+  environment.sessions = environment.sessions.filter((session) => session.user !== user);
+  environment.erasures[id] = user;
+}
 
 class Model {
   /** @type {Disk} */
@@ -56,6 +75,8 @@ class Model {
   keys = [];
   /** All names that an environment ever had. @type {Set<string>} */
   usedNames = new Set();
+  /** The erasures that the backups of each name may have. @type {Record<string, Set<string>>} */
+  erasuresEver = {};
 
   get live() {
     return this.disk.live;
@@ -63,7 +84,7 @@ class Model {
 
   /** @param {string} name @param {number} id @param {Partial<Environment>} [content] */
   create(name, id, content) {
-    const empty = { collections: {}, files: {}, users: {}, sessions: [], ticketKeys: [], keys: [], triggers: true };
+    const empty = { collections: {}, files: {}, users: {}, sessions: [], ticketKeys: [], keys: [], triggers: true, forms: {}, payments: {}, removed: {}, erasures: {} };
     this.live[name] = { ...empty, ...content, id, dropped: [], aliases: {} };
     this.disk.purged.delete(name);
     this.usedNames.add(name);
@@ -125,8 +146,37 @@ class Model {
 
   /** A schedule adds moments at times that the model does not know. @param {number} id The current step. */
   advanceSchedule(id) {
+    for (const [env, { erasures }] of Object.entries(this.live)) this.erasuresEver[env] = new Set([...this.erasuresEver[env] ?? [], ...Object.keys(erasures)]);
     if (!this.disk.isScheduled) return;
     this.newest = Object.fromEntries(Object.entries(this.newest).filter(([, moment]) => moment === id));
+  }
+
+  /** The environments whose revocations a restore keeps, by rising precedence. @param {string} env @param {string} target */
+  presents(env, target) {
+    return [this.live[env] ?? this.disk.deleted[env], this.live[target]].filter(Boolean);
+  }
+
+  /**
+   * Whether the outcome of a restore is known. It is not if only a backup that was made at an unknown time may have an erasure.
+   * @param {{env: string, target?: string, moment?: number}} step
+   */
+  isRestorable({ env, target = env, moment }) {
+    const content = this.contentAt(env, moment);
+    return content && [...this.erasuresEver[env] ?? []].every((id) => [content, ...this.presents(env, target)].some(({ erasures }) => erasures[id]));
+  }
+
+  /**
+   * What a moment holds, after the later erasures. The target learns of these.
+   * @param {{env: string, target: string, moment?: number}} step
+   */
+  erasedContent({ env, target, moment }) {
+    const content = /** @type {Environment} */ (this.contentAt(env, moment));
+    for (const [id, user] of this.presents(env, target).flatMap(({ erasures }) => Object.entries(erasures))) {
+      if (content.erasures[id]) continue;
+      erase(content, id, user);
+      if (this.live[target]) this.live[target].erasures[id] = user;
+    }
+    return content;
   }
 
   /**
@@ -134,27 +184,34 @@ class Model {
    * @param {{id: number, env: string, target: string, moment?: number}} step
    */
   restore({ id, env, target, moment }) {
-    const content = /** @type {Environment} */ (this.contentAt(env, moment));
+    const content = this.erasedContent({ env, target, moment });
     const present = this.live[target];
     const authority = structuredClone(present ?? this.live[env] ?? this.disk.deleted[env] ?? content);
     const { users } = content;
-    for (const known of [this.live[env] ?? this.disk.deleted[env], present]) {
+    for (const known of this.presents(env, target)) {
       for (const [uid, user] of Object.entries(users)) {
-        const now = known?.users[uid] ?? user;
+        const now = known.users[uid] ?? known.removed[uid] ?? user;
         users[uid] = { ...((now.resets ?? 0) >= (user.resets ?? 0) ? now : user), disabled: now.disabled || user.disabled };
       }
     }
+    const formsWithoutEditors = Object.fromEntries(Object.entries(content.forms).map(([name, form]) => [name, { ...form, editors: [] }]));
     if (present) {
+      for (const [uid, user] of Object.entries(present.users)) if (!users[uid]) present.removed[uid] = user;
+      // Another environment gives its records only to one that has none.
+      for (const records of /** @type {const} */ (['payments', 'removed', 'erasures'])) {
+        if (target === env || Object.keys(present[records]).length === 0) Object.assign(present, { [records]: { ...content[records], ...present[records] } });
+      }
+      if (target !== env || content.id !== present.id) present.forms = { ...formsWithoutEditors, ...present.forms };
       for (const name of Object.keys(present.collections)) this.drop(target, name);
       const sessions = present.sessions.filter(({ user }) => users[user]?.disabled === false && users[user].resets === present.users[user].resets);
-      Object.assign(present, { collections: content.collections, files: content.files, users, sessions });
+      Object.assign(present, { collections: content.collections, files: content.files, version: content.version, users, sessions });
       present.triggers &&= target === env;
     } else {
       const sessions = content.sessions.filter((session) => authority.sessions.some((live) => live.id === session.id));
       const ticketKeys = content.ticketKeys.filter((key) => authority.ticketKeys.includes(key));
-      // Keys return only with an environment that a disk rollback has lost.
-      const keys = target === env && !this.disk.purged.has(env) ? content.keys : [];
-      this.create(target, id, { ...content, users, sessions, ticketKeys, keys, triggers: false });
+      // Keys and editors return only with an environment that a disk rollback has lost.
+      const access = target === env && !this.disk.purged.has(env) ? {} : { keys: [], forms: formsWithoutEditors };
+      this.create(target, id, { ...content, users, sessions, ticketKeys, ...access, triggers: false });
     }
     if (present && target === env) return;
     for (const alias of [...Object.keys(content.aliases), env]) {
@@ -163,4 +220,4 @@ class Model {
   }
 }
 
-module.exports = { Model, NAMES, REFUSED };
+module.exports = { EDITOR, FUNCTION, Model, NAMES, REFUSED, erase };

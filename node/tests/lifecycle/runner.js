@@ -16,7 +16,7 @@ const LOG_LINES_SHOWN = 5;
 async function run(steps) {
   const [system, model] = [new System(), new Model()];
   try {
-    await system.bootstrap({ bootstrap_env: '' });
+    await system.start();
     for (const [at, step] of steps.entries()) {
       try {
         system.created[step.id] = await KINDS[step.kind].run(system, step, model);

@@ -32,6 +32,7 @@ const { Model } = require('./model');
 /** @type {Record<string, Kind>} */
 const KINDS = {
   ...require('./steps/data'), ...require('./steps/users'), ...require('./steps/cluster'), ...require('./steps/backups'), ...require('./steps/clone'),
+  ...require('./steps/features'),
 };
 
 /** Applies a step to the model if it is possible, and returns whether it was. @param {Model} model @param {Step} step */

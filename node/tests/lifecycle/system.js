@@ -7,13 +7,17 @@ const path = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { scratch, succeed } = require('../internet/programs');
 const { Site, stop } = require('../recovery/operator');
-const { NAMES, REFUSED } = require('./model');
+const { startStandIn } = require('../wechat/stand-in');
+const { EDITOR, NAMES, REFUSED } = require('./model');
 
 const PORT = 23000;
 const PATIENCE_MS = 60_000;
 /** Opening a repository hashes its password, so it is polled slowly. */
 const REPOSITORY_POLL_MS = 700;
 const FOLDER = path.join(scratch, String(PORT));
+/** As on a machine whose hardware clock is on Beijing time. */
+const CLOCK_ERROR_MS = 8 * 3_600_000;
+const APP = { appid: 'wx0000000000000008', secret: 'test-only-app-secret' };
 
 class System extends Site {
   repository = path.join(FOLDER, 'repository');
@@ -22,13 +26,35 @@ class System extends Site {
   created = {};
   /** @type {Record<string, string>} */
   uids = {};
+  /** @type {Awaited<ReturnType<typeof startStandIn>> | undefined} */
+  #wechat;
 
   constructor() {
-    super(PORT, { groups: NAMES.group.length });
+    super(PORT, { groups: NAMES.group.length, public_url: `http://127.0.0.1:${PORT + 10}` });
     this.variables.YUNBASE_BACKUP_REPO = this.repository;
   }
 
+  async start() {
+    await this.bootstrap({ bootstrap_env: '' });
+    await this.rpc('Operators/AddOperator', { name: EDITOR, password: 'test-only-password-1', roles: [{ role: 'editor' }] });
+  }
+
+  async wechat() {
+    return (this.#wechat ??= await startStandIn({ apps: { [APP.appid]: APP.secret } }));
+  }
+
+  /** Restarts the node with a wrong clock for the time of `work`. @param {() => Promise<unknown>} work */
+  async withClockAhead(work) {
+    const [node, library] = [this.nodes[0], await succeed('faketime', ['-m', 'now', 'printenv', 'LD_PRELOAD'])];
+    await stop(node);
+    await this.restart(node, { LD_PRELOAD: library.trim(), FAKETIME: `+${CLOCK_ERROR_MS / 1000}`, FAKETIME_DONT_FAKE_MONOTONIC: '1' });
+    await work();
+    await stop(node);
+    await this.restart(node);
+  }
+
   async remove() {
+    this.#wechat?.close();
     await this.nodes[0]?.server.kill();
     fs.rmSync(FOLDER, { recursive: true, force: true });
   }
@@ -109,14 +135,19 @@ class System extends Site {
     await sleep(REPOSITORY_POLL_MS);
   }
 
-  /** Waits until the schedule has stored the present, and returns a moment that holds it. @param {string} env */
-  async archived(env) {
-    const now = Date.now();
-    while (Date.now() < now + PATIENCE_MS) {
+  /**
+   * Waits until the schedule has stored the present, and returns a moment that holds it.
+   * @param {string} env
+   * @param {number | string} [aheadMs] The error of the node's clock.
+   */
+  async archived(env, aheadMs = 0) {
+    const clock = () => Date.now() + Number(aheadMs);
+    const now = clock();
+    while (clock() < now + PATIENCE_MS) {
       await this.tick(env);
       /** @type {{backups?: {env: string, untilMs: number}[]}} */
       const { backups = [] } = await this.rpc('Backups/ListBackups');
-      const found = backups.findLast((backup) => backup.env === env && backup.untilMs > now);
+      const found = backups.findLast((backup) => backup.env === env && backup.untilMs > now && backup.untilMs <= clock());
       if (found) return new Date(Number(found.untilMs)).toISOString();
     }
     return assert.fail(`the schedule does not store ${env}: ${JSON.stringify(await this.rpc('Backups/GetBackupSchedule'))}`);
@@ -135,4 +166,4 @@ const claims = (credentials) => JSON.parse(Buffer.from(credentials.access_token.
 /** @param {any[]} backups @param {string} at @returns {string[]} */
 const timelinesAt = (backups, at) => [...new Set(backups.filter((backup) => backup.from <= at && at <= backup.until).map(({ timeline }) => timeline))];
 
-module.exports = { System, claims, refusal, timelinesAt };
+module.exports = { APP, CLOCK_ERROR_MS, System, claims, refusal, timelinesAt };

@@ -71,25 +71,25 @@ const KINDS = {
   restoreInPlace: {
     weight: 4,
     takes: ['env', 'moment'],
-    when: (model, { env, moment }) => model.contentAt(env, moment) && !model.disk.deleted[env],
+    when: (model, step) => model.isRestorable(step) && !model.disk.deleted[step.env],
     run: restore,
     apply: (model, step) => model.restore({ ...step, target: step.env }),
   },
   restoreCopy: {
     weight: 4,
     takes: ['env', 'moment', 'target'],
-    when: (model, { env, moment, target }) => model.contentAt(env, moment) && target !== env && !model.disk.deleted[target],
+    when: (model, step) => model.isRestorable(step) && step.target !== step.env && !model.disk.deleted[step.target],
     run: restore,
     apply: (model, step) => model.restore(step),
   },
   restoreCollection: {
     weight: 3,
     takes: ['env', 'moment', 'collection', 'target'],
-    when: (model, { env, moment, collection, target }) => model.live[target] && model.contentAt(env, moment)?.collections[collection],
+    when: (model, step) => model.live[step.target] && model.isRestorable(step) && model.contentAt(step.env, step.moment)?.collections[step.collection],
     run: restore,
     apply(model, { env, moment, collection, target }) {
       model.drop(target, collection);
-      Object.assign(model.live[target].collections, { [collection]: model.contentAt(env, moment)?.collections[collection] });
+      Object.assign(model.live[target].collections, { [collection]: model.erasedContent({ env, target, moment }).collections[collection] });
     },
   },
   restoreAll: {
@@ -97,7 +97,7 @@ const KINDS = {
     takes: [],
     // The result is known if each name is deleted, or purged, or has a known last moment.
     when: (model) => Object.keys(model.live).length > 0 && [...model.usedNames].every((env) =>
-      (model.live[env] ? isCurrent(model, env) : model.disk.deleted[env] || model.disk.purged.has(env))),
+      (model.live[env] ? isCurrent(model, env) && model.isRestorable({ env }) : model.disk.deleted[env] || model.disk.purged.has(env))),
     run: (system) => system.backup('restore', '--all', '--yes'),
     apply: (model, { id }) => Object.keys(model.live).forEach((env) => model.restore({ id, env, target: env })),
   },
@@ -116,7 +116,7 @@ const KINDS = {
     takes: ['env'],
     when: hasBackup,
     async run(system, { env }) {
-      const reach = async () => Math.max(...(await system.backup('list', '--env', env)).map(({ until }) => Date.parse(until)));
+      const reach = async () => Math.max(...(await system.backup('list', '--env', env)).map(({ until }) => Date.parse(until)).filter((end) => end <= Date.now()));
       const before = await reach();
       await system.backup('prune', '--env', env, '--keep', '1s');
       expect('last restorable moment', env, Math.min(await reach(), before), before);

@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { NAMES } = require('../model');
+const { CLOCK_ERROR_MS } = require('../system');
 
 /** @type {Record<string, import('../steps').Kind>} */
 const KINDS = {
@@ -82,6 +83,16 @@ const KINDS = {
     takes: [],
     when: () => true,
     run: (system) => system.nodes[0].server.kill().then(() => system.restart(system.nodes[0])),
+  },
+  writeWithWrongClock: {
+    weight: 2,
+    takes: ['env', 'file'],
+    when: (model, { env }) => model.live[env],
+    run: (system, { id, env, file }, model) => system.withClockAhead(async () => {
+      await system.putFile(env, file, id);
+      if (model.disk.isScheduled) await system.archived(env, CLOCK_ERROR_MS);
+    }),
+    apply: (model, { id, env, file }) => (model.live[env].files[file] = id),
   },
   saveDisk: {
     weight: 1,

@@ -3,7 +3,7 @@
 
 const { sign } = require('node:crypto');
 const { expect } = require('../compare');
-const { REFUSED } = require('../model');
+const { REFUSED, erase } = require('../model');
 const { claims, refusal } = require('../system');
 
 /** @typedef {import('../model').Model} Model */
@@ -111,8 +111,17 @@ const KINDS = {
     run: (system, { env, username }) => system.rpc('Auth/DeleteUser', { env, username }),
     apply(model, step) {
       endSessions(model, step);
-      delete model.live[step.env].users[model.userId(step.env, step.username)];
+      const [{ users, removed }, user] = [model.live[step.env], model.userId(step.env, step.username)];
+      removed[user] = users[user];
+      delete users[user];
     },
+  },
+  eraseUser: {
+    weight: 2,
+    takes: ['env', 'token'],
+    when: (model, { token }) => model.caller(token),
+    run: (system, { env, token }) => system.rpc('PersonalData/EraseUser', { env, user: system.created[token].sub }),
+    apply: (model, { id, env, token }) => erase(model.live[env], id, Number(model.caller(token))),
   },
   createTicketKey: {
     weight: 1,
