@@ -38,9 +38,6 @@ test('revoked credentials stay revoked, in place and in a copy', async () => {
   await site.cli('user', 'reset-password', 'carol', '--password-file', write('password', 'password-2'));
   await site.cli('user', 'delete', 'david');
   sessions.newer = await createUser('newer');
-  await createUser('banned');
-  await site.cli('user', 'disable', 'banned');
-  await site.refuses(restore('--dry-run'), 0, /would undo the disabling or password change of these users, whom this one removes: banned\n/);
   await site.cli('policy', 'set', 'sign_in.custom=false');
 
   await site.cli('env', 'create', 'empty');
@@ -56,6 +53,24 @@ test('revoked credentials stay revoked, in place and in a copy', async () => {
   }
   await site.cli('env', 'delete', 'empty', '--yes');
   await site.refuses(restore('--as', 'empty', '--dry-run'), 5, /belongs to a deleted environment/);
+});
+
+test('a restore backward and then forward undoes neither a disabling nor a password reset', async () => {
+  const own = ['--repo', path.join(scratch, 'forward')];
+  const backUp = async () => (await site.value('backup', 'create', ...own)).from;
+  const earlier = await backUp();
+  const sessions = [await createUser('banned'), await createUser('robbed')];
+  await createUser('honest');
+  const later = await backUp();
+  await site.cli('user', 'disable', 'banned');
+  await site.cli('user', 'reset-password', 'robbed', '--password-file', write('password', 'password-2'));
+
+  await site.cli('backup', 'restore', ...own, '--at', earlier, '--yes');
+  assert.doesNotMatch(await site.cli('user', 'list'), /banned|robbed|honest/);
+  await site.cli('backup', 'restore', ...own, '--at', later, '--yes');
+  const attempts = [signIn('banned'), signIn('robbed'), signIn('robbed', 'prod', 'password-2'), signIn('honest')];
+  assert.deepEqual((await Promise.all(attempts)).map((outcome) => 'access_token' in outcome), [false, false, true, true]);
+  for (const session of sessions) assert.equal(await refreshes(session), false);
 });
 
 test('a pause outlasts a restore, and a time that has fired does not fire again', async () => {
