@@ -21,6 +21,16 @@ impl GatewayState {
         }
     }
 
+    /// When `access` ends, if it is a token that a secret key was exchanged for. It does not name that key, so nothing that it
+    /// issues may outlive it.
+    pub(crate) fn end_of_exchanged_token(&self, access: &Access) -> Option<i64> {
+        let Access::Key { id, .. } = access else {
+            return None;
+        };
+        let right = self.functions.as_ref()?.keys.grant_of(id)?.right;
+        (right.depth == 0).then_some(right.until_ms)
+    }
+
     /// The credential whose revocation ends the work that `caller` starts.
     pub(crate) async fn holder(
         &self,

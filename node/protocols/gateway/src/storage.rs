@@ -223,7 +223,10 @@ impl<'a> FileCalls<'a> {
     }
 
     /// A ticket as it travels.
-    async fn sealed(&self, ticket: UploadTicket) -> StorageResult<String> {
+    async fn sealed(&self, mut ticket: UploadTicket) -> StorageResult<String> {
+        if let Some(until_ms) = self.state.end_of_exchanged_token(self.access) {
+            ticket.until_s = ticket.until_s.min(until_ms / 1000);
+        }
         let env = &self.scope.env;
         let holder = self.state.holder(env, self.caller, self.access).await?;
         issuers::issue_upload(self.door, env, ticket, &holder).ok_or_else(not_yet)

@@ -329,15 +329,19 @@ impl Session {
         Ok(())
     }
 
-    /// Returns once a login has ended, and closes the socket with the code after which clients do not reconnect.
+    /// Returns once a login has ended, and closes the socket with the code after which clients do not reconnect. A user
+    /// who has linked or unlinked WeChat reconnects instead, to watch under the new `_openid`.
     pub(crate) async fn close_on_sign_out(&self) {
         loop {
             tokio::time::sleep(self.hub.limits.standing_interval).await;
             let logins: Vec<_> = self.logins.lock().clone().into_iter().collect();
             for (env, (caller, _)) in &logins {
-                if self.hub.access.try_standing(caller, env).await == Ok(Standing::Ended) {
-                    self.outbox.close(3050, "signed out");
-                    return;
+                match self.hub.access.try_standing(caller, env).await {
+                    Ok(Standing::Ended) => return self.outbox.close(3050, "signed out"),
+                    Err(failure) if failure.code == ErrorCode::AccessTokenExpired => {
+                        return self.outbox.close(1013, "the user's openid has changed");
+                    }
+                    _ => {}
                 }
             }
         }

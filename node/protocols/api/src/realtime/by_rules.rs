@@ -100,6 +100,10 @@ impl Access for ByRules {
         Box::pin(async move {
             match lease.check().await {
                 Ok(()) => Ok(Standing::Good),
+                // The user is still signed in, under another `_openid`.
+                Err(Lapse::Ended(failure)) if failure.code == ErrorCode::AccessTokenExpired => {
+                    Err(failure)
+                }
                 Err(Lapse::Ended(_)) => Ok(Standing::Ended),
                 Err(Lapse::Unknown(failure)) => Err(failure),
             }
