@@ -28,6 +28,13 @@ async function refused(outcome, exit, message) {
 const triggers = async (site, env) => (await site.rows('policy', 'show', '--env', env)).find(({ setting }) => setting === 'triggers').value;
 const findings = (site, expected) => until(async () => assert.deepEqual(await site.findings(/recovery|backup_paused/), expected));
 
+/** Waits until the backups of the running cluster have all that it has. */
+async function archived(site) {
+  await until(async () => (await site.value('backup', 'schedule', 'show')).environments.every((state) => state.until));
+  const at = new Date().toISOString();
+  await until(() => site.cli('backup', 'restore', '--all', '--at', at, '--dry-run'));
+}
+
 describe('one server with its backups in a bucket', () => {
   const [bucket, site] = [new Site(26100), Shop.site(26120)];
   const repo = `s3://prod/backups?endpoint=http://127.0.0.1:${bucket.port + 12}`;
@@ -124,19 +131,21 @@ describe('a cluster of three', () => {
   const isRoot = process.getuid() === 0;
   const handOver = (folder) => isRoot && execFileSync('chown', ['-R', 'nobody:', folder]);
   const program = path.join(scratch, 'yunbase');
+  const variables = { ...passphrase, LD_LIBRARY_PATH: scratch };
   let node, uid;
 
   before(async () => {
     fs.chmodSync(scratch, 0o711);
     const binary = execFileSync('sh', ['-c', 'command -v "$0"', BINARY], { encoding: 'utf8' }).trim();
-    execFileSync('sh', ['-c', 'ln -L "$0" "$1" 2>/dev/null || cp "$0" "$1"', binary, program]);
+    const libraries = execFileSync('ldd', [binary], { encoding: 'utf8' }).match(/(?<==> )\/(?!usr\/|lib)\S+/g) ?? [];
+    for (const part of [binary, ...libraries]) execFileSync('sh', ['-c', 'ln -L "$0" "$1" 2>/dev/null || cp "$0" "$1"', part, scratch]);
     site.variables.YUNBASE_BACKUP_REPO = repository;
     await site.startThree();
     node = site.nodes[1];
     await site.cli('db', 'collection', 'create', 'orders');
     await site.cli('db', 'insert', 'orders', '{"_id": "first"}');
     await site.cli('backup', 'schedule', 'set', '--all');
-    await site.archived('--all');
+    await archived(site);
     await Promise.all(site.nodes.map(({ server }) => server.kill()));
     // As on a machine whose address no other one has.
     fs.writeFileSync(node.config, fs.readFileSync(node.config, 'utf8').replaceAll('127.0.0.1', '192.0.2.1'));
@@ -149,12 +158,12 @@ describe('a cluster of three', () => {
 
   test('the file of a node that joined recovers on another address, also after an interruption', async () => {
     await refused(restore(file, ['--yes']), 2, /192\.0\.2\.1:\d+, which is not an address of this machine; give the new one with --address/);
-    const interrupted = start(program, ['recovery', 'restore', file, ...words], passphrase);
+    const interrupted = start(program, ['recovery', 'restore', file, ...words], variables);
     interrupted.child.stderr.on('data', () => interrupted.log.includes('create environment prod') && interrupted.kill());
     assert.deepEqual(await once(interrupted.child, 'exit'), [null, 'SIGKILL'], interrupted.log);
     await refused(run(BINARY, ['serve', '--data-dir', node.data]), 6, /recovery into \S+ has not finished/);
     await refused(restore(file, [...words, '--at', new Date().toISOString()]), 6, /restores another history/);
-    const { status, stderr } = await run(program, ['recovery', 'restore', file, ...words], { env: passphrase });
+    const { status, stderr } = await run(program, ['recovery', 'restore', file, ...words], { env: variables });
     assert.equal(status, 0, stderr);
     assert.equal(execFileSync('find', [node.data, '!', '-uid', String(uid)], { encoding: 'utf8' }), '');
 
