@@ -124,6 +124,26 @@ test('the empty backup of a replacement server is not preferred to that of the l
   await stop(replacement.nodes[0]);
 });
 
+test('a trigger receives the changes of a new cluster, whose log repeats the positions of the old one', async () => {
+  const [lost, successor, place] = [new Site(24760), new Site(24780), ['--repo', path.join(scratch, 'positions'), '--all']];
+  const ids = (prefix) => Array.from({ length: 30 }, (_, n) => `${prefix}${n}`);
+  const source = `const cloud = require('wx-server-sdk');
+    cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
+    exports.main = (event) => cloud.database().collection('seen').add({ data: { _id: event.DocumentId } });`;
+  await Promise.all([lost.bootstrap(), successor.bootstrap({ bootstrap_env: '' })]);
+  for (const name of ['orders', 'seen']) await lost.cli('db', 'collection', 'create', name);
+  await lost.deploy({ seen: { source, triggers: [{ name: 'seen', type: 'change', collection: 'orders', kinds: ['insert'] }] } });
+  for (const id of ids('old')) await insert(lost, id);
+  await until(async () => assert.equal((await lost.ids('seen')).length, 30));
+  await lost.cli('backup', 'create', ...place);
+  await successor.cli('backup', 'restore', ...place, '--yes');
+  // Without deliveries in between, these take consecutive positions.
+  for (const id of ids('new')) await insert(successor, id);
+  await successor.cli('policy', 'set', 'triggers=true');
+  await until(async () => assert.equal((await successor.ids('seen')).length, 60));
+  await Promise.all([lost, successor].map(({ nodes }) => stop(nodes[0])));
+});
+
 describe('a clock that was wrong for a moment', { concurrency: true }, () => {
   for (const [number, offset] of ['+8h', '+30d', '-8h'].entries()) {
     test(`after ${offset}, a restore has all orders, and an earlier moment only its own`, async () => {

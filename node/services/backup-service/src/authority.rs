@@ -21,6 +21,7 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::state::{self, Backup, Restore};
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::transaction::WrittenDocument;
+use yunbase_faas::record::RUNS;
 use yunbase_proto::{ReconcileRestoreRequest, ReconcileRestoreResponse};
 
 use super::area::Area;
@@ -62,6 +63,8 @@ enum Step {
     LaterErasures,
     /// Lists the changes that triggers had not handled.
     Unhandled,
+    /// Removes the outcomes of triggers. They are named by position, so one from another change log would suppress a delivery.
+    ForgetDeliveries,
     /// Adds the restored records of a collection to the present ones.
     Merge(&'static str),
 }
@@ -132,7 +135,7 @@ impl LocalCluster {
 
         let mut steps = Vec::new();
         if settings.is_some() {
-            steps.push(Step::Unhandled);
+            steps.extend([Step::Unhandled, Step::ForgetDeliveries]);
             for env in &presents {
                 steps.push(Step::RemovedUsers(env.clone()));
                 steps.extend(ON_USERS.map(|pass| Step::Compare(env.clone(), pass)));
@@ -295,6 +298,12 @@ impl Reconciliation<'_> {
             Step::Erasures(env) => Box::pin(self.erase(env, filter, after)).await,
             Step::LaterErasures => Box::pin(self.erase_later(after)).await,
             Step::Unhandled => Box::pin(self.list_unhandled(after)).await,
+            Step::ForgetDeliveries => {
+                let of_triggers = doc! { "_id": { "$regex": "^system/[^/]+/change:" } };
+                let store = self.cluster.documents();
+                let removed = store.remove_all(&self.area.scope, RUNS, of_triggers);
+                Box::pin(removed).await.map(|()| Vec::new())
+            }
             Step::Merge(name) => Box::pin(self.merge(name, after)).await,
         }
     }
