@@ -114,6 +114,8 @@ async function stateOf(shop, env = shop.site.env) {
 
 /** Audit logs also record the restore, and reading them. */
 const isLog = (/** @type {string} */ name) => /\baudit$/.test(name);
+/** A restore drops the outcomes of triggers, because another change log has the same positions. */
+const isLasting = (/** @type {any} */ { _id }) => !/^system\/[^/]+\/change:/.test(String(_id));
 
 /**
  * Compares all rows at once, so that a failure shows each row that differs.
@@ -124,10 +126,10 @@ function assertRows(state, expectedOf) {
   /** @type {[State, State]} */
   const [actual, expected] = [{}, {}];
   for (const row of BACKED_UP) {
-    const documents = expectedOf(row);
+    const documents = expectedOf(row)?.filter(isLasting);
     if (!documents) continue;
     const ids = new Set(documents.map(({ _id }) => _id));
-    const found = state[row.name].filter(({ _id }) => !isLog(row.name) || ids.has(_id));
+    const found = state[row.name].filter(isLasting).filter(({ _id }) => !isLog(row.name) || ids.has(_id));
     if (JSON.stringify(found) !== JSON.stringify(documents)) [actual[row.name], expected[row.name]] = [found, documents];
   }
   assert.deepEqual(actual, expected);
