@@ -238,6 +238,13 @@ test('a function can hand out an upload URL that outlasts its call', async () =>
   assert.equal((await fetch(`${site.url}/storage/${env}/later.txt`, { method: 'PUT', headers: { authorization }, body: 'x' })).status, 200);
 });
 
+test('an upload URL ends with the exchanged token that asked for it, which names no key', async () => {
+  const { access_token: token } = await post(`/auth/v1/token/clientCredential?env=${env}`, {}, ROOT);
+  const [{ authorization }] = await post(`/v1/storages/get-objects-upload-info?env=${env}`, [{ objectId: newName() }], token);
+  const leftS = JSON.parse(Buffer.from(authorization, 'base64url').subarray(16)).until_s - Date.now() / 1000;
+  assert.ok(leftS > 0 && leftS <= 60, `${leftS} s`);
+});
+
 test('no shared cache may keep a response that needed credentials or an expiring signature', async () => {
   const { token } = await createUser();
   const headers = { authorization: `Bearer ${token}` };

@@ -67,6 +67,9 @@ test('a customer who came by phone gets her openid and keeps her documents and f
   await cli('policy', 'set', 'unsigned_file_urls=false');
   const link = await pages[1].evaluate(async (id) => (await globalThis.app.getTempFileURL({ fileList: [id] })).fileList[0].tempFileURL, fileID);
   assert.match(link, /\?link=/);
+  await pages[1].evaluate(() => new Promise((resolve, onError) => {
+    globalThis.orders.where({ _openid: '{openid}' }).watch({ onChange: ({ docs }) => resolve(globalThis.watched = docs), onError });
+  }));
 
   const { sub, access_token } = await signInByWechat({ provider_code_type: 'phone', code: 'button', appid: 'wx1' });
   assert.equal(sub, uid);
@@ -81,6 +84,8 @@ test('a customer who came by phone gets her openid and keeps her documents and f
     assert.deepEqual(found.data?.map(({ item }) => item), expected[3], JSON.stringify(found));
   }
   assert.equal((await request(link)).text, 'a');
+  // Her watch reconnects under the openid.
+  await pages[1].waitForFunction((openid) => globalThis.watched.filter(({ _openid }) => _openid === openid).length === 2, OPENID);
   const deleted = await pages[1].evaluate((id) => globalThis.app.deleteFile({ fileList: [id] }), fileID);
   assert.equal(deleted.fileList[0].code, 'SUCCESS');
 });
