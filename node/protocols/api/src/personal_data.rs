@@ -30,7 +30,7 @@ use yunbase_proto::personal_data_server::{PersonalData, PersonalDataServer};
 const MESSAGE_BYTES_MAX: usize = 64 << 10;
 /// Triggers that a response names.
 const TRIGGERS_MAX: usize = 100;
-/// Fields of system documents that an export omits, besides all binary ones.
+/// Fields of system documents that an export omits, besides hashes and binary ones.
 const UNEXPORTED: [&str; 2] = ["password", "content"];
 
 /// The service.
@@ -73,7 +73,9 @@ fn refusal(code: ErrorCode, message: String) -> Failure {
 fn exported(collection: &str, mut document: Document) -> String {
     if is_system(collection) {
         let is_shown = |(name, value): &(String, Bson)| {
-            !UNEXPORTED.contains(&name.as_str()) && !matches!(value, Bson::Binary(_))
+            !UNEXPORTED.contains(&name.as_str())
+                && !name.ends_with("_hash")
+                && !matches!(value, Bson::Binary(_))
         };
         document = document.into_iter().filter(is_shown).collect();
     }
@@ -114,13 +116,17 @@ impl PersonalDataService {
 
     /// Documents outlive their user, and migrated ones may never have had one, so `id` need not be that of an account.
     async fn person(&self, scope: &Scope, id: &str) -> Result<Person, Failure> {
+        if id.is_empty() {
+            let message = "the user is empty; give a user id, an address or an openid".to_owned();
+            return Err(refusal(ErrorCode::InvalidParam, message));
+        }
         let (auth, within) = (&self.auth, self.auth_scope(scope)?);
         let (uid, subject) = match auth.resolve_user(&within, id).await {
             Ok(user) => (
                 Some(user.uid.clone()),
                 auth.subject_of(&within, &user).await?,
             ),
-            Err(error) if error.reason == Reason::UserNotFound && !id.is_empty() => {
+            Err(error) if error.reason == Reason::UserNotFound => {
                 let named = Subject::new(Vec::new(), vec![id.to_owned()]);
                 let subject = auth.with_removed(&within, named).await?;
                 for owner in &subject.owners {
