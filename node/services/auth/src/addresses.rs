@@ -38,6 +38,11 @@ fn present(identities: &[IdentityRecord]) -> Vec<(Contact, i64)> {
     addresses.collect()
 }
 
+/// The WeChat accounts and custom ids that sign the user in. Whoever takes over an account can add one.
+fn links(identities: &[IdentityRecord]) -> impl Iterator<Item = &IdentityRecord> {
+    identities.iter().filter(|one| one.provider.is_some())
+}
+
 /// The addresses that were replaced, each with the time of that.
 fn former(identities: &[IdentityRecord]) -> Vec<(&str, i64)> {
     let addresses = identities.iter().filter_map(|one| {
@@ -126,6 +131,20 @@ impl Auth {
             return Err(AuthError::new(Reason::AlreadyExists, message));
         }
         self.end_sessions(scope, uid, None).await.map(drop)
+    }
+
+    /// Unlinks the provider of the WeChat account or custom id `link`, and ends all sessions. `false` if the user has no such link.
+    async fn remove_link(&self, scope: &Scope, uid: &str, link: &str) -> AuthResult<bool> {
+        let identities = self.identities(scope, uid).await?;
+        let Some(named) = links(&identities).find(|one| one.id == link) else {
+            return Ok(false);
+        };
+        let linked: Vec<_> = links(&identities)
+            .filter(|one| one.provider == named.provider)
+            .collect();
+        self.unlink(scope, &self.require_user(scope, uid).await?, &linked)
+            .await?;
+        self.end_sessions(scope, uid, None).await.map(|_| true)
     }
 
     /// Takes an address away from the user, and ends all sessions.

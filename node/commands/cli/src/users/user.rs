@@ -57,7 +57,7 @@ enum Verb {
     Erase(personal_data::EraseArgs),
     /// Set a new password and end all sessions
     ResetPassword(ResetArgs),
-    /// List the present and former addresses of a user, or set or remove one
+    /// List the addresses, former addresses and linked accounts of a user, or set or remove one
     Address(AddressArgs),
     /// List the active sessions of a user
     Sessions(Who),
@@ -106,7 +106,7 @@ struct AddressArgs {
     /// Give the user this e-mail address or phone number, in place of the one of its kind, and end all sessions
     #[arg(long, value_name = "ADDRESS", conflicts_with = "remove")]
     set: Option<String>,
-    /// Take this address away from the user, and end all sessions
+    /// Take this address, WeChat account or custom id away from the user, as it is listed, and end all sessions
     #[arg(long, value_name = "ADDRESS")]
     remove: Option<String>,
 }

@@ -67,6 +67,9 @@ impl Rpc {
         for (address, at_ms) in present(&identities) {
             addresses.push(shown(address.to_string(), false, at_ms));
         }
+        for link in super::links(&identities) {
+            addresses.push(shown(link.id.clone(), false, link.created_at_ms));
+        }
         for (address, at_ms) in former(&identities) {
             addresses.push(shown(address.to_owned(), true, at_ms));
         }
@@ -93,6 +96,19 @@ impl UserAddresses for Rpc {
         let method = ("SetUserAddress", Action::UserChange);
         let named = (&*asked.env, &*asked.user);
         let (scope, origin, uid) = self.admit(&request, method, named).await?;
+        if asked.remove
+            && self
+                .auth
+                .remove_link(&scope, &uid, &asked.address)
+                .await
+                .map_err(status_of)?
+        {
+            let act = Act::new("user.remove_address", &uid).with("link");
+            self.authenticator
+                .audit(&scope.env, &origin, act, None)
+                .await;
+            return self.list(&scope, uid).await;
+        }
         let contact = Contact::parse(&asked.address).map_err(status_of)?;
         let (action, outcome) = if asked.remove {
             let outcome = self.auth.remove_address(&scope, &uid, &contact).await;
