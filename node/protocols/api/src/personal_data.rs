@@ -254,6 +254,12 @@ impl PersonalDataService {
             erasure.erased_at_ms = now_ms();
             erasure.id = document_id(erasure.erased_at_ms);
         }
+        if !erasure.keep.is_empty() {
+            let others = erasure.holdings(store, scope).await?.into_iter();
+            let others =
+                others.filter(|one| one.treatment == Treatment::Remove && !is_system(&one.name));
+            erasure.others = others.map(|one| one.name).collect();
+        }
         // From here on, a restore completes the erasure.
         let save = async |erasure: &Erasure| {
             let filter = doc! { "_id": &erasure.id };

@@ -1,10 +1,11 @@
 //! Applies erasures of users to a restore area, and notifies the triggers once the area is adopted.
 
 use bson::{doc, rawdoc};
+use yunbase_auth::records::{USERS, UserRecord};
 use yunbase_backup::ERASURES_LOADED;
 use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::state::ERASURES;
+use yunbase_base::state::{ERASURES, Subject};
 use yunbase_base::system_store::{or_empty, raw};
 use yunbase_cluster::personal_data::Erasure;
 use yunbase_docdb_core::op::{Op, UpdateOp};
@@ -12,6 +13,9 @@ use yunbase_docdb_core::transaction::WrittenDocument;
 
 use super::area::Area;
 use super::{LocalCluster, scope};
+
+/// Far more than the accounts that one person has had.
+const ACCOUNTS_MAX: usize = 1000;
 
 impl LocalCluster {
     /// Does nothing if the restored data is from after the erasure. `is_whole` is false if one collection is restored.
@@ -37,6 +41,15 @@ impl LocalCluster {
         }
         // Fails if another restore has taken over the area.
         self.write(area, None, vec![area.claim()]).await?;
+        let first = erasure
+            .first_subject
+            .get_or_insert(erasure.subject.clone())
+            .clone();
+        if is_whole {
+            erasure.subject = self.subject_in(area, first).await?;
+        } else {
+            erasure.subject = first;
+        }
         let holdings = erasure.holdings(&store, &area.scope).await?;
         for holding in &holdings {
             erasure.apply(&store, holding).await?;
@@ -66,6 +79,29 @@ impl LocalCluster {
             is_replacement: true,
         };
         self.write(area, None, vec![done]).await
+    }
+
+    /// The person's ids in the restored data. An openid passes from one account to another when it is unlinked, so it may have been
+    /// another's at that moment, or the person may have had one more.
+    async fn subject_in(&self, area: &Area, mut subject: Subject) -> Result<Subject, Failure> {
+        let (store, mut accounts) = (self.documents(), Vec::new());
+        for filter in [subject.by_uid("_id"), subject.by_owner("openid")] {
+            let page =
+                store.page::<UserRecord>(&area.scope, USERS, filter, &[], Vec::new(), ACCOUNTS_MAX);
+            accounts.extend(page.await?.records);
+        }
+        let (own, others): (Vec<_>, Vec<_>) = accounts
+            .into_iter()
+            .partition(|user| subject.uids.contains(&user.uid));
+        subject
+            .owners
+            .retain(|owner| others.iter().all(|user| user.document_owner() != owner));
+        subject
+            .owners
+            .extend(own.into_iter().filter_map(|user| user.openid));
+        subject.owners.sort_unstable();
+        subject.owners.dedup();
+        Ok(subject)
     }
 
     /// The app's own data has returned too, so its triggers must receive the erasures again.

@@ -12,6 +12,7 @@ mod load;
 mod losses;
 mod moment;
 mod notes;
+mod revocations;
 mod unhandled;
 
 use std::collections::{BTreeMap, HashMap};
@@ -92,11 +93,12 @@ impl Restore {
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
             let (mut restore, users) = Self::read(repository, Retrying(cluster), request).await?;
+            Box::pin(restore.revoke_in_settings()).await?;
             // A drill never finishes its restore.
             if restore.chain.env != CLUSTER && !crate::drill::is_scratch(&restore.plan.target) {
                 let (erasures, damaged) = restore.later_erasures().await?;
                 restore.erasures = erasures;
-                let text = "erasures of users may be missing, so repeat them; these later backups are damaged";
+                let text = "erasures of users and revocations may be missing, so repeat them; these later backups are damaged";
                 restore
                     .notes
                     .extend(notes::note("unread_erasures", text, damaged));
@@ -316,6 +318,13 @@ impl Restore {
 
     async fn finish(&self, steps: u64) -> Result<()> {
         if self.chain.env != CLUSTER {
+            if self
+                .notes
+                .iter()
+                .any(|note| note.kind == notes::OLD_CREDENTIALS)
+            {
+                Box::pin(self.revoke_in_area()).await?;
+            }
             self.write_marker().await?;
         }
         let request = ReconcileRestoreRequest {

@@ -28,6 +28,12 @@ pub struct Erasure {
     pub subject: Subject,
     /// The collections whose documents are detached instead of removed.
     pub keep: Vec<String>,
+    /// If it keeps any: the app's other collections at the time.
+    #[serde(default)]
+    pub others: Vec<String>,
+    /// Whom it erased at first, if a restore has adapted `subject` to its own data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_subject: Option<Subject>,
     /// Milliseconds since 1970.
     pub erased_at_ms: i64,
     /// Whether all documents are gone.
@@ -88,11 +94,18 @@ impl Erasure {
         scope: &Scope,
     ) -> Result<Vec<Holding>, Failure> {
         let (subject, names) = (&self.subject, collections(store, scope).await?);
+        // In restored data, a kept collection may have had another name. It is then one that the erasure did not know.
+        let is_restored = manage::owner_of(&scope.env).is_some();
+        let lacks_kept = is_restored && self.keep.iter().any(|kept| !names.contains(kept));
+        let is_kept = |name: &str| {
+            self.keep.iter().any(|kept| kept == name)
+                || (lacks_kept && !self.others.iter().any(|other| other == name))
+        };
         let of_app = |scope: &Scope, stored_name: &str, name: &str| Holding {
             name: name.to_owned(),
             is_dropped: stored_name != name,
             is_exported: stored_name == name,
-            treatment: match self.keep.iter().any(|kept| kept == name) {
+            treatment: match is_kept(name) {
                 true => Treatment::Detach,
                 false => Treatment::Remove,
             },
@@ -103,7 +116,7 @@ impl Erasure {
         };
         let own = names.iter().filter(|name| !is_system(name));
         let mut holdings: Vec<Holding> = own.map(|name| of_app(scope, name, name)).collect();
-        if manage::owner_of(&scope.env).is_none() {
+        if !is_restored {
             let area = Scope {
                 env: dropped_area(&scope.env),
                 ..scope.clone()

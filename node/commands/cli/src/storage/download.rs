@@ -76,7 +76,20 @@ pub(crate) async fn download_below(
     // A path that ends with a slash marks a folder.
     for path in paths.iter().filter(|path| !path.ends_with('/')) {
         let fetched = async {
-            let landing = Landing::below(root, path)?;
+            // A path can be both a file and a folder in the cluster, and can be no valid name here.
+            let is_folder_too = paths.iter().any(|other| {
+                other
+                    .strip_prefix(path.as_str())
+                    .is_some_and(|rest| rest.starts_with('/'))
+            });
+            let landing = match Landing::below(root, path) {
+                Ok(landing) if !is_folder_too => landing,
+                _ => {
+                    let name = format!("renamed-{}", &blake3::hash(path.as_bytes()).to_hex()[..16]);
+                    meter.say(&format!("`{}` is saved as {name}", path.escape_debug()));
+                    Landing::below(root, &name)?
+                }
+            };
             let file = storage.stat(path).await?;
             let file = file.ok_or_else(|| {
                 CliError::failed(format!("`{}` was deleted meanwhile", path.escape_debug()))

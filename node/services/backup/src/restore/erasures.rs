@@ -53,7 +53,7 @@ impl Restore {
         let mut chains = Inventory::read(&own.repository, &own.env).await?.chains;
         chains.retain(|chain| chain.cluster() == own.cluster());
         for chain in timeline::ends(&chains) {
-            if chain.id == own.id && self.end >= own.head.whole.min(own.head.archived) {
+            if self.is_end_of(chain) {
                 continue;
             }
             if let Err(error) = read(chain, &mut erasures).await {

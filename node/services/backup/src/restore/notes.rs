@@ -19,7 +19,9 @@ use crate::cluster::CLUSTER;
 use crate::error::Result;
 use crate::format::{Collection, Event, Item, Kind, object_path};
 
-const USERS: &str = "_sys.users";
+/// The kind of the note which says that the cluster does not know the present credentials.
+pub(super) const OLD_CREDENTIALS: &str = "old_credentials";
+pub(super) const USERS: &str = "_sys.users";
 const TIMERS: &str = "_sys.function_timers";
 const PAYMENT_NOTICES: &str = "_sys.pay_notices";
 const SUBJECTS_MAX: usize = 20;
@@ -103,7 +105,7 @@ fn not_backed_up(rows: impl Iterator<Item = &'static State>) -> impl Iterator<It
 #[derive(Default)]
 pub(super) struct Users(BTreeMap<String, Option<String>>);
 
-fn text_of(document: &[u8], field: &str) -> Option<String> {
+pub(super) fn text_of(document: &[u8], field: &str) -> Option<String> {
     Some(
         RawDocument::from_bytes(document)
             .ok()?
@@ -218,8 +220,8 @@ impl Restore {
                 || live.cluster != self.chain.cluster()
                 || !(exists || live.deletion == "retained")
             {
-                let text = "disabled users, sessions, passwords and ticket keys can return as they were; repeat any later revocation in";
-                notes.extend(note("old_credentials", text, vec![target.clone()]));
+                let text = "disabled users, sessions, passwords and ticket keys are those of the newest backup; repeat any later revocation in";
+                notes.extend(note(OLD_CREDENTIALS, text, vec![target.clone()]));
             }
             if exists {
                 let returning = self

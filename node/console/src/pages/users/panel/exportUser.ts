@@ -37,8 +37,9 @@ export async function exportUser(env: string, user: string): Promise<Blob> {
   if (files.reduce((bytes, { size }) => bytes + size, 0) > FILE_BYTES_MAX) throw new ExportTooLarge();
 
   const entries: Record<string, Uint8Array> = { 'documents.jsonl': new TextEncoder().encode(lines.join('')) };
+  const isFolderToo = (path: string) => files.some(({ _id }) => _id.startsWith(`${path}/`));
   for (const { _id: path } of files) {
-    if (!path.endsWith('/')) entries[entryName(path)] = await content(env, path);
+    if (!path.endsWith('/')) entries[entryName(path) + (isFolderToo(path) ? '%' : '')] = await content(env, path);
   }
   const { zipSync } = await import('fflate');
   return new Blob([zipSync(entries, { level: 0 }) as Uint8Array<ArrayBuffer>], { type: 'application/zip' });

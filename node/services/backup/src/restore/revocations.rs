@@ -1,0 +1,245 @@
+//! Applies the revocations from after the restored moment that only the repository knows, because the cluster has been lost.
+//!
+//! The end of the backup's timeline stands in for the present. Nothing that it has added is taken, because the moment may have
+//! been chosen to precede a break-in.
+
+use std::collections::HashMap;
+
+use bson::{Bson, Document, RawDocument, rawdoc};
+use bytes::Bytes;
+use futures::TryStreamExt as _;
+use yunbase_base::state::{self, REMOVED_USERS};
+use yunbase_docdb_core::manage::restore_area;
+
+use super::losses::Losses;
+use super::notes::{USERS, documents_of, text_of};
+use super::{Restore, settings_at};
+use crate::chain::Chain;
+use crate::error::Result;
+use crate::format::{Item, Kind};
+use crate::inventory::Inventory;
+use crate::timeline;
+
+const IDENTITIES: &str = "_sys.identities";
+const VERSION: &str = "credential_version";
+
+/// The documents of some collections, by collection and id.
+type Latest = HashMap<&'static str, HashMap<String, Vec<u8>>>;
+
+async fn read(chain: &Chain, collections: &[&'static str]) -> Result<Latest> {
+    let (base, mut latest) = (chain.base().await?, Latest::new());
+    for name in collections {
+        let documents = documents_of(chain, &base, name).await?.into_iter();
+        latest.insert(
+            name,
+            documents
+                .filter_map(|one| Some((text_of(&one, "_id")?, one)))
+                .collect(),
+        );
+    }
+    let mut segments = chain.read(chain.links().await?);
+    while let Some(events) = segments.try_next().await? {
+        for event in events {
+            match (latest.get_mut(&*event.collection), event.kind) {
+                (Some(documents), Kind::Put(Item { document, .. })) => {
+                    documents.extend(text_of(&document, "_id").map(|id| (id, document.into_vec())));
+                }
+                (Some(documents), Kind::Remove(id)) => {
+                    drop(documents.remove(&text_of(&id, "").unwrap_or_default()))
+                }
+                _ => {}
+            }
+        }
+    }
+    Ok(latest)
+}
+
+fn parsed(bytes: &[u8]) -> Option<Document> {
+    RawDocument::from_bytes(bytes)
+        .and_then(Document::try_from)
+        .ok()
+}
+
+fn put(document: Vec<u8>) -> Kind {
+    Kind::Put(Item {
+        document: document.into(),
+        contents: Vec::new(),
+    })
+}
+
+/// Gives a user or an operator the password and the disabling of `later`.
+fn revoke(account: &mut Document, later: &Document) {
+    let version = |one: &Document| one.get_i64(VERSION).unwrap_or(0);
+    if version(later) > version(account) {
+        account.insert(VERSION, version(later));
+        match later.get_str("password") {
+            Ok(password) => account.insert("password", password),
+            Err(_) => account.remove("password"),
+        };
+    }
+    if later.get_bool("disabled").unwrap_or(false) {
+        account.insert("disabled", true);
+    }
+}
+
+/// What to write in place of a restored document, if anything.
+fn revoked(latest: &Latest, collection: &str, document: &[u8]) -> Option<Kind> {
+    let id = text_of(document, "_id")?;
+    let find = |collection: &str, id: &str| latest.get(collection)?.get(id);
+    let removal = || Kind::Remove(rawdoc! { "": id.as_str() }.into_bytes().into());
+    match collection {
+        USERS => {
+            let later = parsed(find(USERS, &id).or(find(REMOVED_USERS, &id))?)?;
+            let mut user = parsed(document)?;
+            revoke(&mut user, &later);
+            Some(put(user.to_vec().ok().filter(|bytes| bytes != document)?))
+        }
+        IDENTITIES => {
+            let uid = text_of(document, "uid")?;
+            let later_uid = find(IDENTITIES, &id).and_then(|later| text_of(later, "uid"));
+            // A deleted user returns with all identities.
+            (find(USERS, &uid).is_some() && later_uid != Some(uid)).then(removal)
+        }
+        // Clients have the later refresh token of a session.
+        _ => match find(collection, &id) {
+            Some(later) => (later != document).then(|| put(later.clone())),
+            None => Some(removal()),
+        },
+    }
+}
+
+/// Removes the documents of a list that `later` lacks, and the roles that it has taken from an operator.
+fn keep_common(list: Option<&mut Bson>, later: Option<&Bson>) {
+    let (Some(Bson::Array(list)), later) = (list, later.and_then(Bson::as_array)) else {
+        return;
+    };
+    list.retain_mut(|one| {
+        let Bson::Document(one) = one else {
+            return true;
+        };
+        let mut all = later.into_iter().flatten().filter_map(Bson::as_document);
+        let Some(later) = all.find(|later| later.get("_id") == one.get("_id")) else {
+            return false;
+        };
+        if let (Ok(grants), Ok(left)) = (one.get_array_mut("grants"), later.get_array("grants")) {
+            grants.retain(|grant| left.contains(grant));
+            revoke(one, later);
+        }
+        true
+    });
+}
+
+/// `settings` without the keys, operators and links that `later` lacks, and with its revoked keys.
+fn revoked_settings(settings: &[u8], later: &[u8]) -> Option<Bytes> {
+    let (mut settings, later) = (parsed(settings)?, parsed(later)?);
+    for list in ["keys", "operators"] {
+        keep_common(settings.get_mut(list), later.get(list));
+    }
+    if let (Ok(carried), Ok(later)) = (
+        settings.get_document_mut("documents"),
+        later.get_document("documents"),
+    ) {
+        const LINKS: &str = "operator_wechat_links";
+        keep_common(carried.get_mut(LINKS), later.get(LINKS));
+        carried.extend(
+            later
+                .get("revoked_keys")
+                .map(|keys| ("revoked_keys".to_owned(), keys.clone())),
+        );
+    }
+    Some(settings.to_vec().ok()?.into())
+}
+
+impl Restore {
+    /// The backup that reaches furthest in the timeline.
+    async fn newest(&self) -> Result<Chain> {
+        let own = &self.chain;
+        let chains = Inventory::read(&own.repository, &own.env).await?.chains;
+        let end = timeline::ends(&chains)
+            .into_iter()
+            .find(|end| end.shares_timeline(own));
+        Ok(end.unwrap_or(own).clone())
+    }
+
+    pub(super) async fn revoke_in_settings(&mut self) -> Result<()> {
+        if self.settings.is_empty() {
+            return Ok(());
+        }
+        match settings_at(&self.newest().await?, i64::MAX, &Losses::new(true)).await {
+            Ok(later) => {
+                self.settings =
+                    revoked_settings(&self.settings, &later).unwrap_or(self.settings.clone())
+            }
+            Err(error) => drop(error.into_damage()?),
+        }
+        Ok(())
+    }
+
+    /// Corrects the users, identities, sessions and ticket keys in the area. The plan has warned of a damaged later backup.
+    pub(super) async fn revoke_in_area(&self) -> Result<()> {
+        let newest = self.newest().await?;
+        if self.is_end_of(&newest) {
+            return Ok(());
+        }
+        let revocable =
+            state::of_environments().filter(|row| row.restore == state::Restore::Revocable);
+        let mut names: Vec<&str> = revocable
+            .map(|row| row.name)
+            .chain([USERS, IDENTITIES])
+            .collect();
+        names.retain(|name| self.collections.contains_key(*name));
+        let latest = match read(&newest, &[&names[..], &[REMOVED_USERS]].concat()).await {
+            Ok(latest) => latest,
+            Err(error) => return error.into_damage().map(drop),
+        };
+        // Between the numbers of the loading and of the marker.
+        let (loader, area) = (self.loader(1 << 61), restore_area(&self.id.env));
+        for name in names {
+            let mut pages = self.cluster.documents(&area, name);
+            while let Some(page) = pages.try_next().await? {
+                let changes = page
+                    .iter()
+                    .filter_map(|one| Some((name, revoked(&latest, name, &one.document)?)));
+                loader.changes(changes.collect()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the restore has all that `chain` has.
+    pub(super) fn is_end_of(&self, chain: &Chain) -> bool {
+        let head = &self.chain.head;
+        chain.id == self.chain.id && self.end >= head.whole.min(head.archived)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bson::doc;
+
+    use super::*;
+
+    #[test]
+    fn later_settings_take_access_away_and_give_none() {
+        let operator = |name: &str, version: i64, grants: &[&str]| {
+            doc! { "_id": name, "password": format!("p{version}"), VERSION: version, "grants": grants }
+        };
+        let settings = doc! {
+            "keys": [{ "_id": "kept" }, { "_id": "leaked" }],
+            "operators": [operator("ann", 0, &["a", "b"]), operator("gone", 0, &["a"])],
+            "documents": {},
+        };
+        let later = doc! {
+            "keys": [{ "_id": "kept" }, { "_id": "planted" }],
+            "operators": [operator("ann", 1, &["b", "c"]), operator("planted", 0, &["a"])],
+            "documents": { "revoked_keys": [{ "_id": "leaked" }] },
+        };
+        let expected = doc! {
+            "keys": [{ "_id": "kept" }],
+            "operators": [operator("ann", 1, &["b"])],
+            "documents": { "revoked_keys": [{ "_id": "leaked" }] },
+        };
+        let result = revoked_settings(&settings.to_vec().unwrap(), &later.to_vec().unwrap());
+        assert_eq!(parsed(&result.unwrap()), Some(expected));
+    }
+}
