@@ -106,7 +106,11 @@ describe('one server with its backups in a bucket', () => {
       assert.doesNotMatch(fs.readFileSync(node.config, 'utf8'), /bootstrap/);
       await site.refuses(['key', 'list'], 3, /./, revoked);
       assert.deepEqual((await site.rows('key', 'list')).map((key) => key.secret_id).sort(), [site.secretId, clients.key.secretId].sort());
-      assertRows(await stateOf(shop), ({ name }) => lost[name]);
+      const state = await stateOf(shop);
+      // The command has revoked the key that it made for itself.
+      assert.equal(state.revoked_keys.length, lost.revoked_keys.length + 1);
+      state.revoked_keys = state.revoked_keys.filter(({ _id }) => lost.revoked_keys.some((key) => key._id === _id));
+      assertRows(state, ({ name }) => lost[name]);
       assert.equal(await triggers(site, 'staging'), 'false');
       await shop.assertOpen(clients);
       assert.equal((await site.value('backup', 'schedule', 'show')).paused, false);
