@@ -102,13 +102,16 @@ const VOLATILE = {
   alert_receivers: ['pending', 'lastAttemptAtMs', 'lastError'],
 };
 
+/** No restore brings these back, because they are named by a position in the change log. */
+const OUTCOME_OF_TRIGGER = /^system\/[^/]+\/change:/;
+
 /** The documents of all rows that backups have, sorted by id. @param {Shop} shop @param {string} [env] @returns {Promise<State>} */
 async function stateOf(shop, env = shop.site.env) {
   return Object.fromEntries(await Promise.all(BACKED_UP.map(async ({ name, home }) => {
     assert.ok(home === 'Environment' || READERS[name], `READERS lacks ${name}`);
     const documents = await (home === 'Environment' ? read(shop, name, env) : READERS[name](shop, env));
     for (const document of documents) for (const field of VOLATILE[name] ?? []) delete document[field];
-    return [name, documents.sort((a, b) => String(a._id).localeCompare(b._id))];
+    return [name, documents.filter(({ _id }) => !OUTCOME_OF_TRIGGER.test(_id)).sort((a, b) => String(a._id).localeCompare(b._id))];
   })));
 }
 
