@@ -101,7 +101,7 @@ test('her addresses are told of a change, and an operator takes it back', async 
   const notices = (await cli('db', 'find', outbox)).filter(({ notice }) => notice);
   assert.deepEqual(notices.map(({ to, code }) => [to, code]), [['ann@example.com', undefined]]);
 
-  const shown = (rows) => rows.map(({ address, former }) => (former ? `was ${address}` : address));
+  const shown = (rows) => rows.filter(({ address }) => !address.startsWith('wechat')).map(({ address, former }) => (former ? `was ${address}` : address));
   assert.deepEqual((await cli('user', 'list', '--username', 'ann@example.com')).map((user) => user.uid), [uid]);
   assert.deepEqual(shown(await cli('user', 'address', uid)), [`+86 ${PHONE}`, 'eve@example.com', 'was ann@example.com']);
   assert.deepEqual(shown(await cli('user', 'address', OPENID, '--set', 'ann@example.com')), [`+86 ${PHONE}`, 'ann@example.com', 'was eve@example.com']);
@@ -125,4 +125,14 @@ test('commands take any of her ids, and the audit log has only her uid', async (
   const entries = (await cli('audit', '--env', env)).filter(({ action }) => action.startsWith('user.'));
   assert.deepEqual([entries.at(-1).action, entries.at(-1).target], ['user.delete', uid]);
   assert.doesNotMatch(JSON.stringify(entries), new RegExp(`example\\.com|${PHONE}|${OPENID}|other`));
+});
+
+test('an operator unlinks a WeChat account, whose next sign-in makes another user', async () => {
+  const link = `wechat:wx1:${OPENID}`;
+  const [{ uid: holder }] = await cli('user', 'address', (await signInByWechat()).sub);
+  assert.ok((await cli('user', 'address', holder)).some(({ address }) => address === link));
+  const left = await cli('user', 'address', holder, '--remove', link);
+  assert.deepEqual(left.filter(({ address }) => address.startsWith('wechat')), []);
+  const { sub } = await signInByWechat();
+  assert.ok(sub && sub !== holder);
 });

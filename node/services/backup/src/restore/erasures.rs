@@ -6,8 +6,9 @@ use bson::{Document, RawDocument};
 use futures::TryStreamExt as _;
 use yunbase_base::state::ERASURES;
 
-use super::Restore;
-use super::notes::documents_of;
+use super::losses::Losses;
+use super::notes::{Settings, documents_of};
+use super::{Restore, settings_at};
 use crate::chain::Chain;
 use crate::error::Result;
 use crate::format::Kind;
@@ -46,13 +47,27 @@ async fn read(chain: &Chain, erasures: &mut Erasures) -> Result<()> {
     Ok(())
 }
 
+/// Whether one environment was restored from the other, which gives it the same encryption key.
+async fn are_related(one: &Chain, other: &Chain) -> Result<bool> {
+    let mut keys = Vec::new();
+    for chain in [one, other] {
+        match settings_at(chain, i64::MAX, &Losses::new(true)).await {
+            Ok(settings) => keys.push(Settings::decode(&settings).secret_key),
+            Err(error) => return error.into_damage().map(|_| false),
+        }
+    }
+    Ok(!keys[0].is_empty() && keys[0] == keys[1])
+}
+
 impl Restore {
-    /// The erasures at the end of each timeline of the backup's cluster, and the backups that could not be read whole.
+    /// The erasures at the end of each timeline of the backup's cluster and of its successors, and the backups that could not be read whole.
     pub(super) async fn later_erasures(&self) -> Result<(Erasures, Vec<String>)> {
         let (mut erasures, mut damaged, own) = (Erasures::new(), Vec::new(), &self.chain);
-        let mut chains = Inventory::read(&own.repository, &own.env).await?.chains;
-        chains.retain(|chain| chain.cluster() == own.cluster());
+        let chains = Inventory::read(&own.repository, &own.env).await?.chains;
         for chain in timeline::ends(&chains) {
+            if chain.cluster() != own.cluster() && !are_related(chain, own).await? {
+                continue;
+            }
             if self.is_end_of(chain) {
                 continue;
             }

@@ -49,7 +49,7 @@ pub(super) struct Settings {
     /// In those of [`CLUSTER`], unless release 0.2.0 wrote them.
     pub(super) environments: Option<Vec<String>>,
     #[serde(default)]
-    secret_key: String,
+    pub(super) secret_key: String,
     #[serde(default)]
     documents: BTreeMap<String, Vec<bson::Document>>,
 }

@@ -45,7 +45,7 @@ async fn read(chain: &Chain, collections: &[&'static str]) -> Result<Latest> {
                     documents.extend(text_of(&document, "_id").map(|id| (id, document.into_vec())));
                 }
                 (Some(documents), Kind::Remove(id)) => {
-                    drop(documents.remove(&text_of(&id, "").unwrap_or_default()))
+                    drop(documents.remove(&text_of(&id, "").unwrap_or_default()));
                 }
                 _ => {}
             }
@@ -168,7 +168,7 @@ impl Restore {
         match settings_at(&self.newest().await?, i64::MAX, &Losses::new(true)).await {
             Ok(later) => {
                 self.settings =
-                    revoked_settings(&self.settings, &later).unwrap_or(self.settings.clone())
+                    revoked_settings(&self.settings, &later).unwrap_or(self.settings.clone());
             }
             Err(error) => drop(error.into_damage()?),
         }
