@@ -58,6 +58,8 @@ const DETAILED = [
   'backup_repository',
   'backup_failing',
   'backup_old',
+  'backup_ahead',
+  'recovery_file_outdated',
   'backup_drill_failed',
   'backup_damaged',
   'backup_timeline',

@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-sX9nex4T.js";

@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-PnX5V-dl.js";
