@@ -72,7 +72,7 @@ test('outside_calls=false keeps a copy from every outside party, also after anot
   };
   const attempts = {
     '/v3/pay/transactions/out-trade-no/paid-1': () => admin('wx.wxPayApi', { apiName: 'queryOrder', requestData: new Blob(['{"out_trade_no": "paid-1"}']) }),
-    '/wxa/genwxashortlink': () => admin('wx.openApi', { apiName: 'first.generate', requestData: new Blob(['{"page_url": "a"}']) }),
+    '/wxaapi/newtmpl/gettemplate': () => admin('wx.openApi', { apiName: 'subscribeMessage.getTemplateList', requestData: new Blob([]) }),
     'RCPT TO:<copy@example.com>': () => shop.rpc('CodeSenders/TestCodeSender', { env: 'copy', to: 'copy@example.com' }),
     '/stock/copy': () => shop.request('/v1/cloudrun/stock/copy?env=copy', undefined, token),
     '/ai/chat/completions Bearer test-only-ai-key': () => shop.ask(token, 'copy'),
@@ -168,8 +168,10 @@ test('a purge', async () => {
   const revoked = [...before.revoked_keys, ...before.keys].map(({ _id }) => _id);
   assert.deepEqual(state.revoked_keys.map(({ _id }) => _id).sort(), revoked.sort());
   assert.deepEqual(state['_sys.audit'].filter(({ _id }) => before['_sys.audit'].some((entry) => entry._id === _id)), []);
+  // A new environment gets a secret of its own here.
+  assert.notDeepEqual(state['_sys.settings'], before['_sys.settings']);
   assertRows(state, ({ name, home }) => {
-    if (name === 'revoked_keys') return undefined;
+    if (['revoked_keys', '_sys.settings'].includes(name)) return undefined;
     return home === 'Cluster' ? before[name] : name === 'policies' ? unused[name] : [];
   });
   assert.deepEqual(await read(shop, 'orders'), []);
