@@ -94,8 +94,9 @@ const READERS = {
   },
 };
 
-/** Fields that the node changes by itself. @type {Record<string, string[]>} */
+/** Fields that the node or a restore changes for its own bookkeeping. @type {Record<string, string[]>} */
 const VOLATILE = {
+  '_sys.erasures': ['first_subject'],
   '_sys.function_changes': ['position'],
   '_sys.pay_lookups': ['due_ms', 'failures', 'last_error'],
   '_sys.usage': ['used'],

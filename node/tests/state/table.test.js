@@ -74,7 +74,7 @@ test('outside_calls=false keeps a copy from every outside party, also after anot
     '/v3/pay/transactions/out-trade-no/paid-1': () => admin('wx.wxPayApi', { apiName: 'queryOrder', requestData: new Blob(['{"out_trade_no": "paid-1"}']) }),
     '/wxaapi/newtmpl/gettemplate': () => admin('wx.openApi', { apiName: 'subscribeMessage.getTemplateList', requestData: new Blob([]) }),
     'RCPT TO:<copy@example.com>': () => shop.rpc('CodeSenders/TestCodeSender', { env: 'copy', to: 'copy@example.com' }),
-    '/stock/copy': () => shop.request('/v1/cloudrun/stock/copy?env=copy', undefined, token),
+    '/stock/copy?env=copy': () => shop.request('/v1/cloudrun/stock/copy?env=copy', undefined, token),
     '/ai/chat/completions Bearer test-only-ai-key': () => shop.ask(token, 'copy'),
   };
   const count = (call) => callsOutside().filter((one) => one === call).length;
