@@ -67,9 +67,11 @@ test('a customer who came by phone gets her openid and keeps her documents and f
   await cli('policy', 'set', 'unsigned_file_urls=false');
   const link = await pages[1].evaluate(async (id) => (await globalThis.app.getTempFileURL({ fileList: [id] })).fileList[0].tempFileURL, fileID);
   assert.match(link, /\?link=/);
-  await pages[1].evaluate(() => new Promise((resolve, onError) => {
-    globalThis.orders.where({ _openid: '{openid}' }).watch({ onChange: ({ docs }) => resolve(globalThis.watched = docs), onError });
+  const watch = () => pages[1].evaluate(() => new Promise((resolve) => {
+    const onChange = ({ docs }) => resolve(docs.map(({ _openid }) => _openid));
+    globalThis.orders.where({ _openid: '{openid}' }).watch({ onChange, onError: (error) => resolve(globalThis.watchError = String(error.message ?? error)) });
   }));
+  assert.deepEqual(await watch(), [uid, uid]);
 
   const { sub, access_token } = await signInByWechat({ provider_code_type: 'phone', code: 'button', appid: 'wx1' });
   assert.equal(sub, uid);
@@ -84,8 +86,10 @@ test('a customer who came by phone gets her openid and keeps her documents and f
     assert.deepEqual(found.data?.map(({ item }) => item), expected[3], JSON.stringify(found));
   }
   assert.equal((await request(link)).text, 'a');
-  // Her watch reconnects under the openid.
-  await pages[1].waitForFunction((openid) => globalThis.watched.filter(({ _openid }) => _openid === openid).length === 2, OPENID);
+  // Her watch was for the uid, so the app must open it again.
+  await pages[1].waitForFunction(() => globalThis.watchError);
+  assert.match(await pages[1].evaluate(() => globalThis.watchError), /reopen the watch/);
+  assert.deepEqual(await watch(), [OPENID, OPENID]);
   const deleted = await pages[1].evaluate((id) => globalThis.app.deleteFile({ fileList: [id] }), fileID);
   assert.equal(deleted.fileList[0].code, 'SUCCESS');
 });
