@@ -39,6 +39,17 @@ impl Auth {
             let filter = doc! { "_id": session };
             return self.store.set_all(scope, SESSIONS, filter, confirmed).await;
         }
+        self.require_recent_proof(scope, (user, session), password)
+            .await
+    }
+
+    /// Refuses unless the user has signed in or confirmed the session recently, or gives the `password`.
+    pub(crate) async fn require_recent_proof(
+        &self,
+        scope: &Scope,
+        (user, session): (&UserRecord, &str),
+        password: Option<&str>,
+    ) -> AuthResult<()> {
         // js-sdk sends neither a password nor a `sudo_token` with most of these requests.
         let is_recent = self
             .live_session(scope, session)

@@ -256,6 +256,11 @@ pub(super) async fn delete(auth: &Auth, request: &Request) -> AuthResult<Value> 
     let session = auth.session_of(scope, &caller).await?;
     let sudo = request.asked("sudo_token").or(request.text("sudo_token")?);
     prove_again(auth, scope, &user, &session, sudo, None).await?;
+    // An anonymous user has no way to sign in again.
+    if !user.anonymous {
+        auth.require_recent_proof(scope, (&user, &caller.session), None)
+            .await?;
+    }
     let identities = auth.identities(scope, &user.uid).await?;
     let gone = user_object(&user, &identities, &caller);
     auth.delete_user(scope, &user.uid).await?;

@@ -138,3 +138,29 @@ async fn an_old_session_changes_nothing_without_a_proof() {
         StatusCode::OK
     );
 }
+
+#[tokio::test]
+async fn an_old_session_deletes_only_an_anonymous_user() {
+    let client = Client::new();
+    let sign_in = async || {
+        let (auth, scope) = (&client.auth, client.auth.at(ENV));
+        let signed_in =
+            auth.sign_in_with_wechat(&scope, "wx1".into(), "o-1".into(), None, false, true);
+        signed_in.await.unwrap()
+    };
+    let delete = async |token: &str| client.call("DELETE", "/v1/user/me", Some(token), "").await;
+    let old = sign_in().await;
+    let (_, anonymous) = client.post("/v1/signin/anonymously", json!({})).await;
+    client.bed.pass(10 * 60_000);
+    let scope = client.auth.at(ENV);
+    let refreshed = client.auth.refresh(&scope, &old.refresh_token).await;
+    let refused_reply = delete(&refreshed.unwrap().access_token).await;
+    refused(&refused_reply, 403, "permission_denied", 7);
+    assert_eq!(client.bed.documents(ENV, "_sys.users").len(), 2);
+
+    assert_eq!(delete(token(&anonymous)).await.0, StatusCode::OK);
+    let new = sign_in().await;
+    let (status, deleted) = delete(&new.access_token).await;
+    assert_eq!(status, StatusCode::OK);
+    assert_eq!(deleted["sub"], json!(old.sub));
+}
