@@ -76,7 +76,7 @@ pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
         return refused("kinds must be chosen from `insert`, `update` and `delete`".to_owned());
     }
     if !(0..=RETRIES_MAX).contains(&trigger.retries) {
-        return refused(format!("retries must be between 0 and {RETRIES_MAX}"));
+        return refused(format!("retries must be between 1 and {RETRIES_MAX}"));
     }
     Matcher::new("", trigger).map(drop).or_else(refused)
 }

@@ -8,6 +8,7 @@
 //! ```
 
 use serde_json::Value;
+use yunbase_base::functions::limits::RETRIES_MAX;
 use yunbase_base::functions::paths::AUTH_PREFIX;
 use yunbase_client::functions::{ChangeTrigger, FunctionConfig, TimerTrigger};
 
@@ -31,6 +32,16 @@ pub(super) fn closed_if(needs_auth: Option<bool>, path: String) -> String {
     match needs_auth {
         Some(true) => format!("{AUTH_PREFIX}{path}"),
         _ => path,
+    }
+}
+
+/// The `retries` of a database trigger as the API takes them. There, 0 stands for the default.
+fn retries_of(members: &Members<'_>, place: &str) -> Result<u32, CliError> {
+    match members.number("retries")? {
+        Some(0) => Err(CliError::usage(format!(
+            "{place}: `retries` is 0, but must be between 1 and {RETRIES_MAX}; omit it for the default of 5"
+        ))),
+        retries => Ok(retries.unwrap_or_default()),
     }
 }
 
@@ -68,7 +79,7 @@ pub(super) fn add(
                 collection: members.required("collection")?,
                 kinds: members.texts("kinds")?,
                 filter: members.get("filter").map(plain).unwrap_or_default(),
-                retries: members.number("retries")?.unwrap_or_default(),
+                retries: retries_of(&members, &place)?,
             }),
             "http" => config.http_paths.push(closed_if(members.flag("auth")?, members.required("path")?)),
             other => notes.push(format!(
@@ -121,5 +132,23 @@ mod tests {
             error.message.contains("f, trigger 1") && error.message.contains("`config`"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn zero_retries_are_refused_and_omitted_ones_are_the_default() {
+        let read = |retries: Value| {
+            let mut config = FunctionConfig::default();
+            let triggers = [json!({"type": "change", "collection": "orders", "retries": retries})];
+            add(&mut config, &triggers, "f", &mut Vec::new()).map(|()| config.changes[0].retries)
+        };
+        assert_eq!(read(Value::Null).unwrap(), 0);
+        assert_eq!(read(json!(1)).unwrap(), 1);
+        for zero in [json!(0), json!("0")] {
+            let error = read(zero).unwrap_err();
+            assert!(
+                error.message.contains("f, trigger 1: `retries` is 0"),
+                "{error}"
+            );
+        }
     }
 }
