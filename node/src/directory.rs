@@ -32,6 +32,22 @@ impl Directory {
             router,
         }
     }
+
+    /// Loads everything that the cluster has acknowledged into the map. Returns `false` if this node's replica of group 0
+    /// does not have it by `deadline`.
+    pub(crate) async fn refresh(&self, deadline: Instant) -> bool {
+        let Some(cluster) = self.router.group(GroupId(0)) else {
+            return false;
+        };
+        let late = tokio::time::Instant::from_std(deadline);
+        if cluster.group().read_barrier(late).await.is_err() {
+            return false;
+        }
+        // Other callers may rely on this reload, so it must finish even if this request is dropped.
+        let (database, map) = (cluster.database().clone(), self.map.clone());
+        let reload = tokio::spawn(async move { refresh::refresh(&database, &map).await });
+        reload.await.is_ok()
+    }
 }
 
 impl KeyDirectory for Directory {
@@ -61,14 +77,8 @@ impl KeyDirectory for Directory {
 
     fn catch_up(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
         Box::pin(async move {
-            let Some(cluster) = self.router.group(GroupId(0)) else {
-                return;
-            };
-            let late = tokio::time::Instant::from_std(deadline);
             // Without a quorum, nothing new can have been acknowledged either, as far as this node can determine.
-            if cluster.group().read_barrier(late).await.is_ok() {
-                refresh::refresh(cluster.database(), &self.map).await;
-            }
+            self.refresh(deadline).await;
         })
     }
 }

@@ -4,6 +4,7 @@
 //! peer port and the background work, and `routes` opens the public ports. `opened` holds what must be closed.
 
 mod alerts;
+mod applied_here;
 pub(crate) mod bootstrap;
 mod certificate;
 mod chunks;

@@ -19,10 +19,12 @@ use yunbase_router::disk_space::{self, Reserve};
 use yunbase_router::forward::ForwardPool;
 use yunbase_router::{FailFast, Router, RouterHandle};
 
+use super::applied_here::AppliedHere;
 use super::bootstrap::{found, start_host};
 use super::opened::Opened;
 use super::{chunks, membership, preflight};
 use crate::config::NodeConfig;
+use crate::directory::Directory;
 
 /// The storage and consensus layer that all services are built on.
 #[derive(Clone)]
@@ -37,6 +39,7 @@ pub(super) struct Replication {
     pub(super) log: LogEngine,
     pub(super) host: Host,
     pub(super) router: Arc<Router>,
+    pub(super) directory: Arc<Directory>,
     pub(super) execute: Arc<dyn Execute>,
     pub(super) scan_threads: ScanThreads,
     pub(super) jobs: Supervisor,
@@ -111,8 +114,13 @@ impl Replication {
             functions: None,
             _lock: lock,
         };
+        let directory = Arc::new(Directory::new(map.clone(), router.clone()));
         let replication = Self {
-            execute: Arc::new(RouterHandle(router.clone())),
+            execute: Arc::new(AppliedHere {
+                inner: Arc::new(RouterHandle(router.clone())),
+                directory: directory.clone(),
+            }),
+            directory,
             scan_threads: opened.scan_threads.clone(),
             config,
             data,
@@ -141,6 +149,14 @@ impl Replication {
     /// The router for requests of HTTP clients.
     pub(super) fn fail_fast(&self) -> Arc<FailFast> {
         Arc::new(FailFast(self.handle()))
+    }
+
+    /// The same for sign-in, which withdraws signing keys from the cluster map.
+    pub(super) fn fail_fast_applied(&self) -> Arc<dyn Execute> {
+        Arc::new(AppliedHere {
+            inner: self.fail_fast(),
+            directory: self.directory.clone(),
+        })
     }
 
     pub(super) fn handle(&self) -> RouterHandle {

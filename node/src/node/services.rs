@@ -35,7 +35,6 @@ use super::opened::Opened;
 use super::replication::Replication;
 use super::retention_clock::RetentionClock;
 use super::{alerts, certificate, chunks, wechat};
-use crate::directory::Directory;
 
 /// The services of a node.
 pub(super) struct Services {
@@ -102,7 +101,7 @@ impl Services {
         };
         let auth = Arc::new(
             Auth::new(
-                node.fail_fast(),
+                node.fail_fast_applied(),
                 map.clone(),
                 clock.clone(),
                 Arc::new(SystemRandom),
@@ -137,7 +136,7 @@ impl Services {
             OperatorLimits::default(),
             timeout,
         ));
-        let keys: Arc<dyn KeyDirectory> = Arc::new(Directory::new(map.clone(), router.clone()));
+        let keys: Arc<dyn KeyDirectory> = node.directory.clone();
         let realtime = watches(node, &keys, &auth);
         let layouts = Arc::new(|_: &str| Layout::default());
         let documents = SystemStore::new(execute.clone(), timeout, layouts);

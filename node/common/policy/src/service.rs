@@ -184,8 +184,6 @@ impl Policies for PolicyService {
         if is_stored {
             let act = Act::new("policy.update", env).with(summary(request.get_ref()));
             self.authenticator.audit(env, &origin, act, None).await;
-            // The caller's next request to this node must meet the new policy.
-            self.authenticator.catch_up().await;
         }
         Ok(Response::new(described(&policy)))
     }

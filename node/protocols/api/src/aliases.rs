@@ -123,7 +123,7 @@ impl AliasesService {
                 .await?)
     }
 
-    /// Audits a change, and makes this node's next request see it.
+    /// Audits a change.
     async fn conclude(
         &self,
         env: &str,
@@ -134,7 +134,6 @@ impl AliasesService {
         if changed != Ok(false) {
             let code = changed.as_ref().err().map(|failure| &*failure.code);
             self.authenticator.audit(env, origin, act, code).await;
-            self.authenticator.catch_up().await;
         }
         changed.map_err(|failure| status_of(failure, &origin.request_id))
     }

@@ -151,7 +151,7 @@ impl DeletionService {
             .ok_or_else(missing)
     }
 
-    /// Commits `changes` with their entry in the audit log, and makes this node's next request see them.
+    /// Commits `changes` with their entry in the audit log.
     async fn commit(&self, mut changes: Changes, origin: &Origin, act: &Act) -> Result<(), Status> {
         let entry = self.authenticator.operators().audit().entry(origin, act);
         changes.tell(entry.map_err(failed(origin))?);
@@ -160,7 +160,6 @@ impl DeletionService {
                 "the environment is being modified concurrently; retry",
             ));
         }
-        self.authenticator.catch_up().await;
         Ok(())
     }
 }

@@ -341,6 +341,10 @@ impl Cluster for ClusterService {
         let deleted = keys::delete(&self.store, self.audit(), &origin, &id)
             .await
             .map_err(status_of)?;
+        if !deleted {
+            // Another node may just have deleted it.
+            self.authenticator.catch_up().await;
+        }
         Ok(Response::new(DeleteKeyResponse { deleted }))
     }
 
