@@ -38,7 +38,8 @@ mod known_as;
 pub mod lease;
 mod limits;
 pub mod operators;
-mod owners;
+#[doc(hidden)]
+pub mod owners;
 mod passwords;
 #[doc(hidden)]
 pub mod publishable;

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_base::call::LoginType;
 use yunbase_base::collections::SESSIONS;
 
+pub use self::documents::{Moves, move_documents};
 use crate::Auth;
 use crate::contact::{EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult, Reason};
@@ -24,7 +25,8 @@ use crate::users::{CUSTOM_PREFIX, OPENID_PREFIX};
 
 /// Earlier nodes leave the documents under the openid when they unlink it.
 const FEATURE_LEVEL: u32 = 3;
-const MOVE_PREFIX: &str = "pending_move:";
+/// Followed by the uid, this is the id of a [`PendingMove`].
+pub const MOVE_PREFIX: &str = "pending_move:";
 /// How long a sign-in waits for its documents.
 const INLINE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The sweep leaves a move to its request for this long.
@@ -34,13 +36,25 @@ const SETTLE_MS: i64 = 3 * 3_600_000;
 
 /// Stored among the user's identities, so that it is deleted with the user. It signs nobody in.
 #[derive(Serialize, Deserialize)]
-struct PendingMove {
+pub struct PendingMove {
     #[serde(rename = "_id")]
     id: String,
     uid: String,
     created_at_ms: i64,
     /// When the sweep looks for documents next.
     due_at_ms: i64,
+}
+
+impl PendingMove {
+    /// The move of a user's documents that begins now.
+    pub fn new(uid: &str, now_ms: i64) -> Self {
+        Self {
+            id: format!("{MOVE_PREFIX}{uid}"),
+            uid: uid.to_owned(),
+            created_at_ms: now_ms,
+            due_at_ms: now_ms + REQUEST_MS,
+        }
+    }
 }
 
 /// The openids that sign the user in, oldest first.
@@ -133,6 +147,12 @@ impl Auth {
         }
     }
 
+    async fn move_documents(&self, scope: &Scope, from: &str, to: &str) -> AuthResult<u64> {
+        let (store, scope) = self.store.common(scope);
+        let moves = Moves::from([(from.to_owned(), to.to_owned())]);
+        Ok(move_documents(&store, &scope, &moves).await?)
+    }
+
     /// The users whose `_openid` this is, except anonymous ones, whom only that WeChat account signs in.
     async fn holders(&self, scope: &Scope, openid: &str) -> AuthResult<Vec<UserRecord>> {
         let search = Search {
@@ -207,12 +227,7 @@ impl Auth {
     }
 
     async fn begin_move(&self, scope: &Scope, uid: &str) -> AuthResult<PendingMove> {
-        let pending = PendingMove {
-            id: format!("{MOVE_PREFIX}{uid}"),
-            uid: uid.to_owned(),
-            created_at_ms: scope.now_ms,
-            due_at_ms: scope.now_ms + REQUEST_MS,
-        };
+        let pending = PendingMove::new(uid, scope.now_ms);
         self.store
             .put(scope, IDENTITIES, &pending.id, &pending)
             .await?;

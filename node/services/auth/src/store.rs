@@ -76,6 +76,11 @@ impl AuthStore {
         store.run(&scope.within(env), op).await
     }
 
+    /// The common store and its scope for this request.
+    pub(super) fn common(&self, scope: &Scope) -> (system_store::SystemStore, system_store::Scope) {
+        (self.0.until(scope.deadline), scope.within(&scope.env))
+    }
+
     /// The record with `id`.
     pub(super) async fn get<T: DeserializeOwned>(
         &self,

@@ -20,7 +20,7 @@ use crate::contact::Contact;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
 use crate::owners::{openids, other_method};
-use crate::records::{GRANTS, GrantRecord, IdentityRecord, UserRecord, WechatRecord};
+use crate::records::{GRANTS, GrantRecord, IdentityRecord, USERS, UserRecord, WechatRecord};
 use crate::store::Scope;
 use crate::users::{Identity, OPENID_PREFIX};
 use crate::{Auth, random};
@@ -373,6 +373,16 @@ impl Auth {
         };
         if linked.iter().any(is_owner) {
             self.give_up_openid(scope, user).await?;
+        }
+        let is_union = |identity: &&IdentityRecord| {
+            user.unionid.is_some() && identity.provider_user_id == user.unionid
+        };
+        if linked.iter().any(is_union) {
+            let unset =
+                doc! { "$unset": { "unionid": "" }, "$set": { "updated_at_ms": scope.now_ms } };
+            self.store
+                .update::<UserRecord>(scope, USERS, doc! { "_id": &user.uid }, unset)
+                .await?;
         }
         for identity in linked {
             self.release(scope, &identity.id, &user.uid).await?;

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use bson::{RawDocumentBuf, doc, rawdoc};
 use serde::Deserialize;
 use tonic::Status;
+use yunbase_auth::records::USERS;
 use yunbase_backup::CLUSTER;
 use yunbase_base::call::Failure;
 use yunbase_base::collections::check_env_name;
@@ -42,6 +43,11 @@ impl Area {
             true => replaced(&self.env),
             false => failed(failure),
         }
+    }
+
+    /// The collection with the users of the restored moment. If only one collection is restored, they are in the marker.
+    pub(super) fn users(&self, is_whole: bool) -> &str {
+        if is_whole { USERS } else { &self.marker }
     }
 
     /// Writes a document of the marker.

@@ -4,6 +4,7 @@
 //! The present is that of the original, if the restore makes a copy, and then of the environment that is replaced. The work is
 //! done in passes over pages. The area's marker records how far it is, so any node can continue it.
 
+mod owners;
 mod records;
 
 use std::collections::HashMap;
@@ -12,6 +13,7 @@ use std::time::{Duration, Instant};
 use bson::{Bson, Document, doc, rawdoc};
 use serde::{Deserialize, Serialize};
 use tonic::Status;
+use yunbase_auth::owners::MOVE_PREFIX;
 use yunbase_auth::records::{IDENTITIES, USERS};
 use yunbase_backup::{CLUSTER, OTHER_HISTORY};
 use yunbase_base::call::{Failure, KeyDirectory as _};
@@ -61,6 +63,8 @@ enum Step {
     Erasures(String),
     /// Applies the erasures that the repository has from after the moment.
     LaterErasures,
+    /// Gives each user's documents the `_openid` that the user has in the last of these environments to know the user.
+    Owners(Vec<String>),
     /// Lists the changes that triggers had not handled.
     Unhandled,
     /// Removes the outcomes of triggers. They are named by position, so one from another change log would suppress a delivery.
@@ -148,7 +152,8 @@ impl LocalCluster {
                 .cloned()
                 .map(Step::Erasures),
         );
-        steps.push(Step::LaterErasures);
+        // Erasures come first, so that no erased document passes to the next user of its openid.
+        steps.extend([Step::LaterErasures, Step::Owners(presents)]);
         match settings {
             Some(settings) if exists => {
                 steps.push(Step::RemoveUsers);
@@ -230,7 +235,7 @@ impl Reconciliation<'_> {
         for step in &self.steps {
             let written_at = match step {
                 Step::Compare(env, pass) if Some(env) == last_env => pass.input().1,
-                Step::RemoveUsers => Some("updated_at_ms"),
+                Step::RemoveUsers | Step::Owners(_) => Some("updated_at_ms"),
                 Step::Erasures(_) => Some("erased_at_ms"),
                 _ => None,
             };
@@ -297,6 +302,7 @@ impl Reconciliation<'_> {
             Step::RemoveUsers => Box::pin(self.remember_removed(filter, after)).await,
             Step::Erasures(env) => Box::pin(self.erase(env, filter, after)).await,
             Step::LaterErasures => Box::pin(self.erase_later(after)).await,
+            Step::Owners(presents) => Box::pin(self.move_owners(presents, filter, after)).await,
             Step::Unhandled => Box::pin(self.list_unhandled(after)).await,
             Step::ForgetDeliveries => {
                 let of_triggers = doc! { "_id": { "$regex": "^system/[^/]+/change:" } };
@@ -343,6 +349,8 @@ impl Reconciliation<'_> {
                 (Pass::AddedIdentities, _) if has_owner && counterpart != Some(record) => {
                     Some(raw(record)?)
                 }
+                // The restored documents are as far as the move was then.
+                (Pass::RemovedIdentities, _) if id.starts_with(MOVE_PREFIX) => continue,
                 (Pass::RemovedIdentities, _) if has_owner && counterpart != Some(record) => None,
                 (Pass::Revoked(_), None) => None,
                 // A publishable key has no user.
@@ -429,7 +437,7 @@ fn version(record: &Document) -> i64 {
 
 /// Keeps the revocations of both, because after a rollback or in a stale copy the backup is the newer one.
 fn with_credentials(mut user: Document, present: &Document) -> Document {
-    let mut fields = vec!["username", "anonymous"];
+    let mut fields = vec!["username", "anonymous", "unionid"];
     if version(present) >= version(&user) {
         fields.extend(["password", VERSION]);
     }

@@ -1,7 +1,8 @@
 //! Applies erasures of users to a restore area, and notifies the triggers once the area is adopted.
 
 use bson::{doc, rawdoc};
-use yunbase_auth::records::{USERS, UserRecord};
+use yunbase_auth::owners::{Moves, move_documents};
+use yunbase_auth::records::UserRecord;
 use yunbase_backup::ERASURES_LOADED;
 use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
 use yunbase_base::error_code::ErrorCode;
@@ -45,14 +46,19 @@ impl LocalCluster {
             .first_subject
             .get_or_insert(erasure.subject.clone())
             .clone();
-        if is_whole {
-            erasure.subject = self.subject_in(area, first).await?;
-        } else {
-            erasure.subject = first;
-        }
+        let (subject, unlinked) = self
+            .subject_in(area, area.users(is_whole), first.clone())
+            .await?;
+        erasure.subject = subject;
+        // Shared documents outlast the erasure, and must not pass to the next user of an openid that the person had unlinked.
+        Box::pin(move_documents(&store, &area.scope, &unlinked)).await?;
         let holdings = erasure.holdings(&store, &area.scope).await?;
         for holding in &holdings {
             erasure.apply(&store, holding).await?;
+        }
+        if !is_whole {
+            // In the other collections, an openid of the restored moment may be another's.
+            erasure.subject = first;
         }
         erasure.repeated_by = Some(area.plan.clone());
         let only = holdings.first().filter(|_| !is_whole);
@@ -82,17 +88,27 @@ impl LocalCluster {
     }
 
     /// The person's ids in the restored data. An openid passes from one account to another when it is unlinked, so it may have been
-    /// another's at that moment, or the person may have had one more.
-    async fn subject_in(&self, area: &Area, mut subject: Subject) -> Result<Subject, Failure> {
+    /// another's at that moment, or the person may have had one more, which is also returned with its uid.
+    async fn subject_in(
+        &self,
+        area: &Area,
+        users: &str,
+        mut subject: Subject,
+    ) -> Result<(Subject, Moves), Failure> {
         let (store, mut accounts) = (self.documents(), Vec::new());
         for filter in [subject.by_uid("_id"), subject.by_owner("openid")] {
             let page =
-                store.page::<UserRecord>(&area.scope, USERS, filter, &[], Vec::new(), ACCOUNTS_MAX);
+                store.page::<UserRecord>(&area.scope, users, filter, &[], Vec::new(), ACCOUNTS_MAX);
             accounts.extend(page.await?.records);
         }
         let (own, others): (Vec<_>, Vec<_>) = accounts
             .into_iter()
             .partition(|user| subject.uids.contains(&user.uid));
+        let unlinked: Moves = own
+            .iter()
+            .filter_map(|user| Some((user.openid.clone()?, user.uid.clone())))
+            .filter(|(openid, _)| !subject.owners.contains(openid))
+            .collect();
         subject
             .owners
             .retain(|owner| others.iter().all(|user| user.document_owner() != owner));
@@ -101,7 +117,7 @@ impl LocalCluster {
             .extend(own.into_iter().filter_map(|user| user.openid));
         subject.owners.sort_unstable();
         subject.owners.dedup();
-        Ok(subject)
+        Ok((subject, unlinked))
     }
 
     /// The app's own data has returned too, so its triggers must receive the erasures again.

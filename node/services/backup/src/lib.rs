@@ -44,8 +44,8 @@ mod verify;
 
 #[doc(hidden)]
 pub use self::restore::{
-    ERASURE_PREFIX, ERASURES_LOADED, OTHER_HISTORY, UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled,
-    trigger_position,
+    ERASURE_PREFIX, ERASURES_LOADED, GAVE_UP_OPENID, OTHER_HISTORY, UNHANDLED_FIELD,
+    UNHANDLED_PREFIX, Unhandled, trigger_position,
 };
 pub use self::restore::{Everything, KEPT, KEPT_SECRETS, Restore};
 pub use archive::Archive;

@@ -41,7 +41,8 @@ pub use self::everything::Everything;
 pub use self::kept::{KEPT, KEPT_SECRETS};
 use self::load::Loader;
 use self::losses::Losses;
-use self::notes::{Users, documents_of};
+use self::notes::{USERS, Users, documents_of};
+pub use self::revocations::GAVE_UP_OPENID;
 use self::unhandled::{Backlog, TRIGGERS};
 pub use self::unhandled::{UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, trigger_position};
 use crate::chain::{Chain, Link};
@@ -77,6 +78,9 @@ pub struct Restore {
     pub(crate) end: Position,
     losses: Losses,
     collections: BTreeMap<String, Tracked>,
+    /// If only one collection is restored: the number of the collection of users. They are loaded into the marker, which is
+    /// never adopted, so that the node can tell whose the documents were.
+    owners: Option<usize>,
     /// Empty if only one collection is restored.
     settings: Bytes,
     /// The erasures of users that the repository has from after the moment.
@@ -141,12 +145,13 @@ impl Restore {
         let at_ms = at_ms.unwrap_or(head.until_ms);
 
         let (mut collections, only) = (catalog.by_name, &request.collection);
-        let mut settings = ByteBuf::new();
+        let (mut settings, mut owners) = (ByteBuf::new(), None);
         if only.is_empty() {
             let is_everything = dated_from == moment::END;
             let at_ms = if is_everything { head.until_ms } else { at_ms };
             settings = settings_at(&chain, at_ms, &losses).await?;
         } else {
+            owners = collections.get(USERS).map(|users| users.number);
             // The node needs the erasures of that moment to know which to repeat.
             collections.retain(|name, _| (name == only && !is_system(name)) || name == ERASURES);
             if collections.keys().all(|name| name == ERASURES) {
@@ -187,6 +192,8 @@ impl Restore {
             .filter_map(|link| Some(link.segment?.name()))
             .collect();
         let mut content = encode(&(&chain.env, &chain.id, names, end, only, &settings));
+        // Earlier releases load no users, so their steps differ.
+        content.extend(owners.map(|_| 1_u8));
         // Such a restore is never resumed, because it could not report what the earlier run had left out.
         if options.skips_damaged {
             content.extend(rand::random::<[u8; 16]>());
@@ -208,6 +215,7 @@ impl Restore {
             end,
             losses,
             collections,
+            owners,
             settings,
             erasures: Erasures::new(),
             unhandled: if only.is_empty() {
@@ -282,6 +290,10 @@ impl Restore {
         Ok((steps, problems))
     }
 
+    fn marker(&self) -> String {
+        format!("{RESTORE_MARKER_PREFIX}{}", self.id.plan)
+    }
+
     /// Gives the node what it cannot find in the restored documents.
     async fn write_marker(&self) -> Result<()> {
         let mut documents = vec![doc! { "_id": ERASURES_LOADED }];
@@ -297,7 +309,7 @@ impl Restore {
             documents
                 .push(doc! { "_id": format!("{UNHANDLED_PREFIX}{number:08}"), "change": change });
         }
-        let marker = format!("{RESTORE_MARKER_PREFIX}{}", self.id.plan);
+        let marker = self.marker();
         let writes = documents.iter().filter_map(|document| {
             let (document, contents) = (document.to_vec().ok()?.into(), Vec::new());
             Some((&*marker, Kind::Put(Item { document, contents })))
@@ -370,9 +382,11 @@ impl Restore {
 
     /// Writes all documents but those of the first `done` steps. Returns the number of steps and of damaged files.
     async fn load(&self, done: u64, progress: &(dyn Fn(u64, u64) + Sync)) -> Result<(u64, u64)> {
-        let loader = &self.loader(0);
+        let (loader, marker) = (&self.loader(0), self.marker());
         let names = self.collections.iter();
-        let names: HashMap<usize, &str> = names.map(|(name, one)| (one.number, &**name)).collect();
+        let mut names: HashMap<usize, &str> =
+            names.map(|(name, one)| (one.number, &**name)).collect();
+        names.extend(self.owners.map(|number| (number, marker.as_str())));
         let mut pages = Vec::new();
         for (number, collection) in self.base.iter().enumerate() {
             if let Some(name) = names.get(&number) {

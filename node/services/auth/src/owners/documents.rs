@@ -1,135 +1,143 @@
-//! Replaces one openid with another in an environment's documents and files.
+//! Replaces openids with others in an environment's documents and files.
 //!
 //! It changes the fields that are known to hold an openid: those with a usual name, and those that the collection's rules
 //! compare with `auth.openid`. Documents are found by reads and changed one by one, so no search delays other writes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bson::{Bson, Document, RawDocumentBuf, doc};
 use futures::future::join_all;
-use yunbase_base::call::{Failure, Retry};
+use yunbase_base::call::{Failure, ReadLevel, Retry, malformed};
 use yunbase_base::collections::FILES;
-use yunbase_base::system_store::{or_empty, record};
+use yunbase_base::system_store::{Scope, SystemStore, or_empty, raw, record, unexpected};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_rules::access::{Permission, is_system};
 use yunbase_rules::ast::{AuthField, Expr, Kind};
 use yunbase_rules::owner::OWNER;
 use yunbase_rules::{Action, Rules};
 
-use crate::Auth;
-use crate::error::{AuthError, AuthResult};
-use crate::store::{Scope, raw, unexpected};
-
 /// Where functions usually store `OPENID`.
 const USUAL_FIELDS: [&str; 3] = [OWNER, "openid", "openId"];
 /// Documents that are changed concurrently.
 const PAGE_DOCUMENTS: u64 = 64;
 
-impl Auth {
-    /// Returns the number of documents whose change the database has refused, for example because of a unique index.
-    pub(super) async fn move_documents(
-        &self,
-        scope: &Scope,
-        from: &str,
-        to: &str,
-    ) -> AuthResult<u64> {
-        let files = BTreeSet::from([OWNER.to_owned()]);
-        let mut refused = self.move_in(scope, FILES, &files, (from, to)).await?;
-        for described in self.described(scope, Op::ListCollections).await? {
-            let collection = described.get_str("name").map_err(AuthError::internal)?;
-            if !is_system(collection) {
-                let fields = self.openid_fields(scope, collection).await?;
-                refused += self.move_in(scope, collection, &fields, (from, to)).await?;
-            }
-        }
-        Ok(refused)
-    }
+/// The new `_openid` for each former one.
+pub type Moves = BTreeMap<String, String>;
 
-    /// Nothing if `op` names a collection that was dropped meanwhile.
-    async fn described(&self, scope: &Scope, op: Op) -> AuthResult<Vec<RawDocumentBuf>> {
-        match or_empty(self.store.run(scope, &scope.env, op).await.map(Some))? {
-            Some(OpReply::Described { documents }) => Ok(documents),
-            Some(other) => Err(unexpected(&other)),
-            None => Ok(Vec::new()),
+/// Applies `moves` to an environment or to the area of a restore. Returns the number of documents whose change the database has
+/// refused, for example because of a unique index.
+pub async fn move_documents(
+    store: &SystemStore,
+    scope: &Scope,
+    moves: &Moves,
+) -> Result<u64, Failure> {
+    if moves.is_empty() {
+        return Ok(0);
+    }
+    let files = BTreeSet::from([OWNER.to_owned()]);
+    let mut refused = move_in(store, scope, FILES, &files, moves).await?;
+    for description in described(store, scope, Op::ListCollections).await? {
+        let collection = description.get_str("name").map_err(malformed)?;
+        if !is_system(collection) {
+            let fields = openid_fields(store, scope, collection).await?;
+            refused += move_in(store, scope, collection, &fields, moves).await?;
         }
     }
+    Ok(refused)
+}
 
-    async fn openid_fields(&self, scope: &Scope, collection: &str) -> AuthResult<BTreeSet<String>> {
-        let mut fields = BTreeSet::from(USUAL_FIELDS.map(str::to_owned));
-        let collection = collection.to_owned();
-        for described in self.described(scope, Op::GetAccess { collection }).await? {
-            let access = described.get_document("access");
-            let Some(rules) = access.ok().and_then(|access| Rules::parse(access).ok()) else {
-                continue;
-            };
-            for action in Action::ALL {
-                if let Permission::When(rule) = rules.permission(action) {
-                    add_compared_fields(&rule.root, &mut fields);
-                }
-            }
-        }
-        // It cannot change.
-        fields.remove("_id");
-        Ok(fields)
+/// Nothing if `op` names a collection that was dropped meanwhile.
+async fn described(
+    store: &SystemStore,
+    scope: &Scope,
+    op: Op,
+) -> Result<Vec<RawDocumentBuf>, Failure> {
+    match or_empty(store.run(scope, op).await.map(Some))? {
+        Some(OpReply::Described { documents }) => Ok(documents),
+        Some(_) => Err(unexpected()),
+        None => Ok(Vec::new()),
     }
+}
 
-    async fn move_in(
-        &self,
-        scope: &Scope,
-        collection: &str,
-        fields: &BTreeSet<String>,
-        (from, to): (&str, &str),
-    ) -> AuthResult<u64> {
-        let mut conditions: Vec<Document> = fields.iter().map(|path| doc! { path: from }).collect();
-        let filter = match conditions.len() {
-            1 => conditions.remove(0),
-            _ => doc! { "$or": conditions },
+async fn openid_fields(
+    store: &SystemStore,
+    scope: &Scope,
+    collection: &str,
+) -> Result<BTreeSet<String>, Failure> {
+    let mut fields = BTreeSet::from(USUAL_FIELDS.map(str::to_owned));
+    let collection = collection.to_owned();
+    for description in described(store, scope, Op::GetAccess { collection }).await? {
+        let access = description.get_document("access");
+        let Some(rules) = access.ok().and_then(|access| Rules::parse(access).ok()) else {
+            continue;
         };
-        let (mut refused, mut after) = (0, Vec::new());
-        loop {
-            let find = Op::Find {
-                collection: collection.to_owned(),
-                find: FindOp {
-                    filter: raw(&filter)?,
-                    limit: Some(PAGE_DOCUMENTS),
-                    after,
-                    ..FindOp::default()
-                },
-            };
-            let found = self.store.run(scope, &scope.env, find).await;
-            let (documents, next) = match or_empty(found.map(Some))? {
-                Some(OpReply::Found { documents, next }) => (documents, next),
-                Some(other) => return Err(unexpected(&other)),
-                None => return Ok(refused),
-            };
-            let mut changes = Vec::new();
-            for document in &documents {
-                if let Some(update) = replacement(&record(document)?, fields, (from, to))? {
-                    let collection = collection.to_owned();
-                    let op = Op::Update { collection, update };
-                    changes.push(self.store.run(scope, &scope.env, op));
-                }
+        for action in Action::ALL {
+            if let Permission::When(rule) = rules.permission(action) {
+                add_compared_fields(&rule.root, &mut fields);
             }
-            for outcome in join_all(changes).await {
-                match outcome {
-                    Ok(_) => {}
-                    // The message may quote the document.
-                    Err(Failure {
-                        code,
-                        retry: Retry::Never,
-                        ..
-                    }) => {
-                        tracing::warn!(env = scope.env, collection, from, to, %code, "failed to change the owner of a document; check the collection's unique indexes and schema");
-                        refused += 1;
-                    }
-                    Err(failure) => return Err(failure.into()),
-                }
-            }
-            if next.is_empty() {
-                return Ok(refused);
-            }
-            after = next;
         }
+    }
+    // It cannot change.
+    fields.remove("_id");
+    Ok(fields)
+}
+
+async fn move_in(
+    store: &SystemStore,
+    scope: &Scope,
+    collection: &str,
+    fields: &BTreeSet<String>,
+    moves: &Moves,
+) -> Result<u64, Failure> {
+    let former: Vec<String> = moves.keys().cloned().collect();
+    let mut conditions: Vec<Document> = fields
+        .iter()
+        .map(|path| doc! { path: { "$in": former.clone() } })
+        .collect();
+    let filter = match conditions.len() {
+        1 => conditions.remove(0),
+        _ => doc! { "$or": conditions },
+    };
+    let (mut refused, mut after) = (0, Vec::new());
+    loop {
+        let find = FindOp {
+            filter: raw(&filter)?,
+            limit: Some(PAGE_DOCUMENTS),
+            after,
+            ..FindOp::default()
+        };
+        let found = store.find(scope, collection, find, ReadLevel::Linearizable);
+        let (documents, next) = found.await?;
+        let (mut owners, mut changes) = (Vec::new(), Vec::new());
+        for document in &documents {
+            let document: Document = record(document)?;
+            if let Some((from, update)) = replacement(&document, fields, moves)? {
+                let collection = collection.to_owned();
+                owners.push(from);
+                changes.push(store.run(scope, Op::Update { collection, update }));
+            }
+        }
+        let outcomes = join_all(changes).await;
+        for (from, outcome) in owners.iter().zip(outcomes) {
+            match outcome {
+                Ok(_) => {}
+                // The message may quote the document.
+                Err(Failure {
+                    code,
+                    retry: Retry::Never,
+                    ..
+                }) => {
+                    let (from, to) = (from.as_str(), moves[from].as_str());
+                    tracing::warn!(env = scope.env, collection, from, to, %code, "failed to change the owner of a document; check the collection's unique indexes and schema");
+                    refused += 1;
+                }
+                Err(failure) => return Err(failure),
+            }
+        }
+        if next.is_empty() {
+            return Ok(refused);
+        }
+        after = next;
     }
 }
 
@@ -157,36 +165,42 @@ fn add_compared_fields(expr: &Expr, fields: &mut BTreeSet<String>) {
     }
 }
 
-/// The update that replaces `from` in the `fields` of `document` and in their elements, unless they have changed meanwhile.
+/// The update that applies `moves` to the `fields` of `document` and to their elements, unless they have changed meanwhile, with
+/// the first value that it replaces.
 fn replacement(
     document: &Document,
     fields: &BTreeSet<String>,
-    (from, to): (&str, &str),
-) -> AuthResult<Option<UpdateOp>> {
-    let mut paths = Vec::new();
+    moves: &Moves,
+) -> Result<Option<(String, UpdateOp)>, Failure> {
+    let mut places = Vec::new();
     for field in fields {
         match value_at(document, field) {
-            Some(Bson::String(text)) if text == from => paths.push(field.clone()),
             Some(Bson::Array(items)) => {
-                let places = (0..items.len()).filter(|at| items[*at].as_str() == Some(from));
-                paths.extend(places.map(|at| format!("{field}.{at}")));
+                let items = items.iter().enumerate();
+                places.extend(items.map(|(at, item)| (format!("{field}.{at}"), item)));
             }
-            _ => {}
+            Some(value) => places.push((field.clone(), value)),
+            None => {}
         }
     }
-    let Some(id) = document.get("_id").filter(|_| !paths.is_empty()) else {
+    let changes: Vec<(String, (&String, &String))> = places
+        .into_iter()
+        .filter_map(|(path, value)| Some((path, moves.get_key_value(value.as_str()?)?)))
+        .collect();
+    let (Some(id), Some((_, (first, _)))) = (document.get("_id"), changes.first()) else {
         return Ok(None);
     };
     let (mut filter, mut set) = (doc! { "_id": { "$eq": id.clone() } }, Document::new());
-    for path in paths {
-        filter.insert(path.clone(), from);
-        set.insert(path, to);
+    for (path, (from, to)) in &changes {
+        filter.insert(path.as_str(), from.as_str());
+        set.insert(path.as_str(), to.as_str());
     }
-    Ok(Some(UpdateOp {
+    let update = UpdateOp {
         filter: raw(&filter)?,
         update: raw(&doc! { "$set": set })?,
         ..UpdateOp::default()
-    }))
+    };
+    Ok(Some(((*first).clone(), update)))
 }
 
 fn value_at<'a>(document: &'a Document, path: &str) -> Option<&'a Bson> {

@@ -150,7 +150,7 @@ impl Everything {
                         if timelines.is_empty() {
                             check_same_cluster(env, &chains, cluster)?;
                         }
-                        "it did not exist at the last backup of the cluster; --env restores it"
+                        "it did not exist at the last backup of the cluster; `yunbase backup restore --env NAME` restores it"
                     }
                     Some(_) => "it did not exist at that moment",
                     None => "its backups do not include that moment",
@@ -158,7 +158,7 @@ impl Everything {
             } else if deletion == "retained" {
                 "it is deleted in this cluster; `yunbase env restore` brings it back"
             } else if deletion == "purged" && at_ms.is_none() {
-                "it was purged from this cluster; --env restores it"
+                "it was purged from this cluster; `yunbase backup restore --env NAME` restores it"
             } else {
                 let restore = match Restore::prepare(repository, cluster.clone(), &request).await {
                     Err(Error::NotFound(_) | Error::Damaged { .. }) if request.skips_damaged => {

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use bson::{Bson, Document, RawDocument, rawdoc};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
+use yunbase_base::collections::SESSIONS;
 use yunbase_base::state::{self, REMOVED_USERS};
 use yunbase_docdb_core::manage::restore_area;
 
@@ -20,6 +21,8 @@ use crate::format::{Item, Kind};
 use crate::inventory::Inventory;
 use crate::timeline;
 
+/// A field of a restored user who unlinked the WeChat account after the moment. The node moves the documents, and removes it.
+pub const GAVE_UP_OPENID: &str = "gave_up_openid";
 const IDENTITIES: &str = "_sys.identities";
 const VERSION: &str = "credential_version";
 
@@ -82,6 +85,14 @@ fn revoke(account: &mut Document, later: &Document) {
     }
 }
 
+/// Whether the record of a user, or of a deleted one, has `openid`.
+fn has_openid(later: &Document, openid: &str) -> bool {
+    match later.get_array("owners") {
+        Ok(owners) => owners.iter().any(|owner| owner.as_str() == Some(openid)),
+        Err(_) => later.get_str("openid").is_ok_and(|own| own == openid),
+    }
+}
+
 /// What to write in place of a restored document, if anything.
 fn revoked(latest: &Latest, collection: &str, document: &[u8]) -> Option<Kind> {
     let id = text_of(document, "_id")?;
@@ -92,16 +103,38 @@ fn revoked(latest: &Latest, collection: &str, document: &[u8]) -> Option<Kind> {
             let later = parsed(find(USERS, &id).or(find(REMOVED_USERS, &id))?)?;
             let mut user = parsed(document)?;
             revoke(&mut user, &later);
+            if text_of(document, "openid").is_some_and(|openid| !has_openid(&later, &openid)) {
+                user.insert(GAVE_UP_OPENID, true);
+            }
             Some(put(user.to_vec().ok().filter(|bytes| bytes != document)?))
         }
         IDENTITIES => {
             let uid = text_of(document, "uid")?;
             let later_uid = find(IDENTITIES, &id).and_then(|later| text_of(later, "uid"));
-            // A deleted user returns with all identities.
-            (find(USERS, &uid).is_some() && later_uid != Some(uid)).then(removal)
+            if find(USERS, &uid).is_some() {
+                return (later_uid != Some(uid)).then(removal);
+            }
+            // A deleted user returns with all identities, except those of a WeChat account that was unlinked before.
+            let removed = parsed(find(REMOVED_USERS, &uid)?)?;
+            let is_unlinked = match id.split_once(':')?.0 {
+                "wechat" => !has_openid(&removed, &text_of(document, "provider_user_id")?),
+                // The uid is always one of the owners.
+                "wechat_union" => removed.get_array("owners").ok()?.len() == 1,
+                _ => false,
+            };
+            is_unlinked.then(removal)
         }
         // Clients have the later refresh token of a session.
         _ => match find(collection, &id) {
+            // An openid that the user has linked since may be another's in the restored data.
+            Some(later) if collection == SESSIONS && later != document => {
+                let mut session = parsed(later)?;
+                session.extend(
+                    text_of(document, "openid")
+                        .map(|openid| ("openid".to_owned(), Bson::String(openid))),
+                );
+                Some(put(session.to_vec().ok()?))
+            }
             Some(later) => (later != document).then(|| put(later.clone())),
             None => Some(removal()),
         },
