@@ -84,6 +84,8 @@ impl Setting {
             (Preset::Open, _) if self.name == names::APPSECRET => self.production,
             // Nor must it begin to keep personal data.
             (Preset::Open, _) if self.name == names::TRACE_PAYLOADS => self.production,
+            // Nor must it put functions into one process.
+            (Preset::Open, _) if self.name == names::SHARED_WORKERS => self.production,
             (Preset::Open, Kind::Switch | Kind::Rule) => "true",
             (Preset::Open, Kind::Bytes | Kind::Count) => UNLIMITED,
         }
@@ -117,6 +119,7 @@ settings! {
     OUTSIDE_CALLS = "outside_calls", Switch, "true";
     TRACES = "traces", Switch, "true";
     TRACE_PAYLOADS = "trace_payloads", Switch, "false";
+    SHARED_WORKERS = "shared_workers", Switch, "false";
     DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";
     TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "false";
     USER_FILE_BYTES = "user.file_bytes", Bytes, "104857600";
@@ -286,7 +289,7 @@ mod tests {
             let is_open = policy.allows(setting.name) || policy.value(setting.name) == UNLIMITED;
             assert_eq!(
                 is_open,
-                ![APPSECRET, TRACE_PAYLOADS].contains(&setting.name)
+                ![APPSECRET, TRACE_PAYLOADS, SHARED_WORKERS].contains(&setting.name)
             );
             let production = setting.value(Preset::Production);
             assert_eq!(normalized(setting.kind, production).unwrap(), production);
