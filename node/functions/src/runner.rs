@@ -3,6 +3,7 @@
 //! A call goes to a free worker of its version. If none is free, it waits, and `growth` decides whether another is taken from the
 //! prewarmed ones. `pool` is plain data behind a lock; each worker is a task.
 
+mod budget;
 mod compiled;
 mod crashes;
 #[cfg(test)]
@@ -12,6 +13,7 @@ mod growth;
 mod job;
 #[cfg(test)]
 mod kit_test;
+mod pace;
 mod pool;
 #[cfg(test)]
 mod pool_test;
@@ -28,6 +30,7 @@ use tokio::sync::oneshot;
 use tokio::time::timeout_at;
 pub use yunbase_functions_types::Gateway;
 
+pub(crate) use self::budget::Charge;
 pub(crate) use self::compiled::Compiled;
 use self::job::Answer;
 pub(crate) use self::job::Job;
@@ -74,6 +77,8 @@ pub struct RunnerFacts {
 #[derive(Debug, Clone)]
 pub struct Runner {
     pool: Arc<Pool>,
+    /// How many running calls are above those made through this handle.
+    depth: u32,
 }
 
 /// A call that was not taken by any worker.
@@ -103,7 +108,30 @@ impl Runner {
         let prewarmed = Prewarmed::start(options, &limits).await?;
         Ok(Self {
             pool: Pool::start(prewarmed, limits),
+            depth: 0,
         })
+    }
+
+    /// The same runner, for calls that a running function makes, or for others.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn nested(&self, is_nested: bool) -> Self {
+        self.at_depth(u32::from(is_nested))
+    }
+
+    /// The same runner, for calls that have `depth` running calls above them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn at_depth(&self, depth: u32) -> Self {
+        let mut runner = self.clone();
+        runner.depth = depth;
+        runner
+    }
+
+    fn job(&self, deadline: Instant) -> (Job, oneshot::Receiver<(Answer, Observed)>) {
+        let (mut job, answer) = Job::new(deadline);
+        job.is_nested = self.depth > 0;
+        (job, answer)
     }
 
     /// Runs a function once. The call goes on and is counted when this is dropped.
@@ -139,7 +167,7 @@ impl Runner {
         if bytes > bytes_max {
             return unobserved(refused(Reason::EventTooLarge { bytes, bytes_max }));
         }
-        let (mut job, answer) = Job::new(invocation.deadline);
+        let (mut job, answer) = self.job(invocation.deadline);
         (job.invocation, job.late_output, job.arrived) = (Some(invocation), late_output, arrived);
         self.run(version, job, answer).await
     }
@@ -150,7 +178,7 @@ impl Runner {
         version: &Arc<Version>,
         deadline: Instant,
     ) -> Result<(), CallError> {
-        let (job, answer) = Job::new(deadline);
+        let (job, answer) = self.job(deadline);
         self.run(version, job, answer).await.0.map(|_| ())
     }
 
@@ -162,7 +190,7 @@ impl Runner {
         host: Arc<dyn Host>,
         deadline: Instant,
     ) -> Result<Lease, CallError> {
-        let ((mut job, answer), (sender, lease)) = (Job::new(deadline), oneshot::channel());
+        let ((mut job, answer), (sender, lease)) = (self.job(deadline), oneshot::channel());
         job.request = Some((host, sender));
         self.run(version, job, answer).await.0?;
         lease.await.map_err(|_| cut_off())

@@ -31,6 +31,7 @@ pub(crate) use connector::Connector;
 pub use inside::inside;
 use inside::root::SHARED;
 pub(crate) use locked::open_to_workers;
+pub(crate) use memory::Gauge;
 pub use protections::namespaces_forbidden;
 
 use std::ffi::OsString;
@@ -356,6 +357,14 @@ impl Sandbox {
         match &self.inner {
             Inner::Open(open) => open.memory_kib(),
             Inner::Locked(locked) => locked.memory_kib(),
+        }
+    }
+
+    /// Measures its memory from another task.
+    pub(crate) fn gauge(&self) -> Gauge {
+        match &self.inner {
+            Inner::Open(open) => open.gauge(),
+            Inner::Locked(locked) => locked.gauge(),
         }
     }
 

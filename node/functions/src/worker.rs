@@ -7,6 +7,7 @@ mod answered;
 mod calls;
 mod channel;
 mod link;
+mod meter;
 mod output;
 pub(crate) mod scripts;
 mod server;
@@ -34,7 +35,7 @@ use crate::activity::Activity;
 use crate::call::{CallError, Completion, Ended, Invocation, Observed, Reason, Version};
 use crate::egress::Policy;
 use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, RunnerLimits, SHORT_DRAIN, START_MAX};
-use crate::runner::{Compiled, Gateway, Job, Place};
+use crate::runner::{Charge, Compiled, Gateway, Job, Place};
 use crate::sandbox::{Connector, Sandbox, SandboxError};
 use crate::server::Host;
 
@@ -129,6 +130,7 @@ pub(crate) struct Worker {
     pipes: Pipes,
     limits: Arc<RunnerLimits>,
     memory: Memory,
+    charge: Option<Arc<Charge>>,
     /// What was printed while no call ran. It is told with the next one.
     strays: Output,
     answered: Answered,
@@ -156,6 +158,7 @@ impl Worker {
             sandbox,
             limits: limits.clone(),
             memory: Memory::default(),
+            charge: None,
             strays: Output::default(),
             answered: Answered::default(),
             ways: JoinSet::new(),

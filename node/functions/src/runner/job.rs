@@ -17,6 +17,8 @@ pub(crate) struct Job {
     pub(crate) late_output: Option<LateOutput>,
     /// For an HTTP function: its host, and who waits for the lease.
     pub(crate) request: Option<(Arc<dyn Host>, oneshot::Sender<Lease>)>,
+    /// Whether a running function waits for it. Such a call uses its parent's admission, and never waits for its parent's place.
+    pub(crate) is_nested: bool,
     /// When its request reached the node.
     pub(crate) arrived: Instant,
     pub(crate) queued: Instant,
@@ -35,6 +37,7 @@ impl Job {
             invocation: None,
             late_output: None,
             request: None,
+            is_nested: false,
             arrived: now,
             queued: now,
             observed: Observed::default(),

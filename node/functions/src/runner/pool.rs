@@ -17,6 +17,7 @@ use yunbase_load::Processors;
 
 pub(crate) use self::place::Place;
 use super::RunnerFacts;
+use super::budget::Budget;
 use super::crashes::Crashes;
 use super::growth::{self, Busy, Cores};
 use super::job::{Answer, Job};
@@ -242,6 +243,10 @@ impl Pool {
 
     pub(super) fn limits(&self) -> &RunnerLimits {
         &self.limits
+    }
+
+    pub(super) fn budget(&self) -> &Arc<Budget> {
+        self.prewarmed.budget()
     }
 
     pub(super) fn prewarmed(&self) -> &Prewarmed {

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Mutex as AsyncMutex, Semaphore, mpsc};
 use tokio::task::JoinSet;
 
+use super::budget::Budget;
 use super::compiled::CompiledCode;
 use super::preload::Preload;
 use super::{Gateway, RunnerOptions, gateway};
@@ -38,6 +39,7 @@ struct Maker {
     gateway_port: u16,
     preload: Option<Preload>,
     compiled: CompiledCode,
+    budget: Arc<Budget>,
     /// One start at a time for each core: more would only slow each other, and the calls.
     starts: Semaphore,
     cores: usize,
@@ -191,6 +193,7 @@ impl Prewarmed {
             gateway_port,
             preload,
             compiled: CompiledCode::new(),
+            budget: Arc::default(),
             starts: Semaphore::new(cores),
             cores,
         });
@@ -252,6 +255,10 @@ impl Prewarmed {
 
     pub(super) fn compiled(&self) -> &CompiledCode {
         &self.maker.compiled
+    }
+
+    pub(super) fn budget(&self) -> &Arc<Budget> {
+        &self.maker.budget
     }
 
     pub(super) fn policy(&self) -> &Arc<Policy> {

@@ -19,7 +19,7 @@ use tokio::task::JoinHandle;
 
 use super::groups::{Controller, Group, Groups};
 use super::inside::root::PACKAGE;
-use super::memory::{self, Watched};
+use super::memory::{self, Gauge, Watched};
 use super::wire::{Found, Inbox, Order, Said, Setup, send};
 use super::{Inner, Launcher, Priority, Sandbox, SandboxError, bounds, io_error, tree};
 
@@ -127,6 +127,8 @@ async fn start(
         .map_err(io_error("start the sandbox's launcher"))?;
     let number = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
     let keeper = number.ok_or_else(|| io_error("start a sandbox")(ErrorKind::NotFound.into()))?;
+    // It forks only after the setup, so all of its processes inherit this.
+    memory::kill_first(child.id());
     send(&control, &setup, &[input.as_fd()]).map_err(io_error("set up a sandbox"))?;
     drop(input);
 
@@ -343,6 +345,11 @@ impl Locked {
             .id()
             .map_or(0, |keeper| tree::memory(keeper).peak);
         now.max(self.memory.peak_kib.fetch_max(now, Ordering::Relaxed))
+    }
+
+    pub(super) fn gauge(&self) -> Gauge {
+        let tmp = self.own_tmp.as_ref().map(Arc::downgrade);
+        Gauge::new(self.child.id(), tmp.unwrap_or_default())
     }
 
     pub(super) fn is_out_of_memory(&self) -> bool {

@@ -66,6 +66,32 @@ fn used_kib(tmp: &Tmp) -> u64 {
     })
 }
 
+/// Measures the memory of a worker.
+#[derive(Debug)]
+pub(crate) struct Gauge {
+    root: Option<u32>,
+    tmp: Tmp,
+}
+
+impl Gauge {
+    pub(super) fn new(root: Option<u32>, tmp: Tmp) -> Self {
+        Self { root, tmp }
+    }
+
+    /// What ending the worker would free. The pages of Node.js itself, which all workers share, are not part of it.
+    pub(crate) fn private_kib(&self) -> u64 {
+        self.root.map_or(0, |root| tree::memory(root).own) + used_kib(&self.tmp)
+    }
+}
+
+/// Makes the kernel choose this process and its later children before the node when memory runs out.
+pub(super) fn kill_first(process: Option<u32>) {
+    let written = process.map(|id| std::fs::write(format!("/proc/{id}/oom_score_adj"), "1000"));
+    if let Some(Err(error)) = written {
+        tracing::debug!(%error, "cannot raise a worker's OOM score");
+    }
+}
+
 fn loan() -> Loan<'static> {
     Loan {
         unused_mib: &UNUSED_MIB,

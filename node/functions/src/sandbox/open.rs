@@ -10,6 +10,7 @@ use nix::unistd::Pid;
 use tokio::net::UnixStream;
 use tokio::process::{Child, Command};
 
+use super::memory::{self, Gauge, Tmp};
 use super::{Inner, NODE_OPTIONS, Sandbox, SandboxError, SandboxOptions, WORKER_SCRIPT, io_error};
 
 #[derive(Debug)]
@@ -47,6 +48,7 @@ pub(super) fn launch(options: &SandboxOptions) -> Result<Sandbox, SandboxError> 
             },
             _ => io_error("start Node.js")(error),
         })?;
+    memory::kill_first(child.id());
     let group = child.id().and_then(|id| i32::try_from(id).ok());
     Ok(Sandbox {
         channel: Some(channel),
@@ -85,6 +87,10 @@ impl Open {
         // Its children may live on.
         self.kill();
         ended.map_or_else(|error| error.to_string(), |status| status.to_string())
+    }
+
+    pub(super) fn gauge(&self) -> Gauge {
+        Gauge::new(self.child.id(), Tmp::new())
     }
 
     pub(super) fn memory_kib(&self) -> u64 {
