@@ -63,12 +63,12 @@ async function newUser() {
 
 let isWechatReady;
 /** A new user of the Mini Program. */
-async function newWechatUser() {
+async function newWechatUser({ hasUnionid = true } = {}) {
   isWechatReady ??= wechat(APPID);
   await isWechatReady;
   const [openid, unionid] = ['o', 'u'].map((kind) => `${kind}-${newName()}`);
   const { provider_token } = await granted('/v1/provider/token', {
-    provider_id: APPID, provider_code: `${openid}+${unionid}`, provider_params: { provider_code_type: 'open_id', appid: APPID },
+    provider_id: APPID, provider_code: hasUnionid ? `${openid}+${unionid}` : openid, provider_params: { provider_code_type: 'open_id', appid: APPID },
   });
   const { sub, access_token } = await granted('/v1/signin/with/provider', { provider_token });
   return { uid: sub, openid, unionid, appid: APPID, token: access_token };

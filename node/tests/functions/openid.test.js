@@ -1,5 +1,5 @@
 'use strict';
-// A condition on an undefined openid never widens a query for a caller who has no OPENID, with any SDK or transport.
+// A missing OPENID never widens a query, whatever the field, SDK or transport, and optional filters keep working.
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
@@ -11,13 +11,24 @@ const { newUser, newWechatUser } = require('./callers');
 const PROVIDED = ['wx-server-sdk', '@cloudbase/node-sdk'];
 /** One for each release of `@cloudbase/database` that the provided ones lack. */
 const OWN = ['wx-server-sdk-0.8', 'wx-server-sdk-1', 'wx-server-sdk-2.0', 'wx-server-sdk-2.2', 'wx-server-sdk-2', 'node-sdk-2.4'];
-const REFUSED = /condition on `\w+` is undefined.*no OPENID/;
+const REFUSED = /condition on `[\w.]+` is undefined.*no OPENID/;
 
-/** Runs in a function, and returns the number of documents or the error of each named case. */
-async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct' }, OPENID) {
+/** Runs in a function, and returns the number of documents or the error of each named case. `source` is how it reads the caller's id. */
+async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct', source = 'context', uid }, others) {
   process.env.DATABASE_TRANSPORT = transport;
   const [cloud, isWechat] = [require(sdk), sdk.startsWith('wx-')];
   const app = cloud.init({ env: process.env.TCB_ENV });
+  const context = () => (isWechat ? cloud : require('wx-server-sdk')).getWXContext();
+  const OPENID = {
+    context: () => context().OPENID,
+    union: () => context().UNIONID,
+    copy: () => ({ ...context() }).OPENID,
+    json: () => JSON.parse(JSON.stringify(context())).OPENID,
+    variable: () => process.env.WX_OPENID,
+    cloudbase: () => require('@cloudbase/node-sdk').getCloudbaseContext().WX_OPENID,
+    unread: () => void [context().ENV, require('util').inspect(context()), require('@cloudbase/node-sdk').init().auth().getUserInfo()],
+    ...others,
+  }[source]();
   const db = (isWechat ? cloud : app).database();
   const [orders, _, mine] = [db.collection(name), db.command, () => ({ _openid: OPENID, state: 'open' })];
   const closed = isWechat ? { data: { state: 'closed' } } : { state: 'closed' };
@@ -36,7 +47,17 @@ async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct' },
     rawLookup: () => orders.aggregate().lookup({ from: name, as: 'all', pipeline: [{ $match: mine() }] }).end(),
     rawPipeline: () => orders.options({ raw: true }).aggregate([{ $match: mine() }]).end(),
     transaction: () => db.runTransaction((transaction) => transaction.collection(name).where(mine()).get()),
-    otherField: () => orders.where({ color: undefined, state: 'open' }).get(),
+    owner: () => orders.where({ owner: OPENID, state: 'open' }).get(),
+    ownerUpdate: () => orders.where({ owner: OPENID, state: 'open' }).update(closed),
+    ownerEqual: () => orders.where({ owner: _.eq(OPENID), state: 'open' }).get(),
+    ownerMatch: () => orders.aggregate().match({ owner: OPENID, state: 'open' }).end(),
+    ownerOrUid: () => orders.where(_.or([{ owner: OPENID, state: 'open' }, { owner: uid }])).get(),
+    ownerAndComment: () => orders.where({ $comment: uid, owner: OPENID }).get(),
+    unionid: () => orders.where({ unionid: OPENID, state: 'open' }).get(),
+    optional: () => orders.where({ color: undefined, state: 'open' }).get(),
+    own: () => orders.where({ owner: OPENID || uid, color: undefined }).get(),
+    ownAnd: () => orders.where(_.and([{ owner: _.eq(OPENID || uid) }, { color: undefined, state: 'open' }])).get(),
+    pattern: () => orders.where({ state: db.RegExp({ regexp: '^op' }) }).get(),
   };
   const outcomes = {};
   for (const one of cases) {
@@ -50,60 +71,102 @@ async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct' },
   return outcomes;
 }
 
-const [shop, outer, server] = [newFunction(), newFunction(), newFunction()];
+/** Runs in a function, and has a thread make the query with the id from a message. */
+function inThread(event) {
+  const { Worker } = require('worker_threads');
+  const id = event.source === 'unread' ? undefined : require('wx-server-sdk').getWXContext().OPENID;
+  const program = `const { parentPort, workerData: { event, id } } = require('worker_threads');
+    (${run})({ ...event, source: 'message' }, { message: () => id }).then((outcomes) => parentPort.postMessage(outcomes))`;
+  const thread = new Worker(program, { eval: true, env: { ...process.env }, workerData: { event, id } });
+  return new Promise((resolve, reject) => thread.on('message', resolve).on('error', reject)).finally(() => thread.terminate());
+}
+
+const [shop, outer, server, threaded] = [newFunction(), newFunction(), newFunction(), newFunction()];
 let orders, name, ann, webUser;
 
 test.before(async () => {
   const folder = folderOf({
     [shop]: {
-      source: `${run}; exports.main = (event) => run(event.body ? JSON.parse(event.body) : event, require('wx-server-sdk').getWXContext().OPENID)`,
+      source: `${run}; exports.main = (event) => run(event.body ? JSON.parse(event.body) : event)`,
       timeout: 60, memorySize: 512, concurrency: 4, triggers: [{ type: 'http', path: `/${shop}` }],
     },
     [outer]: {
       source: `exports.main = async (event) => (await require('@cloudbase/node-sdk').init().callFunction({ name: '${shop}', data: JSON.parse(event.body) })).result`,
       timeout: 60, triggers: [{ type: 'http', path: `/${outer}` }],
     },
+    [threaded]: { source: `${run}; exports.main = ${inThread}`, timeout: 60, memorySize: 512 },
     [server]: `${run}; require('http').createServer((request, response) => request.on('data', async (body) =>
-      response.end(JSON.stringify(await run(JSON.parse(body), request.headers['x-wx-openid']))))).listen(9000)`,
+      response.end(JSON.stringify(await run(JSON.parse(body), { context: () => request.headers['x-wx-openid'] }))))).listen(9000)`,
   });
   writeFileSync(path.join(folder, server, 'scf_bootstrap'), '#!/bin/bash\nnode index.js\n');
   writeFileSync(path.join(folder, shop, 'package.json'), JSON.stringify({ dependencies: Object.fromEntries(OWN.map((sdk) => [sdk, '0'])) }));
   install(path.join(folder, shop));
+  writeFileSync(path.join(folder, threaded, 'package.json'), JSON.stringify({ dependencies: { 'wx-server-sdk-2': '0' } }));
+  install(path.join(folder, threaded));
   await cliAside('deploy', folder);
   [ann, webUser] = await Promise.all([newWechatUser(), newUser()]);
-  orders = await collection([ann.openid, 'o-bob'].map((_openid) => ({ _openid, state: 'open' })));
+  orders = await collection([ann.openid, webUser.uid].map((id) => ({ _openid: id, owner: id, state: 'open' })));
   name = orders.collectionName;
 });
 
 const node = dev.http[0];
-const ask = (data, token, target = shop) => call(target, { name, cases: ['get'], ...data }, { token, node });
+const ask = (data, token, target = shop) => call(target, { name, cases: ['get'], uid: webUser.uid, ...data }, { token, node });
 
 for (const sdk of [...PROVIDED, ...OWN]) {
   test(`${sdk} refuses the condition for a web user, and serves a WeChat user her own order`, async () => {
     const cases = ['get', 'count', 'update', 'remove', 'equal', 'among', 'either', 'nested', 'match', 'rawLookup'];
+    cases.push('owner', 'ownerUpdate', 'ownerEqual', 'ownerMatch', 'ownerOrUid', 'ownerAndComment');
     if (PROVIDED.includes(sdk)) cases.push('expression', 'pipeline', 'transaction');
     if (sdk === '@cloudbase/node-sdk') cases.push('rawPipeline');
     for (const transport of ['direct', 'http']) {
       const outcomes = await ask({ sdk, cases, transport }, webUser.token);
       for (const one of cases) assert.match(String(outcomes[one]), REFUSED, `${one} over ${transport}: ${outcomes[one]}`);
     }
-    assert.deepEqual(await ask({ sdk, cases: ['otherField'] }, webUser.token), { otherField: 2 });
-    assert.deepEqual(await ask({ sdk, cases: ['get', 'count'] }, ann.token), { get: 1, count: 1 });
+    assert.deepEqual(await ask({ sdk, cases: ['optional'], source: 'unread' }, webUser.token), { optional: 2 });
+    assert.deepEqual(await ask({ sdk, cases: ['own', 'ownAnd', 'pattern'] }, webUser.token), { own: 1, ownAnd: 1, pattern: 2 });
+    assert.deepEqual(await ask({ sdk, cases: ['get', 'count', 'owner', 'optional'] }, ann.token), { get: 1, count: 1, owner: 1, optional: 2 });
     assert.equal((await orders().where({ state: 'open' }).count()).total, 2);
   });
 }
 
+test('every way to read the id is noticed, and only in the call that reads it', async () => {
+  const sources = ['context', 'union', 'copy', 'json', 'variable', 'cloudbase'];
+  await Promise.all(sources.map(async (source) => {
+    const [read, unread] = await Promise.all([source, 'unread'].map((one) => ask({ cases: ['owner'], source: one }, webUser.token)));
+    assert.match(String(read.owner), /`owner` is undefined.*no OPENID.*optional filter, omit it/, source);
+    assert.deepEqual(unread, { owner: 2 });
+  }));
+  assert.match((await ask({ source: 'unread' }, webUser.token)).get, REFUSED);
+});
+
+test('a WeChat user without a UNIONID is refused a condition on it, and keeps her optional filters', async () => {
+  const { token } = await newWechatUser({ hasUnionid: false });
+  const { unionid, optional } = await ask({ cases: ['unionid', 'optional'], source: 'union' }, token);
+  assert.match(String(unionid), /`unionid` is undefined.*no UNIONID/);
+  assert.equal(optional, 2);
+});
+
+test('a thread refuses the condition too', async () => {
+  const inOne = (data, { token }) => ask({ sdk: 'wx-server-sdk-2', ...data }, token, threaded);
+  assert.deepEqual(await inOne({ cases: ['optional'], source: 'unread' }, webUser), { optional: 2 });
+  const { get, owner } = await inOne({ cases: ['get', 'owner'] }, webUser);
+  for (const outcome of [get, owner]) assert.match(String(outcome), REFUSED);
+  assert.deepEqual(await inOne({ cases: ['owner'] }, ann), { owner: 1 });
+});
+
 test('it is refused for a stranger on an HTTP path, also in a function that this one calls', async () => {
   for (const target of [shop, outer]) {
-    const response = await fetch(`${node}/http/${dev.env}/${target}`, { method: 'POST', headers: ANEW, body: JSON.stringify({ name, cases: ['get'] }) });
-    assert.match((await response.json()).get, REFUSED);
+    const response = await fetch(`${node}/http/${dev.env}/${target}`, { method: 'POST', headers: ANEW, body: JSON.stringify({ name, cases: ['owner'] }) });
+    assert.match((await response.json()).owner, REFUSED);
   }
 });
 
 test('an HTTP function decides by each request', async () => {
-  const [web, wechat, administrator] = await Promise.all([webUser.token, ann.token, undefined].map((token) => ask({}, token, server)));
-  assert.match(web.get, REFUSED);
-  assert.deepEqual([wechat, administrator], [{ get: 1 }, { get: 2 }]);
+  const [web, wechat, administrator] = await Promise.all([webUser.token, ann.token, undefined].map((token) => ask({ cases: ['get', 'owner'] }, token, server)));
+  for (const outcome of [web.get, web.owner]) assert.match(String(outcome), REFUSED);
+  assert.deepEqual([wechat, administrator], [{ get: 1, owner: 1 }, { get: 2, owner: 2 }]);
+  assert.deepEqual(await ask({ cases: ['own'] }, webUser.token, server), { own: 1 });
+  assert.deepEqual(await ask({ cases: ['optional'], source: 'unread' }, webUser.token, server), { optional: 2 });
 });
 
 test('an administrator and a timer still get all documents, and the log warns', async () => {

@@ -1,63 +1,169 @@
 'use strict';
 /*
- * Refuses a database condition on an openid field whose value is undefined, in a call that has no OPENID. Every SDK drops such a
- * condition before it sends the request, so a function that was written for WeChat users would serve the documents of all users.
+ * Refuses a database condition that is undefined because the caller has no OPENID or UNIONID. Every SDK drops such a condition
+ * before it sends the request, so a function that was written for WeChat users would serve the documents of all users.
  *
- * The SDK's classes are found when they construct their first object, by a member that every release of `@cloudbase/database`
- * assigns. Unlike a file name, that also finds a copy in a minified bundle.
+ * An undefined value does not show its origin, and optional filters are undefined too. So a condition is refused if its field is
+ * named like an openid, or if the call has read the missing id and the query is not limited to the caller's own documents.
+ *
+ * The SDK's objects are found by a member that every release assigns. Unlike a file name, that also finds a copy in a minified bundle.
  */
 const { AsyncLocalStorage } = require('node:async_hooks');
 const http = require('node:http');
+const { inspect } = require('node:util');
+const threads = require('node:worker_threads');
 
 /**
  * @typedef {object} Caller
- * @property {boolean} hasOpenid
- * @property {boolean} isPrivileged An administrator or the node itself, which may see the documents of all users anyway.
+ * @property {{hasReadMissingId?: boolean, hasWarnedOfId?: boolean}} call Holds what is noted for one call.
+ * @property {string} [openid]
+ * @property {string} [uid]
+ * @property {boolean} [isPrivileged] An administrator or the node itself, which may see the documents of all users anyway.
  */
 
 /** For each such member, the methods of its class that take conditions. `_pipe` also takes the stages of a raw pipeline. */
 const METHODS = { _fieldFilters: ['where'], _stages: ['match', 'geoNear', 'lookup', '_pipe'] };
 const OPENID_FIELD = /open_?ids?$/i;
-/** Stages whose undefined members are dropped conditions. */
-const STAGES = /^\$?(match|geoNear|lookup)$/;
-
-/** @type {() => Caller | undefined} `undefined` if the code runs for no known caller. */
-let currentCaller = () => undefined;
-let hasWarned = false;
+const UNIONID_FIELD = /union_?ids?$/i;
+/** Names that an SDK sends unchanged. A caller who supplies a filter could make it discard an operator or a dotted path. */
+const PLAIN_FIELD = /^(_id|_openid|\p{L}[\p{L}\d_]*)$/u;
+/** The names of the ids in `getWXContext()`, the environment, `event.userInfo` and the headers. */
+const ID_NAME = /^(WX_|x-wx-)?(from[_-])?(open|union)id$/i;
+/** The SDK's `getUserInfo` reads `WX_OPENID` for every caller, but returns an empty string, which is not dropped. */
+const USER_INFO_FRAME = /\.get(End)?UserInfo .*\/node_modules\/.*\/auth\/index\.js/;
 
 /**
- * The name of the first openid field in a condition that is compared with `undefined`.
- * @param {unknown} value
- * @param {string | undefined} field The openid field that `value` is for.
- * @param {Set<unknown>} parents
- * @returns {string | undefined}
+ * Threads and code that has lost its call may work for any caller. For them, these flags tell whether any user without an OPENID
+ * has had it read, or has had an object without it that could be sent to a thread.
  */
-function undefinedField(value, field, parents) {
-  if (value === undefined) return field;
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || parents.has(value)) return undefined;
-  // An expression has the field beside its value: `$.eq(['$_openid', OPENID])`.
-  const operand = Array.isArray(value) ? value.find((one) => typeof one === 'string' && one[0] === '$' && OPENID_FIELD.test(one)) : undefined;
-  parents.add(value);
+const [WAS_READ, WAS_OFFERED] = [0, 1];
+const FLAGS = 'yunbase:openid';
+const flags = /** @type {Int32Array | undefined} */ (threads.getEnvironmentData(FLAGS)) ?? new Int32Array(new SharedArrayBuffer(8));
+
+/** @type {() => Caller} */
+let currentCaller;
+
+/** @returns {Caller} */
+const unknownCaller = () => ({ call: { hasReadMissingId: Atomics.load(flags, WAS_READ) === 1 } });
+
+/** @type {(caller: Caller, flag: number) => void} */
+function raise(caller, flag) {
+  if (!caller.openid && !caller.isPrivileged) Atomics.store(flags, flag, 1);
+}
+
+/** @param {string} name Of an id that the function has looked for and not found. */
+function noteRead(name) {
+  const caller = currentCaller();
+  if (caller.openid && !UNIONID_FIELD.test(name)) return;
+  caller.call.hasReadMissingId = true;
+  raise(caller, WAS_READ);
+}
+
+/** As a prototype, this sees the reads of absent members. Unlike an accessor, it leaves `'OPENID' in context` false. */
+const WATCHER = new Proxy(Object.prototype, {
+  get: function get(prototype, name, receiver) {
+    if (typeof name === 'string' && ID_NAME.test(name)) {
+      const trace = { stack: '' };
+      if (name === 'WX_OPENID') Error.captureStackTrace(trace, get);
+      if (!USER_INFO_FRAME.test(String(trace.stack).split('\n')[1] ?? '')) noteRead(name);
+    } else if (Object.hasOwn(receiver, COPIED)) {
+      if (name === 'toJSON') noteRead('OPENID');
+      // Keeps the symbol out of logs.
+      if (name === inspect.custom) return () => Object.fromEntries(Object.entries(receiver));
+    }
+    return Reflect.get(prototype, name, receiver);
+  },
+});
+/** A member that only a copy such as `{...context}` reads. Reads of the copy cannot be seen, so making it counts as one. */
+const COPIED = Symbol('copied');
+
+/** @param {unknown} holder A plain object that has the caller's ids if there are any. */
+function watch(holder) {
+  if (typeof holder !== 'object' || holder === null) return;
+  if ([Object.prototype, null].includes(Object.getPrototypeOf(holder))) Reflect.setPrototypeOf(holder, WATCHER);
+}
+
+/** @param {object} context A result of `getWXContext()`. */
+function watchContext(context) {
+  if (Object.hasOwn(context, 'UNIONID')) return;
+  watch(context);
+  if (Object.hasOwn(context, 'OPENID')) return;
+  Reflect.defineProperty(context, COPIED, { enumerable: true, configurable: true, get: () => noteRead('OPENID') });
+  raise(currentCaller(), WAS_OFFERED);
+}
+
+/** @type {(value: any) => boolean} Whether this is a command, a pattern, a date or a shape of the SDK, and not data that imitates one. */
+const isOfSdk = (value) => value?._internalType !== undefined && Object.getPrototypeOf(value) !== Object.prototype;
+
+/**
+ * Whether a condition matches only documents in which a field equals the caller's own id.
+ * @param {any} condition
+ * @param {Caller} caller
+ * @returns {boolean}
+ */
+function isLimitedTo(condition, caller) {
+  if (typeof condition !== 'object' || condition === null) return false;
+  if (isOfSdk(condition)) return condition.operator === 'and' && condition.operands.some((/** @type {unknown} */ one) => isLimitedTo(one, caller));
+  return Object.entries(condition).some(([name, member]) => {
+    const value = isOfSdk(member) && member.operator === 'eq' ? member.operands[0] : member;
+    return Boolean(value) && (value === caller.uid || value === caller.openid) && PLAIN_FIELD.test(name);
+  });
+}
+
+/**
+ * The path of the first undefined value in a condition that may be an id that the caller lacks.
+ * @param {any} value
+ * @param {Caller} caller
+ * @param {string[]} path The field names that lead to `value`.
+ * @param {unknown[]} parents
+ * @returns {string[] | undefined}
+ */
+function missingId(value, caller, path, parents) {
+  if (value === undefined) {
+    if (!caller.openid && path.some((name) => OPENID_FIELD.test(name))) return path;
+    // Many WeChat users have no UNIONID, and many functions read it in passing, so for them the field's name must match too.
+    const isSuspect = caller.call.hasReadMissingId && (!caller.openid || path.some((name) => UNIONID_FIELD.test(name)));
+    return isSuspect && !parents.some((parent) => isLimitedTo(parent, caller)) ? path : undefined;
+  }
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || parents.includes(value)) return undefined;
+  const inside = [...parents, value];
+  // The other members of the SDK's objects are options, as are the operands of a geographic command.
+  if (isOfSdk(value)) return missingId(/^geo/.test(value.operator) ? null : (value.operands ?? null), caller, path, inside);
+  // An expression has the field beside its value: `$.eq(['$owner', OPENID])`.
+  const operands = Array.isArray(value) ? value.filter((one) => typeof one === 'string' && one[0] === '$').map((one) => one.slice(1)) : undefined;
   for (const [name, member] of Object.entries(value)) {
-    const found = undefinedField(member, OPENID_FIELD.test(name) ? name : (operand?.slice(1) ?? field), parents);
+    if (name === '$options') continue;
+    const found = missingId(member, caller, [...path, ...(operands ?? (name[0] === '$' ? [] : [name]))], inside);
     if (found !== undefined) return found;
   }
-  parents.delete(value);
   return undefined;
 }
 
-/** @param {unknown} condition */
-function check(condition) {
+/**
+ * The parts of an argument in which an undefined value is a dropped condition.
+ * @param {string} stage
+ * @param {any} argument
+ */
+function conditionsOf(stage, argument) {
+  if (stage === 'lookup') return [argument?.let, argument?.pipeline].filter(Boolean);
+  if (stage === 'geoNear') return [argument?.query].filter(Boolean);
+  return stage === 'where' || stage === 'match' ? [argument].filter(Boolean) : [];
+}
+
+/** @param {unknown[]} conditions */
+function check(conditions) {
   const caller = currentCaller();
-  const field = caller?.hasOpenid ? undefined : undefinedField(condition, undefined, new Set());
-  if (field === undefined) return;
-  const problem = `the condition on \`${field}\` is undefined, and would match the documents of all users`;
-  if (!caller?.isPrivileged) {
-    const message = `${problem}; this call has no OPENID, so test for that first, or admit only WeChat users to the function`;
+  if (caller.openid && !caller.call.hasReadMissingId) return;
+  const path = missingId(conditions, caller, [], []);
+  if (path === undefined) return;
+  const problem = `${path.length > 0 ? `the condition on \`${path.join('.')}\`` : 'a condition'} is undefined, and would match the documents of all users`;
+  if (!caller.isPrivileged) {
+    const remedy = caller.openid ? 'no UNIONID, so test for that first' : 'no OPENID, so test for that first, or admit only WeChat users to the function';
+    const message = `${problem}; this call has ${remedy}; if the condition is an optional filter, omit it when it has no value`;
     throw Object.assign(new Error(message), { code: 'INVALID_PARAM' });
   }
-  if (!hasWarned) console.warn(`${problem}; if that is intended, omit the condition`);
-  hasWarned = true;
+  if (!caller.call.hasWarnedOfId) console.warn(`${problem}; if that is intended, omit the condition`);
+  caller.call.hasWarnedOfId = true;
 }
 
 /**
@@ -74,36 +180,65 @@ function guardClass(instance, member, methods) {
     const original = prototype[name];
     /** @param {unknown[]} values */
     prototype[name] = function guarded(...values) {
-      if (name !== '_pipe') check(values[0]);
-      else if (STAGES.test(String(values[0]))) check(values[1]);
+      const [stage, argument] = name === '_pipe' ? [String(values[0]).replace(/^\$/, ''), values[1]] : [name, values[0]];
+      check(conditionsOf(stage, argument));
       return Reflect.apply(original, this, values);
     };
   }
 }
 
-/** @param {() => Caller | undefined} caller */
-function start(caller) {
-  currentCaller = caller;
-  for (const [member, methods] of Object.entries(METHODS)) {
-    // A guarded class has the member itself, so its later objects do not come here.
-    Object.defineProperty(Object.prototype, member, {
-      configurable: true,
-      get: () => undefined,
-      set(value) {
-        if (Object(this) !== this) return;
-        Reflect.defineProperty(this, member, { value, writable: true, enumerable: true, configurable: true });
-        guardClass(this, member, methods);
-      },
-    });
-  }
+/**
+ * Reports each object that is assigned `member` and does not have or inherit it yet.
+ * @param {string} member
+ * @param {(object: object) => void} found
+ */
+function onAssignment(member, found) {
+  Object.defineProperty(Object.prototype, member, {
+    configurable: true,
+    get: () => undefined,
+    set(value) {
+      if (Object(this) !== this) return;
+      Reflect.defineProperty(this, member, { value, writable: true, enumerable: true, configurable: true });
+      found(this);
+    },
+  });
 }
 
-/** @param {() => {identity: Record<string, string>} | undefined} currentCall */
+/** @param {() => Caller} caller */
+function start(caller) {
+  currentCaller = caller;
+  threads.setEnvironmentData(FLAGS, flags);
+  // A guarded class has the member itself, so its later objects do not come here.
+  for (const [member, methods] of Object.entries(METHODS)) onAssignment(member, (instance) => guardClass(instance, member, methods));
+  // `getWXContext()` ends with these two members.
+  onAssignment('SOURCE', (object) => Object.hasOwn(object, 'ENV') && Object.getPrototypeOf(object) === Object.prototype && watchContext(object));
+  // `getCloudbaseContext()` copies this variable. The SDK calls it for every request, so WeChat users are spared the cost.
+  onAssignment('WX_CONTEXT_KEYS', (object) => currentCaller().openid || watch(object));
+  Reflect.setPrototypeOf(process.env, WATCHER);
+}
+
+/**
+ * The caller that the node has described in variables.
+ * @param {Caller['call']} call
+ * @param {Record<string, string | undefined>} identity
+ * @returns {Caller}
+ */
+const callerOfVariables = (call, identity) => (
+  { call, openid: identity.WX_OPENID, uid: identity.TCB_UUID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) }
+);
+
+/** @param {() => Caller['call'] & {identity?: Record<string, string>} | undefined} currentCall */
 function startForCalls(currentCall) {
   start(() => {
-    const identity = currentCall()?.identity;
-    return identity && { hasOpenid: Boolean(identity.WX_OPENID), isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) };
+    const call = currentCall();
+    return call?.identity ? callerOfVariables(call, call.identity) : unknownCaller();
   });
+}
+
+/** For a thread, which gets its values in messages and may serve several calls. */
+function startForThread() {
+  const creator = callerOfVariables({}, { ...process.env });
+  start(() => (Atomics.load(flags, WAS_READ) || Atomics.load(flags, WAS_OFFERED) ? { call: { hasReadMissingId: true } } : creator));
 }
 
 /**
@@ -111,36 +246,40 @@ function startForCalls(currentCall) {
  * @param {http.IncomingHttpHeaders} headers
  * @returns {Caller}
  */
-function callerOf(headers) {
-  const hasOpenid = Boolean(headers['x-wx-openid']);
+function callerOfHeaders(headers) {
+  const caller = { call: {}, openid: headers['x-wx-openid']?.toString() };
   try {
     const { uid, source } = JSON.parse(Buffer.from(String(headers['x-cloudbase-context']), 'base64').toString());
-    return { hasOpenid, isPrivileged: uid === undefined && source !== 'wx_http' };
+    return { ...caller, uid, isPrivileged: uid === undefined && source !== 'wx_http' };
   } catch {
-    return { hasOpenid, isPrivileged: false };
+    return caller;
   }
 }
 
 /** For an HTTP function, whose callers differ from request to request. */
 function startForRequests() {
-  /** @type {AsyncLocalStorage<http.IncomingMessage>} */
+  /** @type {AsyncLocalStorage<Caller>} */
   const storage = new AsyncLocalStorage();
+  /** @type {WeakMap<object, Caller>} A server may emit one request again. */
+  const callers = new WeakMap();
   const { emit } = http.Server.prototype;
   /** @type {(this: http.Server, name: string, ...values: any[]) => boolean} */
   http.Server.prototype.emit = function emitForCaller(name, ...values) {
     const deliver = () => Reflect.apply(emit, this, [name, ...values]);
     if (name !== 'request' && name !== 'upgrade') return deliver();
+    const [request] = values;
+    const caller = callers.get(request) ?? callerOfHeaders({ ...request.headers });
+    callers.set(request, caller);
+    watch(request.headers);
+    raise(caller, WAS_OFFERED);
     // The events of the body, and of an upgraded connection, come from the socket, which knows no request.
     for (const emitter of values.slice(0, name === 'request' ? 1 : 2)) {
       const own = emitter.emit;
-      emitter.emit = (/** @type {unknown[]} */ ...event) => storage.run(values[0], Reflect.apply, own, emitter, event);
+      emitter.emit = (/** @type {unknown[]} */ ...event) => storage.run(caller, Reflect.apply, own, emitter, event);
     }
-    return storage.run(values[0], deliver);
+    return storage.run(caller, deliver);
   };
-  start(() => {
-    const request = storage.getStore();
-    return request && callerOf(request.headers);
-  });
+  start(() => storage.getStore() ?? unknownCaller());
 }
 
-module.exports = { startForCalls, startForRequests };
+module.exports = { startForCalls, startForRequests, startForThread, watch };
