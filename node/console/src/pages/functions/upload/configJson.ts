@@ -2,6 +2,7 @@
 import type { ChangeTriggerInput, FunctionConfigInput, SourceFile, TimerTriggerInput } from '@/api/types';
 import { parseJson } from '@/values/json';
 import { AUTH_PREFIX } from '../triggers/httpPath';
+import { UploadError } from './limits';
 
 /** More triggers than the cluster takes of all kinds together. */
 const TRIGGERS_MAX = 50;
@@ -25,11 +26,18 @@ export function configIn(files: readonly SourceFile[]): FunctionConfigInput | un
         collection: text('collection'),
         kinds,
         filter: text('filter'),
-        retries: Number(text('retries')) || 0,
+        retries: retriesOf(text('retries')),
       });
     } else if (type === 'http') httpPaths.push((text('auth') === 'true' ? AUTH_PREFIX : '') + text('path'));
   }
   return timers.length || changes.length || httpPaths.length ? { timers, changes, httpPaths } : undefined;
+}
+
+/** In the API, 0 stands for the default, so it is sent only where the file gives no number. */
+function retriesOf(text: string): number {
+  const retries = Number(text);
+  if (text !== '' && !(Number.isInteger(retries) && retries > 0)) throw new UploadError('retries');
+  return retries;
 }
 
 function triggersIn(files: readonly SourceFile[]): Record<string, unknown>[] {

@@ -91,3 +91,12 @@ test('config.json says what calls a new function', () => {
   expect(configIn([{ path: 'config.json', text: '{"triggers": []}', bytes: 1 }])).toBeUndefined();
   expect(configIn([{ path: 'config.json', text: 'no json', bytes: 1 }])).toBeUndefined();
 });
+
+test('config.json must give a database trigger at least one retry', () => {
+  const read = (retries: unknown) => {
+    const text = JSON.stringify({ triggers: [{ type: 'change', collection: 'orders', retries }] });
+    return configIn([{ path: 'config.json', text, bytes: 1 }])?.changes?.[0]?.retries;
+  };
+  expect(read(1)).toBe(1);
+  for (const wrong of [0, '0', 'none']) expect(() => read(wrong)).toThrow('retries');
+});
