@@ -55,7 +55,7 @@ use crate::group_runtime::GroupRuntime;
 use crate::leader_hints::LeaderHints;
 use crate::rates::Rates;
 use crate::sessions::SessionPool;
-use crate::transactions::Registry;
+use crate::transactions::{Queues, Registry};
 
 pub use contact::Contact;
 pub use cursors::SortedPage;
@@ -78,6 +78,8 @@ pub struct Router {
     denials: Denials,
     recorder: Arc<Recorder>,
     transactions: Registry,
+    /// For the contended documents of the groups that this node leads.
+    queues: Queues,
     timeout: Duration,
 }
 
@@ -103,6 +105,7 @@ impl Router {
             denials: Denials::default(),
             recorder: Arc::new(Recorder::new(node_id)),
             transactions: Registry::default(),
+            queues: Queues::default(),
             timeout,
         })
     }

@@ -1,9 +1,11 @@
 //! Executes transactions. Operations read through the router and write to the transaction's working set (`inside`),
-//! subject to the access rules for end users (`held`). The commit is a single write. A request for a transaction on
-//! another node is forwarded to that node.
+//! subject to the access rules for end users (`held`). They see one state of the database (`snapshot`) and wait for contended
+//! documents (`turns`). The commit is a single write. A request for a transaction on another node is forwarded to that node.
 
 mod held;
 mod inside;
+mod snapshot;
+mod turns;
 
 use std::time::Instant;
 
@@ -23,6 +25,7 @@ use crate::forward::ForwardError;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure};
 use crate::transactions::{CONFLICT, FAIL, Registry, conflict};
 use inside::InTransaction;
+pub(crate) use turns::TurnRequest;
 
 impl Router {
     /// Opens a transaction of `caller` in `env`, on this node.
@@ -108,6 +111,11 @@ impl Router {
         // A transaction must not continue in a later environment of the same name.
         let env = &self.map.env_identity(&call.env);
         let (id, caller) = (&call.id, &call.caller);
+        // A client that has ignored the conflict of a step gets it again, where it retries.
+        let missing = |unknown: Failure| match self.transactions.has_lost(id) {
+            true => conflict(),
+            false => unknown,
+        };
         match &call.step {
             Step::Run(op) => {
                 // The node's own rights are for what it adds itself.
@@ -115,33 +123,41 @@ impl Router {
                     key_id: String::new(),
                 };
                 check_collection(&nobody, op)?;
-                let open = self.transactions.find(id, env, caller)?;
+                let open = self.transactions.find(id, env, caller).map_err(missing)?;
                 let _turn = open.turn.lock().await;
                 let outcome = InTransaction::new(self, &open, call).run(op).await;
-                if matches!(&outcome, Err(failure) if failure.code == CONFLICT) {
+                if is_conflict(&outcome) {
                     // It has lost; the clients begin another without ending this one.
-                    let _ = self.transactions.end(id, env, caller);
+                    self.transactions.lose(id);
+                    let written = open.set.lock().await.written();
+                    self.leave_turns(&open, call, &written, true).await;
                 }
                 outcome
             }
             Step::Abort => {
-                self.transactions.end(id, env, caller)?;
+                let open = self.transactions.end(id, env, caller)?;
+                self.leave_turns(&open, call, &[], false).await;
                 Ok(OpReply::Done)
             }
             Step::Commit => {
-                let open = self.transactions.end(id, env, caller)?;
+                let open = self.transactions.end(id, env, caller).map_err(missing)?;
                 let _turn = open.turn.lock().await;
                 let set = std::mem::take(&mut *open.set.lock().await);
                 let required = open.owner().map(|owner| signed_in(owner)).transpose()?;
-                let Some(checked) = set.into_transaction(required.into_iter().collect()) else {
-                    return Ok(OpReply::Done);
+                let written = set.written();
+                let op = set
+                    .into_transaction(required.into_iter().collect())
+                    .map(|checked| match checked.is_plain() {
+                        true => Op::Commit(Box::new(checked.transaction)),
+                        false => Op::CommitChecked(Box::new(checked)),
+                    });
+                let outcome = match op {
+                    Some(op) => self.run_inside(call, op).await,
+                    None => Ok(OpReply::Done),
                 };
-                let op = if checked.is_plain() {
-                    Op::Commit(Box::new(checked.transaction))
-                } else {
-                    Op::CommitChecked(Box::new(checked))
-                };
-                self.run_inside(call, op).await
+                let has_lost = is_conflict(&outcome);
+                self.leave_turns(&open, call, &written, has_lost).await;
+                outcome
             }
         }
     }
@@ -149,6 +165,10 @@ impl Router {
     async fn run_inside(&self, call: &TransactionCall, op: Op) -> Result<OpReply, Failure> {
         Box::pin(self.run(own(call, op))).await
     }
+}
+
+fn is_conflict(outcome: &Result<OpReply, Failure>) -> bool {
+    matches!(outcome, Err(failure) if failure.code == CONFLICT)
 }
 
 /// The node's own call for the sake of a transaction's.

@@ -139,7 +139,12 @@ impl Documents for InTransaction<'_> {
             let wrapped = RawDocumentBuf::try_from(&doc! { "": id.clone() });
             let wrapped = wrapped.map_err(malformed)?;
             let id = wrapped.get("").ok().flatten().unwrap_or(RawBsonRef::Null);
-            match self.get(collection, id, &Held::default()).await {
+            let outcome = self.get(collection, id, &Held::default()).await;
+            // Access is never granted by a document that is out of date.
+            if self.open.set.lock().await.snapshot.is_pinned {
+                return Err(conflict());
+            }
+            match outcome {
                 Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => Ok(None),
                 outcome => outcome,
             }

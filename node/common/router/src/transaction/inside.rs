@@ -1,4 +1,4 @@
-//! Operations inside a transaction. They read the database overlaid with the transaction's writes, and write only to
+//! Operations inside a transaction. They read its snapshot overlaid with the transaction's writes, and write only to
 //! the transaction. Each operation is atomic within the transaction.
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
@@ -11,7 +11,7 @@ use yunbase_docdb_core::limits::READ_RESULT_DOCUMENTS_MAX;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_docdb_core::projection::Projection;
 use yunbase_docdb_core::sort::Sort;
-use yunbase_docdb_core::transaction::ReadQuery;
+use yunbase_docdb_core::transaction::{Fingerprint, ReadQuery, fingerprint};
 use yunbase_docdb_core::update::{Effect, Update, UpdateContext, replace};
 use yunbase_docdb_core::{Error, WritePlan};
 
@@ -28,10 +28,17 @@ pub(super) struct InTransaction<'a> {
 }
 
 /// What a query found in the database.
-struct Found {
-    documents: Vec<RawDocumentBuf>,
+pub(super) struct Found {
+    pub(super) documents: Vec<RawDocumentBuf>,
     /// The query, for the commit to see whether it would still find the same.
-    query: ReadQuery,
+    pub(super) query: ReadQuery,
+}
+
+impl Found {
+    /// The fingerprint of what a read by `_id` found.
+    pub(super) fn fingerprint(&self) -> Option<Fingerprint> {
+        self.documents.first().map(|first| fingerprint(first))
+    }
 }
 
 impl<'a> InTransaction<'a> {
@@ -100,7 +107,7 @@ impl<'a> InTransaction<'a> {
                 projection: RawDocumentBuf::new(),
                 ..find.clone()
             };
-            let found = self.read(collection, whole, held).await?;
+            let found = self.read(collection, &whole, held).await?;
             self.overlay(collection, found).await?
         };
         Ok(OpReply::Found {
@@ -264,13 +271,7 @@ impl<'a> InTransaction<'a> {
                 _ => Ok(None),
             };
         }
-        let mut filter = RawDocumentBuf::new();
-        filter.append(bson::cstr!("_id"), id);
-        let find = FindOp {
-            filter,
-            ..FindOp::default()
-        };
-        let found = self.read(collection, find, held).await?;
+        let found = self.read(collection, &by_id(id), held).await?;
         let document = found.documents.into_iter().next();
         let mut set = self.open.set.lock().await;
         if document.is_none() && held.guard().is_some_and(|guard| !guard.visible.is_empty()) {
@@ -300,7 +301,7 @@ impl<'a> InTransaction<'a> {
             sort: sort.to_owned(),
             ..FindOp::default()
         };
-        let found = self.read(collection, find, held).await?;
+        let found = self.read(collection, &find, held).await?;
         let has_own = self.open.set.lock().await.has_written_to(collection);
         // A full sorted result has no `next`, and nothing is known about what follows its last document.
         let cut_at = found
@@ -340,7 +341,13 @@ impl<'a> InTransaction<'a> {
         Ok(seen)
     }
 
-    async fn read(&self, collection: &str, find: FindOp, held: &Held) -> Result<Found, Failure> {
+    /// Runs a query on the latest state of the database.
+    pub(super) async fn read_latest(
+        &self,
+        collection: &str,
+        find: FindOp,
+        held: &Held,
+    ) -> Result<Found, Failure> {
         let limit = find.limit;
         let filter = held.narrowed(&find.filter);
         let op = Op::Find {
@@ -412,8 +419,18 @@ fn unexpected() -> Failure {
     )
 }
 
+/// The query for one document.
+pub(super) fn by_id(id: RawBsonRef<'_>) -> FindOp {
+    let mut filter = RawDocumentBuf::new();
+    filter.append(bson::cstr!("_id"), id);
+    FindOp {
+        filter,
+        ..FindOp::default()
+    }
+}
+
 /// The `_id` that a filter names, if that is all it says.
-fn named_id(filter: &RawDocument) -> Option<RawBsonRef<'_>> {
+pub(super) fn named_id(filter: &RawDocument) -> Option<RawBsonRef<'_>> {
     let mut elements = filter.iter();
     let (name, value) = elements.next()?.ok()?;
     if name.as_str() != "_id" || elements.next().is_some() {

@@ -1,6 +1,6 @@
 //! The open transactions of this node, with limits on their number, age and memory.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -37,6 +37,16 @@ pub struct Open {
     pub turn: tokio::sync::Mutex<()>,
     /// What it has read and written.
     pub set: tokio::sync::Mutex<WorkingSet>,
+    pub(crate) queued: Mutex<Queued>,
+}
+
+/// A transaction's use of the queues of contended documents.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Queued {
+    /// The node on which it may hold or await a turn.
+    pub(crate) node: Option<NodeId>,
+    /// Its time in all queues so far.
+    pub(crate) waited: Duration,
 }
 
 impl Open {
@@ -67,6 +77,8 @@ pub struct Registry {
     open: Mutex<HashMap<String, Arc<Open>>>,
     memory: Memory,
     swept: Mutex<Option<Instant>>,
+    /// The ids of the latest transactions that the conflict of a step has ended.
+    lost: Mutex<VecDeque<String>>,
 }
 
 impl Registry {
@@ -93,6 +105,7 @@ impl Registry {
             used: Mutex::new(now),
             turn: tokio::sync::Mutex::default(),
             set: tokio::sync::Mutex::new(WorkingSet::new(self.memory.share())),
+            queued: Mutex::default(),
         };
         open.insert(id.clone(), Arc::new(transaction));
         Ok(id)
@@ -117,6 +130,19 @@ impl Registry {
         let found = self.find(id, env, caller)?;
         self.open.lock().remove(id);
         Ok(found)
+    }
+
+    /// Ends a transaction in which a step had a conflict.
+    pub(crate) fn lose(&self, id: &str) {
+        let mut lost = self.lost.lock();
+        lost.truncate(OPEN_MAX - 1);
+        lost.push_front(id.to_owned());
+        self.open.lock().remove(id);
+    }
+
+    /// Whether [`Self::lose`] has recently ended this transaction.
+    pub(crate) fn has_lost(&self, id: &str) -> bool {
+        self.lost.lock().iter().any(|lost| lost == id)
     }
 
     /// The node that a transaction lives on, by its id.

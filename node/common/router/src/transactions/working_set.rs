@@ -3,13 +3,14 @@
 //! Each document that is read is recorded with its fingerprint. If a later read finds it changed, the transaction has a
 //! conflict. A written document is visible only to later reads in the same transaction.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
-use yunbase_docdb_core::Error;
+use yunbase_docdb_core::change_log::{Change, ChangeKind};
 use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
 use yunbase_docdb_core::limits::{
     TRANSACTION_BYTES_MAX, TRANSACTION_CONDITIONS_MAX, TRANSACTION_DOCUMENTS_MAX,
@@ -19,13 +20,17 @@ use yunbase_docdb_core::transaction::{
     AccessVersion, CheckedTransaction, Fingerprint, ReadDocument, ReadQuery, RequiredDocument,
     Transaction, WrittenDocument, fingerprint, id_key,
 };
+use yunbase_docdb_core::{Error, Position};
 use yunbase_rules::Rules;
 
 use super::conflict;
 use super::memory::Share;
+use super::queues::{Key, key_of};
 
 /// Most collections that an end user's transaction may be in; one condition is left for the sign-in.
 const COLLECTIONS_MAX: usize = TRANSACTION_CONDITIONS_MAX - 1;
+/// Most documents that one conflict marks as contended.
+const CONTENDED_MAX: usize = 64;
 
 /// A document by collection and `_id`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,9 +40,53 @@ pub struct Named {
     key: Vec<u8>,
 }
 
+impl Named {
+    pub(crate) fn of(collection: &str, id: RawBsonRef<'_>) -> Result<Self, Failure> {
+        WorkingSet::named(collection, &wrapped(id))
+    }
+
+    pub(crate) fn of_document(collection: &str, document: &RawDocument) -> Result<Self, Failure> {
+        WorkingSet::named(collection, &id_of(document)?)
+    }
+
+    /// The document's key in the queues.
+    pub(crate) fn queue_key(&self, env: &str) -> Key {
+        key_of(&[
+            env.as_bytes(),
+            self.collection.as_bytes(),
+            self.key.as_slice(),
+        ])
+    }
+}
+
+/// The state of the database that a transaction sees.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Snapshot {
+    /// The last change that it includes.
+    pub(crate) as_of: Position,
+    /// A later change affects what the transaction has read, so the snapshot no longer advances.
+    pub(crate) is_pinned: bool,
+}
+
+/// Whether a change removes or replaces the documents of `collection` without logging them.
+pub(crate) fn replaces_collection(change: &Change, collection: &str) -> bool {
+    match change.kind {
+        ChangeKind::DropCollection => change.collection == collection,
+        ChangeKind::RenameCollection => {
+            let to = change
+                .after
+                .as_ref()
+                .and_then(|name| name.get_str("to").ok());
+            change.collection == collection || to == Some(collection)
+        }
+        _ => false,
+    }
+}
+
 /// What a transaction has read and written.
 #[derive(Debug, Default)]
 pub struct WorkingSet {
+    pub(crate) snapshot: Snapshot,
     reads: BTreeMap<Named, (RawDocumentBuf, Option<Fingerprint>)>,
     writes: BTreeMap<Named, WrittenDocument>,
     queries: Vec<ReadQuery>,
@@ -127,6 +176,65 @@ impl WorkingSet {
         self.writes
             .keys()
             .any(|named| named.collection == collection)
+    }
+
+    /// Whether it has read nothing yet.
+    pub(crate) fn is_unread(&self) -> bool {
+        self.reads.is_empty() && self.queries.is_empty()
+    }
+
+    /// What it found under an `_id`; `None` if it has not read it.
+    pub(crate) fn fingerprint_of(&self, named: &Named) -> Option<Option<Fingerprint>> {
+        self.reads.get(named).map(|(_, fingerprint)| *fingerprint)
+    }
+
+    /// Its reads, if all were by `_id` and there are fewer than `limit`.
+    pub(crate) fn few_reads(&self, limit: u64) -> Option<Vec<ReadDocument>> {
+        let are_few = self.queries.is_empty() && (self.reads.len() as u64) < limit;
+        let reads = self
+            .reads
+            .iter()
+            .map(|(named, (id, fingerprint))| ReadDocument {
+                collection: named.collection.clone(),
+                id: id.clone(),
+                fingerprint: *fingerprint,
+            });
+        are_few.then(|| reads.collect())
+    }
+
+    /// The first documents that it has written, with those that existed before the new ones.
+    pub(crate) fn written(&self) -> Vec<Named> {
+        let mut written: Vec<&Named> = self.writes.keys().collect();
+        written.sort_by_key(|named| self.fingerprint_of(named).flatten().is_none());
+        written.into_iter().take(CONTENDED_MAX).cloned().collect()
+    }
+
+    /// Whether one of `changes` affects a document that it has read, or the result of one of its queries.
+    pub(crate) fn is_changed_by(&self, changes: &[Change]) -> bool {
+        let changes_read = |change: &Change| match change.id() {
+            Some(id) => {
+                Named::of(&change.collection, id).is_ok_and(|named| self.reads.contains_key(&named))
+            }
+            None => (self.reads.keys()).any(|named| replaces_collection(change, &named.collection)),
+        };
+        let is_outdated = |query: &ReadQuery| {
+            let now_ms = query.now_ms;
+            let filter = LazyCell::new(|| Filter::parse(&query.filter, &FilterContext { now_ms }));
+            // An image that cannot be evaluated counts as a match, as it does at the commit.
+            let matches = |image: &RawDocumentBuf| match &*filter {
+                Ok(filter) => filter.matches(image).unwrap_or(true),
+                Err(_) => true,
+            };
+            changes.iter().any(|change| {
+                if change.kind.is_of_collection() {
+                    return replaces_collection(change, &query.collection);
+                }
+                let mut images = change.before.iter().chain(&change.after);
+                change.collection == query.collection && images.any(matches)
+            })
+        };
+        changes.iter().any(changes_read)
+            || within_write_budget(|| self.queries.iter().any(is_outdated))
     }
 
     /// The rules of a collection that it is held to, once it has been there.
@@ -393,7 +501,7 @@ mod tests {
             collection: "c".into(),
             filter: rawdoc! {},
             now_ms: 0,
-            as_of: yunbase_docdb_core::Position::default(),
+            as_of: Position::default(),
         };
         for _ in 0..TRANSACTION_QUERIES_MAX {
             set.note_query(query()).unwrap();

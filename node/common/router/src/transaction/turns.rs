@@ -1,0 +1,221 @@
+//! How a transaction takes and leaves its turns, in the queues of this node or in those of the leader.
+//!
+//! Nothing here can fail a transaction: without an answer, it continues without a turn. An end user's transaction neither
+//! waits nor makes others wait.
+
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+use yunbase_base::transact::{Step, TransactionCall};
+use yunbase_consensus::NodeId;
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+
+use crate::Router;
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, decode, encode};
+use crate::transactions::{Key, Named, Open, key_of, unknown};
+
+/// Longest that one transaction waits in all queues together.
+const WAIT_MAX: Duration = Duration::from_secs(8);
+/// Longest wait for the leader's answer, besides the time in a queue.
+const ANSWER_MAX: Duration = Duration::from_millis(500);
+/// `ForwardBody` is released and cannot gain a variant, so a request travels as a step of the transaction with this id, which
+/// an older node refuses. No client can send it, because it names no node.
+const TURNS: &str = "turns";
+
+/// A request to the queues of a node.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum TurnRequest {
+    Take {
+        transaction: Key,
+        documents: Vec<Key>,
+        wait: Duration,
+    },
+    Leave {
+        transaction: Key,
+        written: Vec<Key>,
+        is_conflict: bool,
+    },
+}
+
+impl TurnRequest {
+    /// The request that a forwarded call carries, if any.
+    pub(crate) fn of(body: &ForwardBody) -> Option<Self> {
+        match body {
+            ForwardBody::Transaction {
+                id,
+                step: Step::Run(Op::Find { find, .. }),
+            } if id == TURNS => decode(&find.after).ok(),
+            _ => None,
+        }
+    }
+
+    fn forwarded(&self) -> Option<ForwardRequest> {
+        let op = Op::Find {
+            collection: TURNS.to_owned(),
+            find: FindOp {
+                after: encode(self).ok()?,
+                ..FindOp::default()
+            },
+        };
+        Some(ForwardRequest {
+            env: String::new(),
+            group: 0,
+            body: ForwardBody::Transaction {
+                id: TURNS.to_owned(),
+                step: Step::Run(op),
+            },
+            key_id: None,
+            session: None,
+            remaining_ms: 0,
+            request_id: String::new(),
+        })
+    }
+}
+
+/// Takes a transaction out of the queues if its request is cancelled while it waits, so that no turn is wasted on it.
+struct LeaveOnDrop<'a> {
+    router: &'a Router,
+    node: NodeId,
+    /// `None` once the wait is over.
+    transaction: Option<Key>,
+}
+
+impl Drop for LeaveOnDrop<'_> {
+    fn drop(&mut self) {
+        if let Some(transaction) = self.transaction
+            && let Some(router) = self.router.this.upgrade()
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
+            let node = self.node;
+            let leave = TurnRequest::Leave {
+                transaction,
+                written: Vec::new(),
+                is_conflict: false,
+            };
+            runtime.spawn(async move { router.ask_queues(node, leave, Duration::ZERO).await });
+        }
+    }
+}
+
+impl Router {
+    /// Waits for the turn on each contended one of `documents`. Returns whether the transaction may have waited.
+    pub(super) async fn take_turns(
+        &self,
+        open: &Open,
+        call: &TransactionCall,
+        documents: &[Named],
+    ) -> bool {
+        if documents.is_empty() || open.owner().is_some() {
+            return false;
+        }
+        let Some(node) = self.leader_of(&call.env) else {
+            return false;
+        };
+        let (began, before) = (Instant::now(), *open.queued.lock());
+        // The rest of the request's time is for the read.
+        let wait = call.deadline.saturating_duration_since(began) * 3 / 4;
+        let wait = wait.min(WAIT_MAX.saturating_sub(before.waited));
+        let transaction = key_of(&[call.id.as_bytes()]);
+        let mut documents = keys(&call.env, documents);
+        documents.sort_unstable();
+        let take = TurnRequest::Take {
+            transaction,
+            documents,
+            wait,
+        };
+        // A rollback may arrive during the wait.
+        open.queued.lock().node = Some(node);
+        let mut guard = LeaveOnDrop {
+            router: self,
+            node,
+            transaction: Some(transaction),
+        };
+        let has_queued = self.ask_queues(node, take, wait).await;
+        guard.transaction.take();
+        let mut queued = open.queued.lock();
+        if has_queued {
+            queued.waited += began.elapsed();
+        } else {
+            queued.node = before.node;
+        }
+        has_queued
+    }
+
+    /// Ends the turns of a transaction. After a conflict, `written` is contended before the client can retry.
+    pub(super) async fn leave_turns(
+        &self,
+        open: &Open,
+        call: &TransactionCall,
+        written: &[Named],
+        is_conflict: bool,
+    ) {
+        let queued_at = open.queued.lock().node.take();
+        let is_news = is_conflict && open.owner().is_none();
+        let leader = is_news.then(|| self.leader_of(&call.env)).flatten();
+        let leader = leader.filter(|leader| Some(*leader) != queued_at);
+        for node in [queued_at, leader].into_iter().flatten() {
+            let leave = TurnRequest::Leave {
+                transaction: key_of(&[call.id.as_bytes()]),
+                written: keys(&call.env, written),
+                is_conflict,
+            };
+            self.ask_queues(node, leave, Duration::ZERO).await;
+        }
+    }
+
+    /// Answers the request of another node.
+    pub(crate) async fn serve_turns(&self, request: TurnRequest) -> ForwardResponse {
+        match self.use_queues(request).await {
+            true => ForwardResponse::Replied(OpReply::Done),
+            false => unknown().into(),
+        }
+    }
+
+    /// Returns whether the transaction has queued, or may have.
+    async fn ask_queues(&self, node: NodeId, request: TurnRequest, wait: Duration) -> bool {
+        if node == self.node_id {
+            return self.use_queues(request).await;
+        }
+        let Some(request) = request.forwarded() else {
+            return false;
+        };
+        let deadline = Instant::now() + wait + ANSWER_MAX;
+        let answer = Box::pin(self.forward.call(node, &request, deadline)).await;
+        !matches!(answer, Ok(ForwardResponse::Failed { .. }))
+    }
+
+    async fn use_queues(&self, request: TurnRequest) -> bool {
+        match request {
+            TurnRequest::Take {
+                transaction,
+                documents,
+                wait,
+            } => {
+                let until = Instant::now() + wait.min(WAIT_MAX);
+                self.queues.take(transaction, &documents, until).await
+            }
+            TurnRequest::Leave {
+                transaction,
+                written,
+                is_conflict,
+            } => {
+                self.queues.leave(transaction, &written, is_conflict);
+                false
+            }
+        }
+    }
+
+    /// The leader of an environment's group, as far as this node knows.
+    fn leader_of(&self, env: &str) -> Option<NodeId> {
+        let group = self.group_of(env).ok()?;
+        if let Some(local) = self.group(group).filter(|local| self.lives_here(local)) {
+            return local.leader();
+        }
+        let map = self.map.get();
+        (self.hints).whom_to_ask(group, self.node_id, false, None, &map)
+    }
+}
+
+fn keys(env: &str, documents: &[Named]) -> Vec<Key> {
+    documents.iter().map(|named| named.queue_key(env)).collect()
+}
