@@ -446,3 +446,75 @@ async fn nothing_appears_behind_a_query() {
     admin(remove("c", doc! { "_id": "late" }, false)).await;
     own.commit().await.expect("one look");
 }
+
+/// The value of `n` in a document of `c`, as a transaction sees it.
+async fn n_of(transaction: &Begun<'_>, id: &str) -> i32 {
+    let found = transaction.find("c", doc! { "_id": id }).await;
+    found[0].get_i32("n").expect("a number")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_without_a_replica_keeps_snapshots_and_takes_turns_at_the_leader() {
+    let pair = world(doc! {}).await;
+    let begin = |caller: Caller| Begun {
+        through: &pair.far,
+        id: (pair.far.router.begin_transaction(ENV, &caller)).expect("begun"),
+        caller,
+    };
+    let queued_at = |begun: &Begun<'_>| {
+        let router = &pair.far.router;
+        let env = router.map.env_identity(ENV);
+        let open = router.transactions.find(&begun.id, &env, &begun.caller);
+        let open = open.expect("open");
+        open.queued.lock().node
+    };
+    let bump = || update_all("c", doc! {}, doc! { "$inc": { "n": 1 } });
+
+    let loser = begin(administrator());
+    assert_eq!(n_of(&loser, "m").await, 1);
+    assert_eq!(queued_at(&loser), None);
+    as_admin(&pair.near, bump()).await;
+    assert_eq!(n_of(&loser, "y").await, 1);
+    loser.run(bump()).await.expect("updated");
+    assert_eq!(n_of(&loser, "m").await, 2);
+    loser.lost().await;
+
+    let (holder, of_user) = (begin(administrator()), begin(as_user("me")));
+    assert_eq!(n_of(&holder, "m").await, 2);
+    assert_eq!(n_of(&of_user, "m").await, 2);
+    assert_eq!((queued_at(&holder), queued_at(&of_user)), (Some(1), None));
+
+    let next = begin(administrator());
+    let commit = async {
+        holder.run(bump()).await.expect("updated");
+        holder.commit().await.expect("committed");
+    };
+    assert_eq!(tokio::join!(n_of(&next, "m"), commit).0, 3);
+    assert_eq!(n_of(&of_user, "m").await, 2);
+    of_user.lost().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_shows_a_user_nothing_from_before_the_rules_allowed_it() {
+    let pair = world(doc! { "mode": "READONLY" }).await;
+    let create = Op::CreateCollection {
+        collection: "drafts".into(),
+    };
+    as_admin(&pair.near, create).await;
+    as_admin(&pair.near, insert("drafts", &[doc! { "_id": "secret" }])).await;
+    let own = Begun::new(&pair, as_user("me"));
+    assert_eq!(n_of(&own, "m").await, 1);
+    let publish = Op::SetAccess {
+        collection: "drafts".into(),
+        access: raw(&doc! { "mode": "READONLY" }),
+    };
+    for op in [
+        remove("c", doc! {}, true),
+        remove("drafts", doc! {}, true),
+        publish,
+    ] {
+        as_admin(&pair.near, op).await;
+    }
+    assert_eq!(own.refused(find("drafts", doc! {})).await, CONFLICT);
+    own.lost().await;
+}
