@@ -57,7 +57,7 @@ pub struct Policy {
 /// Serves the proxy of one worker until it is dropped, and all its connections with it. `hosts`: the only ones that its function may
 /// reach, as `host`, `*.host` or `host:port`; empty = all that the policy allows. An entry that [`check_host`] refuses allows nothing.
 pub async fn serve(listener: TcpListener, policy: Arc<Policy>, hosts: Arc<[String]>) {
-    serve_observed(listener, policy, hosts, Activity::new(false)).await;
+    serve_observed(listener, policy, hosts, Activity::new(false), None).await;
 }
 
 /// Like [`serve`], and records each connection in `activity`.
@@ -66,8 +66,11 @@ pub(crate) async fn serve_observed(
     policy: Arc<Policy>,
     hosts: Arc<[String]>,
     activity: Arc<Activity>,
+    connections_max: Option<usize>,
 ) {
+    let mut limits = Limits::default();
+    limits.connections_max = connections_max.unwrap_or(limits.connections_max);
     let (look_up, connect) = (Arc::new(dialer::look_up), Arc::new(dialer::connect));
-    let dialer = Dialer::new(policy, &hosts, Limits::default(), look_up, connect);
+    let dialer = Dialer::new(policy, &hosts, limits, look_up, connect);
     proxy::serve(listener, Arc::new(dialer), activity).await;
 }

@@ -1,7 +1,7 @@
 //! Workers: prewarmed, assigned, reused, recycled; queues and their bounds.
 //!
 //! A call goes to a free worker of its version. If none is free, it waits, and `growth` decides whether another is taken from the
-//! prewarmed ones. `pool` is plain data behind a lock; each worker is a task.
+//! prewarmed ones. `pool` is plain data behind a lock; each worker is a task. `shared` schedules the calls that share workers.
 
 mod budget;
 mod compiled;
@@ -19,6 +19,7 @@ mod pool;
 mod pool_test;
 mod preload;
 mod prewarm;
+mod shared;
 #[cfg(test)]
 mod unawaited_test;
 
@@ -37,6 +38,8 @@ pub(crate) use self::job::Job;
 pub(crate) use self::pool::Place;
 use self::pool::{Placed, Pool};
 use self::prewarm::Prewarmed;
+use self::shared::Shared;
+pub(crate) use self::shared::{Entry, Family, PROCESS_VARIABLES, Seat};
 use crate::call::{CallError, Completion, Invocation, LateOutput, Observed, Reason, Version};
 use crate::egress::Policy;
 use crate::limits::RunnerLimits;
@@ -77,8 +80,21 @@ pub struct RunnerFacts {
 #[derive(Debug, Clone)]
 pub struct Runner {
     pool: Arc<Pool>,
+    shared: Arc<Shared>,
+    /// Whose shared workers run the calls made through this handle.
+    group: Option<Group>,
     /// How many running calls are above those made through this handle.
     depth: u32,
+}
+
+/// Derived from secrets, so it is never shown.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Group(Arc<str>);
+
+impl std::fmt::Debug for Group {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Group").finish_non_exhaustive()
+    }
 }
 
 /// A call that was not taken by any worker.
@@ -106,8 +122,11 @@ impl Runner {
     pub async fn start(options: RunnerOptions) -> Result<Self, SandboxError> {
         let limits = Arc::new(options.limits.clone());
         let prewarmed = Prewarmed::start(options, &limits).await?;
+        let pool = Pool::start(prewarmed, limits);
         Ok(Self {
-            pool: Pool::start(prewarmed, limits),
+            shared: Shared::start(pool.clone()),
+            pool,
+            group: None,
             depth: 0,
         })
     }
@@ -126,6 +145,28 @@ impl Runner {
         let mut runner = self.clone();
         runner.depth = depth;
         runner
+    }
+
+    /// The same runner, for versions that may share workers with the others of `group`. They must be of one environment and have the
+    /// same secrets. With `None`, or where a version cannot share, it runs in processes of its own.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sharing(&self, group: Option<&str>) -> Self {
+        let mut runner = self.clone();
+        runner.group = group.map(|group| Group(group.into()));
+        runner
+    }
+
+    /// Why a version does not run in shared workers, once that has been tried.
+    #[doc(hidden)]
+    pub fn why_alone(&self, version_id: &str) -> Option<String> {
+        self.shared.why_alone(version_id)
+    }
+
+    /// The packages that shared workers may still read, also of retired versions.
+    #[doc(hidden)]
+    pub fn packages_in_use(&self) -> Vec<String> {
+        self.shared.packages()
     }
 
     fn job(&self, deadline: Instant) -> (Job, oneshot::Receiver<(Answer, Observed)>) {
@@ -199,9 +240,15 @@ impl Runner {
     async fn run(
         &self,
         version: &Arc<Version>,
-        job: Job,
+        mut job: Job,
         mut answer: oneshot::Receiver<(Answer, Observed)>,
     ) -> (Answer, Observed) {
+        if let Some(group) = self.group.as_ref().filter(|_| job.request.is_none()) {
+            job = match self.shared.offer(group, version, job).await {
+                Some(job) => job,
+                None => return answer.await.unwrap_or_else(|_| unobserved(cut_off())),
+            };
+        }
         let deadline = job.deadline;
         match self.pool.submit(version, job) {
             Err(reason) => return unobserved(refused(reason)),
@@ -221,27 +268,30 @@ impl Runner {
 
     /// Ends the workers of versions that `is_over` says so of, each after its running calls.
     pub fn retire(&self, is_over: impl Fn(&Version) -> bool) {
+        self.shared.retire(&is_over);
         self.pool.retire(is_over);
     }
 
     /// How long the oldest call has waited for a worker, among the versions that `is_meant` accepts.
     #[doc(hidden)]
     pub fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
-        self.pool.queue_delay(is_meant)
+        let shared = self.shared.queue_delay(&is_meant);
+        shared.max(self.pool.queue_delay(is_meant))
     }
 
     /// What it is doing.
     pub fn facts(&self) -> RunnerFacts {
-        self.pool.facts()
+        self.shared.count(self.pool.facts())
     }
 
     /// Takes no more calls, waits for those that run until `deadline`, and ends all workers.
     pub async fn stop(&self, deadline: Instant) {
-        let mut tasks = self.pool.close();
-        let all = async { while tasks.join_next().await.is_some() {} };
-        let _ = timeout_at(deadline.into(), all).await;
-        // Those that are left kill their processes when they are dropped.
-        tasks.shutdown().await;
+        for mut tasks in [self.shared.close(), self.pool.close()] {
+            let all = async { while tasks.join_next().await.is_some() {} };
+            let _ = timeout_at(deadline.into(), all).await;
+            // Those that are left kill their processes when they are dropped.
+            tasks.shutdown().await;
+        }
         self.pool.prewarmed().stop().await;
     }
 }

@@ -10,6 +10,7 @@
 //! | `inside` | the processes above it that lock it in |
 //! | `wire` | what these two say to each other |
 //! | `groups`, `tree` | its memory, processes and processor time: limited, or watched |
+//! | `cpu` | the processor time that it has used |
 //! | `memory` | its memory limit, and the files in its `/tmp` |
 //! | `connector` | connections to a server in it |
 //! | `python` | the interpreter that it may use beside Node.js |
@@ -17,6 +18,7 @@
 
 mod bounds;
 mod connector;
+mod cpu;
 mod groups;
 mod inside;
 mod locked;
@@ -27,6 +29,7 @@ mod python;
 mod tree;
 mod wire;
 
+pub(crate) use bounds::PACKAGES_MAX;
 pub(crate) use connector::Connector;
 pub use inside::inside;
 use inside::root::SHARED;
@@ -318,6 +321,47 @@ impl Sandbox {
             Inner::Open(open) => open.assign(package, memory_mib),
             Inner::Locked(locked) => locked.assign(package, memory_mib).await,
         }
+    }
+
+    /// In place of [`Sandbox::assign`]: bounds its memory, and shows it only the packages that are added afterwards.
+    pub(crate) async fn share(&mut self, memory_mib: u32) -> Result<(), SandboxError> {
+        match &mut self.inner {
+            Inner::Open(_) => Ok(()),
+            Inner::Locked(locked) => locked.share(memory_mib).await,
+        }
+    }
+
+    /// Shows a shared worker a package at an unused `place` below [`PACKAGES_MAX`]. Returns where the worker finds it.
+    pub(crate) async fn add(
+        &mut self,
+        package: &str,
+        place: usize,
+    ) -> Result<PathBuf, SandboxError> {
+        match &mut self.inner {
+            Inner::Open(open) => Ok(open.folder_of(package)),
+            Inner::Locked(locked) => locked.add(package, place).await,
+        }
+    }
+
+    /// Where a worker of its own would find the package that a shared one has in `folder`.
+    pub(crate) fn shown_path(&self, folder: &Path) -> PathBuf {
+        match &self.inner {
+            Inner::Locked(locked) if locked.has_namespaces() => locked.package_path().to_owned(),
+            _ => folder.to_owned(),
+        }
+    }
+
+    /// Whether no other worker sees its temporary files.
+    pub(crate) fn has_own_tmp(&self) -> bool {
+        matches!(self.inner, Inner::Locked(_))
+    }
+
+    pub(crate) fn cpu_time(&self) -> Duration {
+        let process = match &self.inner {
+            Inner::Open(open) => open.process(),
+            Inner::Locked(locked) => locked.process(),
+        };
+        process.map_or(Duration::ZERO, cpu::time)
     }
 
     /// Where the worker finds its package.

@@ -11,6 +11,7 @@ mod meter;
 mod output;
 pub(crate) mod scripts;
 mod server;
+mod shared;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -166,7 +167,7 @@ impl Worker {
         if let Some(compiled) = compiled {
             worker.link.share_code(compiled);
         }
-        worker.send_json(Request::Start, start);
+        worker.send_json(Request::Start, 0, start);
         let ready = timeout(START_MAX, worker.link.receive()).await;
         if matches!(ready, Ok(Ok((_, Message::Ready)))) {
             return Ok(worker);
@@ -189,9 +190,29 @@ impl Worker {
         &self.link.activity
     }
 
-    fn send_json(&mut self, request: Request, body: &impl Serialize) {
+    fn send_json(&mut self, request: Request, number: u32, body: &impl Serialize) {
         let body = serde_json::to_vec(body).unwrap_or_default();
-        self.link.send(request, 0, &body, b"");
+        self.link.send(request, number, &body, b"");
+    }
+
+    /// Serves its connections to outside hosts: `connections_max` at once, or the usual number.
+    fn open_egress(
+        &mut self,
+        policy: &Arc<Policy>,
+        hosts: &[String],
+        connections_max: Option<usize>,
+    ) {
+        if let Some(listener) = self.sandbox.egress.take() {
+            let (policy, activity) = (policy.clone(), self.activity().clone());
+            let proxy = crate::egress::serve_observed(
+                listener,
+                policy,
+                hosts.into(),
+                activity,
+                connections_max,
+            );
+            self.ways.spawn(proxy);
+        }
     }
 
     /// Gives it its function, once. With a `host`, it starts the function's server and returns the way to it.
@@ -202,16 +223,7 @@ impl Worker {
         compiled: Compiled,
         host: Option<&dyn Host>,
     ) -> Result<Option<Connector>, LoadError> {
-        if let Some(listener) = self.sandbox.egress.take() {
-            let hosts = version.allowed_hosts.clone().into();
-            let proxy = crate::egress::serve_observed(
-                listener,
-                policy.clone(),
-                hosts,
-                self.activity().clone(),
-            );
-            self.ways.spawn(proxy);
-        }
+        self.open_egress(policy, &version.allowed_hosts, None);
         let assigned = self.sandbox.assign(&version.package, version.memory_mib);
         match timeout(Sandbox::ASSIGN_TIMEOUT, assigned).await {
             Ok(Ok(())) => {}
@@ -228,6 +240,7 @@ impl Worker {
         self.link.share_code(compiled);
         self.send_json(
             Request::Assign,
+            0,
             &Assign {
                 folder: &folder,
                 module: &version.module,
@@ -355,7 +368,12 @@ impl Worker {
             false => place.crashed(),
         }
         if matches!(over, Over::Unused) {
-            self.drain(place).await;
+            // The permit is held while the process stays.
+            let permit = self
+                .has_work_left()
+                .then(|| place.permit_to_drain())
+                .flatten();
+            self.drain(permit.is_some()).await;
         }
         let how = self.end(&mut calls, is_asked).await;
         if let Over::Gone(Closed::Gone { is_unread: true }) = over {
@@ -377,16 +395,19 @@ impl Worker {
         }
     }
 
-    /// Waits until the process has finished the work that its handlers did not await, or the last call's time limit has ended.
-    async fn drain(&mut self, place: &Place) {
-        let now = Instant::now();
-        let Some(until) = self.answered.until.filter(|until| *until > now) else {
+    /// Whether work that a handler did not await may still be going on.
+    fn has_work_left(&self) -> bool {
+        self.answered.until > Some(Instant::now())
+    }
+
+    /// Waits until the process has finished that work, or the last call's time limit has ended; only briefly unless it `may_stay`.
+    async fn drain(&mut self, may_stay: bool) {
+        let Some(until) = self.answered.until.filter(|_| self.has_work_left()) else {
             return;
         };
-        let permit = place.permit_to_drain();
-        let until = match permit {
-            Some(_) => until,
-            None => until.min(now + SHORT_DRAIN),
+        let until = match may_stay {
+            true => until,
+            false => until.min(Instant::now() + SHORT_DRAIN),
         };
         self.link.send(Request::Drain, 0, b"", b"");
         let mut late = pin!(sleep_until(until.into()));
@@ -438,28 +459,13 @@ impl Worker {
 
     /// Takes in a message; gives the next call if one has ended and another waits.
     fn hear(&mut self, id: u32, message: Message, calls: &mut Calls, place: &Place) -> Option<Job> {
-        let is_settled = matches!(
-            message,
-            Message::Result {
-                is_settled: true,
-                ..
-            }
-        );
-        let result = match message {
-            Message::Spoiled => {
+        let (result, is_settled) = match self.outcome_in(message) {
+            Ok(outcome) => outcome,
+            Err(Message::Spoiled(_)) => {
                 place.crashed();
                 return None;
             }
-            Message::Result { json, .. } if json.len() > self.limits.result_bytes_max => {
-                Err(Reason::BadResult("it is too large".into()))
-            }
-            Message::Result { json, .. } => Ok(json),
-            Message::BadResult(why) => Err(Reason::BadResult(why)),
-            Message::Threw(thrown) => Err(Reason::Threw {
-                message: thrown.message,
-                stack: thrown.stack,
-            }),
-            printed => {
+            Err(printed) => {
                 self.print(id, &printed, calls);
                 return None;
             }
@@ -477,6 +483,29 @@ impl Worker {
         };
         // First free, then answered: who calls again at once finds this worker.
         let next = place.done();
+        self.conclude(id, call, result);
+        next
+    }
+
+    /// A call's outcome and whether it has left no work behind, or the message if it is about something else.
+    fn outcome_in(&self, message: Message) -> Result<(Result<Bytes, Reason>, bool), Message> {
+        let reason = match message {
+            Message::Result { json, .. } if json.len() > self.limits.result_bytes_max => {
+                Reason::BadResult("it is too large".into())
+            }
+            Message::Result { json, is_settled } => return Ok((Ok(json), is_settled)),
+            Message::BadResult(why) => Reason::BadResult(why),
+            Message::Threw(thrown) => Reason::Threw {
+                message: thrown.message,
+                stack: thrown.stack,
+            },
+            other => return Err(other),
+        };
+        Ok((Err(reason), false))
+    }
+
+    /// Answers a call that has ended, and keeps it for what it prints afterwards.
+    fn conclude(&mut self, id: u32, mut call: Running, result: Result<Bytes, Reason>) {
         let (report, has_failed) = (call.job.late_output.take(), result.is_err());
         let (ended, output) = self.answer(call, |_| result);
         if let Some(report) = report {
@@ -488,7 +517,6 @@ impl Worker {
                 report,
             });
         }
-        next
     }
 
     /// Answers the caller. Returns what it was given apart from the output, and what is left of the bounds on the output.
@@ -560,14 +588,16 @@ impl Worker {
         how.unwrap_or_else(|_| "the process could not be killed".into())
     }
 
-    fn why_gone(&self, how: String, version: &Version) -> Reason {
+    fn is_out_of_memory(&self) -> bool {
         let is_full = |text: &str| text.contains(HEAP_IS_FULL);
-        if self.sandbox.is_out_of_memory()
-            || self.strays.lines.iter().any(|line| is_full(&line.text))
-        {
-            return Reason::OutOfMemory(version.memory_mib);
+        self.sandbox.is_out_of_memory() || self.strays.lines.iter().any(|line| is_full(&line.text))
+    }
+
+    fn why_gone(&self, how: String, version: &Version) -> Reason {
+        match self.is_out_of_memory() {
+            true => Reason::OutOfMemory(version.memory_mib),
+            false => Reason::Exited(how),
         }
-        Reason::Exited(how)
     }
 
     /// Serves its connections to the cluster as long as it lives.

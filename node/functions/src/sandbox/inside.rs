@@ -234,6 +234,20 @@ fn serve(
                 }
                 send(control, &Said::Assigned, &[]).map_err(lost)?;
             }
+            Ok(Order::Share) => {
+                // This thread keeps its rights in the namespaces, and takes orders only from the host.
+                if setup.namespaces {
+                    root::share()?;
+                    die_with_keeper()?;
+                }
+                send(control, &Said::Assigned, &[]).map_err(lost)?;
+            }
+            Ok(Order::Add(package, place)) => {
+                let added = root::add(&package, place);
+                let said =
+                    added.map_or_else(|why| Said::Failed(why.to_string()), |()| Said::Assigned);
+                send(control, &said, &[]).map_err(lost)?;
+            }
             Ok(Order::Socket) => {
                 let socket = network::socket();
                 let socket = socket.map_err(|error| Refusal::new("create a socket", error))?;

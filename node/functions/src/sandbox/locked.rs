@@ -18,7 +18,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use super::groups::{Controller, Group, Groups};
-use super::inside::root::PACKAGE;
+use super::inside::root::{PACKAGE, place};
 use super::memory::{self, Gauge, Watched};
 use super::wire::{Found, Inbox, Order, Said, Setup, send};
 use super::{Inner, Launcher, Priority, Sandbox, SandboxError, bounds, io_error, tree};
@@ -261,24 +261,65 @@ impl Locked {
     ) -> Result<(), SandboxError> {
         let folder = self.packages.join(package);
         open_to_workers(&folder).map_err(io_error("open the package"))?;
+        self.limit_memory(memory_mib)?;
+        self.order(&Order::Assign(PathBuf::from(package))).await?;
+        if let Tree::Group(_) = self.tree {
+            self.package = folder;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn share(&mut self, memory_mib: u32) -> Result<(), SandboxError> {
+        self.limit_memory(memory_mib)?;
+        self.order(&Order::Share).await
+    }
+
+    pub(super) async fn add(
+        &mut self,
+        package: &str,
+        number: usize,
+    ) -> Result<PathBuf, SandboxError> {
+        let folder = self.packages.join(package);
+        open_to_workers(&folder).map_err(io_error("open the package"))?;
+        if !self.has_namespaces() {
+            return Ok(folder);
+        }
+        let added = self
+            .order(&Order::Add(PathBuf::from(package), number))
+            .await;
+        if matches!(added, Err(SandboxError::Io { .. })) {
+            // A late answer would be taken for that of the next order.
+            self.kill();
+        }
+        added.map(|()| place(number))
+    }
+
+    pub(super) fn has_namespaces(&self) -> bool {
+        matches!(self.tree, Tree::Init(_))
+    }
+
+    async fn order(&mut self, order: &Order) -> Result<(), SandboxError> {
+        send(&self.control, order, &[]).map_err(io_error("assign a package"))?;
+        let answer = hear(&self.control, &mut self.inbox);
+        let answer = tokio::time::timeout(Sandbox::ASSIGN_TIMEOUT, answer).await;
+        match answer.map_err(|_| io_error("assign a package")(ErrorKind::TimedOut.into()))?? {
+            Said::Assigned => Ok(()),
+            said => Err(unexpected(said)),
+        }
+    }
+
+    fn limit_memory(&mut self, memory_mib: u32) -> Result<(), SandboxError> {
         let limited = self
             .group
             .as_ref()
             .map(|group| group.limit_memory(memory_mib));
         let limited = limited.transpose().map_err(io_error("limit memory"))?;
         self.watch = self.watch_memory(memory_mib, limited == Some(true));
-        let order = Order::Assign(PathBuf::from(package));
-        send(&self.control, &order, &[]).map_err(io_error("assign a package"))?;
-        let answer = hear(&self.control, &mut self.inbox);
-        let answer = tokio::time::timeout(Sandbox::ASSIGN_TIMEOUT, answer).await;
-        match answer.map_err(|_| io_error("assign a package")(ErrorKind::TimedOut.into()))?? {
-            Said::Assigned => {}
-            said => return Err(unexpected(said)),
-        }
-        if let Tree::Group(_) = self.tree {
-            self.package = folder;
-        }
         Ok(())
+    }
+
+    pub(super) fn process(&self) -> Option<u32> {
+        self.child.id()
     }
 
     /// Keeps the worker within its memory. `is_limited`: whether its control group enforces that.
@@ -298,7 +339,7 @@ impl Locked {
 
     /// The socket to the inside, if the worker has a network of its own. Nothing else reads it after `assign`.
     pub(super) fn control(&self) -> Option<BorrowedFd<'_>> {
-        matches!(self.tree, Tree::Init(_)).then(|| self.control.as_fd())
+        self.has_namespaces().then(|| self.control.as_fd())
     }
 
     pub(super) fn package_path(&self) -> &Path {

@@ -71,6 +71,14 @@ impl Open {
         Ok(())
     }
 
+    pub(super) fn folder_of(&self, package: &str) -> PathBuf {
+        self.packages.join(package)
+    }
+
+    pub(super) fn process(&self) -> Option<u32> {
+        self.child.id()
+    }
+
     pub(super) fn package_path(&self) -> &Path {
         &self.package
     }

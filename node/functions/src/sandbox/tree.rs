@@ -11,23 +11,39 @@ pub(super) struct Memory {
     pub(super) peak: u64,
 }
 
-/// Reads it. Processes that end meanwhile count as nothing.
+/// The memory of one process.
+pub(super) fn of_process(process: u32) -> Memory {
+    let mut memory = Memory::default();
+    let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
+    for line in status.lines() {
+        let Some((name, value)) = line.split_once(':') else {
+            continue;
+        };
+        let kib = || value.trim().trim_end_matches(" kB").parse().unwrap_or(0);
+        match name {
+            "RssAnon" | "RssShmem" | "VmSwap" => memory.own += kib(),
+            "VmHWM" => memory.peak = kib(),
+            _ => {}
+        }
+    }
+    memory
+}
+
+/// Reads that of a tree. Processes that end meanwhile count as nothing.
 pub(super) fn memory(root: u32) -> Memory {
     let mut sum = Memory::default();
-    let mut waiting = vec![root];
+    for one in processes(root).into_iter().map(of_process) {
+        sum.own += one.own;
+        sum.peak = sum.peak.max(one.peak);
+    }
+    sum
+}
+
+/// `root` and its descendants.
+pub(super) fn processes(root: u32) -> Vec<u32> {
+    let (mut found, mut waiting) = (Vec::new(), vec![root]);
     while let Some(process) = waiting.pop() {
-        let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
-        for line in status.lines() {
-            let Some((name, value)) = line.split_once(':') else {
-                continue;
-            };
-            let kib = || value.trim().trim_end_matches(" kB").parse().unwrap_or(0);
-            match name {
-                "RssAnon" | "RssShmem" | "VmSwap" => sum.own += kib(),
-                "VmHWM" => sum.peak = sum.peak.max(kib()),
-                _ => {}
-            }
-        }
+        found.push(process);
         // The kernel lists children by the thread that started them.
         let threads = fs::read_dir(format!("/proc/{process}/task"));
         for thread in threads.into_iter().flatten().flatten() {
@@ -39,5 +55,5 @@ pub(super) fn memory(root: u32) -> Memory {
             );
         }
     }
-    sum
+    found
 }

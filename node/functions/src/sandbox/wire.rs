@@ -41,6 +41,10 @@ pub(super) struct Setup {
 pub(super) enum Order {
     /// Show the worker this package.
     Assign(PathBuf),
+    /// In place of `Assign`: hide all packages, to be added one by one.
+    Share,
+    /// Show the worker this package at the place with this number. A failure does not end the sandbox.
+    Add(PathBuf, usize),
     /// Send a new TCP socket of the worker's network.
     Socket,
 }
@@ -52,7 +56,7 @@ pub(super) enum Said {
     Born,
     /// Node.js runs; with the two listeners and its `/tmp`, where there are namespaces.
     Ready(Found),
-    /// The package is there, and no other.
+    /// The packages that were ordered are there, and no other.
     Assigned,
     /// With the socket that was ordered.
     Socket,

@@ -44,10 +44,20 @@ impl Calls {
 
     /// Takes in a call; gives its number.
     pub(super) fn add(&mut self, call: Running) -> u32 {
-        // 0 is no call. A worker is replaced long before the numbers begin anew.
+        let id = self.next_number();
+        self.insert(id, call);
+        id
+    }
+
+    /// A number for a call that is inserted later.
+    pub(super) fn next_number(&mut self) -> u32 {
+        // 0 is no call. A call is over long before its number comes again.
         self.last = self.last.wrapping_add(1).max(1);
-        self.running.insert(self.last, call);
         self.last
+    }
+
+    pub(super) fn insert(&mut self, id: u32, call: Running) {
+        self.running.insert(id, call);
     }
 
     pub(super) fn take(&mut self, id: u32) -> Option<Running> {

@@ -18,6 +18,8 @@ const HEADER: usize = 9;
 const READ_BYTES: usize = 64 << 10;
 /// Payloads from this size on are taken out of the buffer instead of copied.
 const LARGE: usize = 16 << 10;
+/// Characters of a reason that the node keeps.
+const CLAUSE_MAX: usize = 300;
 
 /// What the host asks of a worker.
 #[derive(Debug, Clone, Copy)]
@@ -37,6 +39,19 @@ pub(super) enum Request {
     Lost = 8,
     /// Compiled code for the next `Start` or `Assign`.
     Compiled = 9,
+    /// Like `Reply`, for an action that may have changed something.
+    ReplyAfterEffect = 10,
+    /// Makes it a shared worker. The following requests are for those.
+    Share = 48,
+    /// Describes the version with the frame's number.
+    Define = 49,
+    /// Like `Invoke`, after the number of a version (u32). With nothing else, the version is only loaded.
+    Call = 50,
+    /// The call has timed out: its instance ends.
+    Discard = 51,
+    /// The version with the frame's number is retired.
+    Forget = 52,
+    Ping = 53,
 }
 
 /// What a worker says.
@@ -52,8 +67,8 @@ pub(super) enum Message {
     },
     BadResult(String),
     Threw(Thrown),
-    /// Something was thrown that nobody waited for: the worker is not to be used again.
-    Spoiled,
+    /// The worker is not to be used again, as after an uncaught exception. A shared worker adds what a function has done to it.
+    Spoiled(String),
     /// The process has nothing left to do.
     Drained,
     /// A request to the cluster: a line with its id, a line with its authorization, and its body. The frame has the request's number.
@@ -65,6 +80,25 @@ pub(super) enum Message {
     /// Bytes of output that the worker has left out.
     Cut(u64),
     Line(Level, Bytes),
+    Shared(SharedMessage),
+}
+
+/// What only a shared worker says.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum SharedMessage {
+    /// The call begins, once this frame is in the socket.
+    Begun,
+    /// It evaluates the modules of the version with the frame's number.
+    Loading,
+    Pong,
+    /// The call has not begun and never will.
+    Refused,
+    /// The version with the frame's number needs processes of its own, for this reason.
+    Alone(String),
+    /// Instances of the version with the frame's number are expensive.
+    Limited,
+    /// The call's instance has called `process.exit`.
+    Exited(String),
 }
 
 #[derive(Debug, PartialEq, Eq, Deserialize)]
@@ -154,6 +188,18 @@ impl Channel {
         }
     }
 
+    /// The next message that a process has sent before it ended.
+    pub(super) async fn remaining(&mut self) -> Option<(u32, Message)> {
+        loop {
+            if let Some(message) = self.parse().ok()? {
+                return Some(message);
+            }
+            if self.reader.read_buf(&mut self.incoming).await.ok()? == 0 {
+                return None;
+            }
+        }
+    }
+
     fn parse(&mut self) -> Result<Option<(u32, Message)>, Closed> {
         let Some((&[a, b, c, d, kind, e, f, g, h], rest)) = self.incoming.split_first_chunk()
         else {
@@ -184,6 +230,7 @@ impl Channel {
 
 fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
     let text = |payload: &[u8]| String::from_utf8_lossy(payload).into_owned();
+    let clause = |payload: &[u8]| text(payload).chars().take(CLAUSE_MAX).collect::<String>();
     Ok(match kind {
         16 => Message::Ready,
         17 => Message::Loaded,
@@ -194,7 +241,7 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         },
         20 => Message::BadResult(text(&payload)),
         21 => Message::Threw(serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?),
-        22 => Message::Spoiled,
+        22 => Message::Spoiled(clause(&payload)),
         23 => Message::Cut(text(&payload).parse().map_err(|_| Closed::Garbled)?),
         24 => Message::Drained,
         26 => Message::Action(payload),
@@ -204,6 +251,13 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         33 => Message::Line(Level::Info, payload),
         34 => Message::Line(Level::Warn, payload),
         35 => Message::Line(Level::Error, payload),
+        64 => Message::Shared(SharedMessage::Begun),
+        65 => Message::Shared(SharedMessage::Loading),
+        66 => Message::Shared(SharedMessage::Pong),
+        67 => Message::Shared(SharedMessage::Refused),
+        68 => Message::Shared(SharedMessage::Alone(clause(&payload))),
+        69 => Message::Shared(SharedMessage::Limited),
+        70 => Message::Shared(SharedMessage::Exited(clause(&payload))),
         _ => return Err(Closed::Garbled),
     })
 }
@@ -258,7 +312,10 @@ mod tests {
                 }
             ))
         );
-        assert_eq!(channel.receive().await, Ok((0, Message::Spoiled)));
+        assert_eq!(
+            channel.receive().await,
+            Ok((0, Message::Spoiled(String::new())))
+        );
         assert_eq!(
             channel.receive().await,
             Err(Closed::Gone { is_unread: false })

@@ -3,15 +3,20 @@
 //! A request carries its own key and is served by the same handler as one over HTTP, so a function that writes such frames itself gains
 //! nothing.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 use yunbase_functions_types::{Action, Gateway, Reply};
 
 use super::channel::{Channel, Closed, Message, Request};
 use crate::activity::Activity;
-use crate::limits::{DIRECT_REQUESTS_MAX, UNREAD_BYTES_MAX};
+use crate::limits::{DIRECT_REQUESTS_MAX, KILL_MAX, UNREAD_BYTES_MAX};
 use crate::runner::Compiled;
+
+/// A request that takes longer is taken to be waiting for something other than this node's processor.
+const RECENT: Duration = Duration::from_millis(100);
 
 pub(super) struct Link {
     channel: Channel,
@@ -19,6 +24,9 @@ pub(super) struct Link {
     pub(super) activity: Arc<Activity>,
     /// Requests in progress, by number. They are cancelled with the worker.
     requests: JoinSet<(u32, Option<Reply>)>,
+    pub(super) requests_max: usize,
+    /// The numbers of recent requests in progress and when they came, oldest first.
+    recent: VecDeque<(u32, Instant)>,
     /// Whether the last frame sent was a reply, which the worker may have left unread while it ran a call.
     has_replied_last: bool,
     /// Where the code goes that the worker has yet to send.
@@ -42,14 +50,18 @@ impl Link {
             gateway,
             activity,
             requests: JoinSet::new(),
+            requests_max: DIRECT_REQUESTS_MAX,
+            recent: VecDeque::new(),
             has_replied_last: false,
             compiled: None,
         }
     }
 
     pub(super) fn send(&mut self, request: Request, call: u32, head: &[u8], tail: &[u8]) {
-        self.has_replied_last =
-            matches!(request, Request::Reply | Request::Declined | Request::Lost);
+        self.has_replied_last = matches!(
+            request,
+            Request::Reply | Request::ReplyAfterEffect | Request::Declined | Request::Lost
+        );
         self.channel.send(request, call, head, tail);
     }
 
@@ -90,6 +102,20 @@ impl Link {
         }
     }
 
+    /// The next message that a process has sent before it ended. Its requests are no longer served.
+    pub(super) async fn receive_last(&mut self) -> Option<(u32, Message)> {
+        let remaining = tokio::time::timeout(KILL_MAX, self.channel.remaining());
+        remaining.await.ok()?
+    }
+
+    /// How many of the requests in progress are recent.
+    pub(super) fn recent_requests(&mut self) -> usize {
+        while (self.recent.front()).is_some_and(|(_, since)| since.elapsed() >= RECENT) {
+            self.recent.pop_front();
+        }
+        self.recent.len()
+    }
+
     fn start(&mut self, number: u32, frame: &[u8]) -> Result<(), Closed> {
         let mut parts = frame.splitn(3, |byte| *byte == b'\n').map(<[u8]>::to_vec);
         let (Some(request_id), Some(authorization), Some(body)) =
@@ -97,9 +123,10 @@ impl Link {
         else {
             return Err(Closed::Garbled);
         };
-        if self.requests.len() >= DIRECT_REQUESTS_MAX {
+        if self.requests.len() >= self.requests_max {
             return Err(Closed::Garbled);
         }
+        self.recent.push_back((number, Instant::now()));
         let served = self.gateway.execute(Action {
             request_id,
             authorization,
@@ -116,13 +143,15 @@ impl Link {
     }
 
     fn reply(&mut self, number: u32, reply: Option<Reply>) {
+        self.recent.retain(|(other, _)| *other != number);
         let Some(reply) = reply else {
             self.activity.replied(true, true);
             return self.send(Request::Declined, number, b"", b"");
         };
         self.activity.replied(reply.is_read_only, reply.is_local);
         match (reply.body)() {
-            Some(body) => self.send(Request::Reply, number, b"", &body),
+            Some(body) if reply.is_read_only => self.send(Request::Reply, number, b"", &body),
+            Some(body) => self.send(Request::ReplyAfterEffect, number, b"", &body),
             None => self.send(Request::Lost, number, b"", b""),
         }
     }

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-const FILES: [(&str, &str); 23] = [
+const FILES: [(&str, &str); 30] = [
     ("advice.js", include_str!("js/advice.js")),
     ("calls.js", include_str!("js/calls.js")),
     ("children.js", include_str!("js/children.js")),
@@ -12,18 +12,25 @@ const FILES: [(&str, &str); 23] = [
     ("egress.js", include_str!("js/egress.js")),
     ("ejson.js", include_str!("js/ejson.js")),
     ("frames.js", include_str!("js/frames.js")),
+    ("globals.js", include_str!("js/globals.js")),
+    ("instances.js", include_str!("js/instances.js")),
     ("legacy.js", include_str!("js/legacy.js")),
     ("load.js", include_str!("js/load.js")),
+    ("modules.js", include_str!("js/modules.js")),
     ("names.js", include_str!("js/names.js")),
     ("network.js", include_str!("js/network.js")),
     ("openid.js", include_str!("js/openid.js")),
     ("packages.js", include_str!("js/packages.js")),
+    ("paths.js", include_str!("js/paths.js")),
     ("printing.js", include_str!("js/printing.js")),
+    ("resources.js", include_str!("js/resources.js")),
     ("root.js", include_str!("js/root.js")),
+    ("sdk-copies.js", include_str!("js/sdk-copies.js")),
     ("sdk.js", include_str!("js/sdk.js")),
     ("server-node.js", include_str!("js/server-node.js")),
     ("server.js", include_str!("js/server.js")),
     ("shared.js", include_str!("js/shared.js")),
+    ("sources.js", include_str!("js/sources.js")),
     ("thread.js", include_str!("js/thread.js")),
     ("vendor.js", include_str!("js/vendor.js")),
     ("worker.js", include_str!("js/worker.js")),

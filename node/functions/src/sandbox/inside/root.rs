@@ -1,7 +1,8 @@
 //! The files that a worker sees: a small tree of its own, with the machine's programs read-only and one package.
 //!
 //! The folder of all packages is there too, until one is assigned: then that one is mounted where the function is looked for, and
-//! the folder is taken away. Workers can so be started before anybody knows what for.
+//! the folder is taken away. Workers can so be started before anybody knows what for. A shared worker gets its packages one by
+//! one, at numbered places that cover that folder.
 
 use std::fs;
 use std::io;
@@ -135,6 +136,39 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
 
 /// Shows the worker its package, and takes the folder of all packages away.
 pub(super) fn assign(package: &Path) -> Result<(), Refusal> {
+    mount_package(package, Path::new(PACKAGES), Path::new(PACKAGE))?;
+    unmount(PACKAGES, UnmountFlags::DETACH)
+        .map_err(|error| Refusal::new("hide the packages", error.into()))
+}
+
+/// Covers the folder of all packages with empty places. It stays reachable only as the working directory of this process, which
+/// the worker cannot inspect.
+pub(super) fn share() -> Result<(), Refusal> {
+    let cover = || -> io::Result<()> {
+        std::env::set_current_dir(PACKAGES)?;
+        let plain = MountFlags::NOSUID | MountFlags::NODEV;
+        mount("tmpfs", PACKAGES, "tmpfs", plain, c"size=64k,mode=755")?;
+        (0..bounds::PACKAGES_MAX).try_for_each(|number| fs::create_dir(place(number)))?;
+        Ok(mount_remount(
+            PACKAGES,
+            MountFlags::BIND | MountFlags::RDONLY | plain,
+            c"",
+        )?)
+    };
+    cover().map_err(|error| Refusal::new("hide the packages", error))
+}
+
+/// Where a shared worker finds the package with this number.
+pub(crate) fn place(number: usize) -> PathBuf {
+    Path::new(PACKAGES).join(number.to_string())
+}
+
+/// Shows a shared worker one more package.
+pub(super) fn add(package: &Path, number: usize) -> Result<(), Refusal> {
+    mount_package(package, Path::new(""), &place(number))
+}
+
+fn mount_package(package: &Path, packages: &Path, to: &Path) -> Result<(), Refusal> {
     let refuse = |error| Refusal::new(format!("mount the package {}", package.display()), error);
     let is_plain = |part| matches!(part, Component::Normal(_));
     if !package.components().all(is_plain) || package.as_os_str().is_empty() {
@@ -142,8 +176,7 @@ pub(super) fn assign(package: &Path) -> Result<(), Refusal> {
             "the path is not inside the packages directory",
         )));
     }
-    bind(&Path::new(PACKAGES).join(package), Path::new(PACKAGE), true).map_err(refuse)?;
-    unmount(PACKAGES, UnmountFlags::DETACH).map_err(|error| refuse(error.into()))
+    bind(&packages.join(package), to, true).map_err(refuse)
 }
 
 fn in_old(path: &Path) -> PathBuf {

@@ -12,78 +12,121 @@ const { uptime } = process;
 const uptimeMs = () => uptime() * 1000;
 
 const storage = new AsyncLocalStorage();
-/** The calls that have not ended. */
-const open = new Set();
-let isOneAtATime = true;
-let timeLimitMs = 0;
-/** The call that was answered last, as long as no other has run since. */
-let alone;
-/** The context of code that may be working for any call. */
-const NOBODY = { isOver: true, until: 0 };
+
+/**
+ * The calls of one evaluation of a function's modules. A process with one function has one scope. In a shared worker each instance
+ * is a scope, and has `variables` of its own.
+ */
+function newScope(concurrency, timeoutMs, variables) {
+  const scope = {
+    /** The calls that have not ended. */
+    open: new Set(),
+    isOneAtATime: concurrency === 1,
+    timeLimitMs: timeoutMs,
+    /** The call that was answered last, as long as no other has run since. */
+    alone: undefined,
+    variables,
+    /** Requests that are in progress on the channel. */
+    requests: 0,
+    isEnded: false,
+  };
+  /** The context of code that may be working for any call. */
+  scope.nobody = { isOver: true, until: 0, scope };
+  /** The context of code that no call has started, such as the top level of a module. */
+  scope.outside = { scope };
+  return scope;
+}
+
+const ownScope = newScope(1, 0);
+let openCount = 0;
 
 /** Tells how many calls there may be at once, and how long each may take. */
 function start(concurrency, timeoutMs) {
-  timeLimitMs = timeoutMs;
-  isOneAtATime = concurrency === 1;
+  ownScope.timeLimitMs = timeoutMs;
+  ownScope.isOneAtATime = concurrency === 1;
 }
+
+/** The instance of a shared worker whose code is running. */
+function instance() {
+  const scope = storage.getStore()?.scope;
+  return scope === ownScope ? undefined : scope;
+}
+
+/** Runs `body` as code of an instance outside its calls; without one, as the worker's own code. */
+const within = (scope, body) => storage.run((scope ?? ownScope).outside, body);
 
 /** The call that is looking; `undefined` outside of calls. */
 function current() {
+  let call = storage.getStore() ?? ownScope.outside;
+  const { scope } = call;
+  if (scope.isEnded) return undefined;
   // Some packages lose track of who called. With one call at a time there is no doubt.
-  const call = storage.getStore() ?? (isOneAtATime ? (open.values().next().value ?? alone) : undefined);
+  if (call === scope.outside) call = scope.isOneAtATime ? (scope.open.values().next().value ?? scope.alone) : undefined;
   return call?.isOver && uptimeMs() >= call.until ? undefined : call;
 }
 
 /** Calls a function that a later call may have registered: it gets the identity of an answered call only if there was none. */
 function guard(callback, self, values) {
   const call = storage.getStore();
-  if (!call?.isOver || call === alone || call === NOBODY) return Reflect.apply(callback, self, values);
-  return storage.run(NOBODY, Reflect.apply, callback, self, values);
+  if (!call?.isOver || call === call.scope.alone || call === call.scope.nobody) return Reflect.apply(callback, self, values);
+  return storage.run(call.scope.nobody, Reflect.apply, callback, self, values);
 }
 
 /** Runs `body(call)` as that call. */
 function run(call, body) {
-  call.until = uptimeMs() + timeLimitMs;
-  alone = undefined;
-  open.add(call);
+  const scope = (call.scope ??= ownScope);
+  call.until = uptimeMs() + scope.timeLimitMs;
+  scope.alone = undefined;
+  scope.open.add(call);
+  openCount += 1;
   storage.run(call, body, call);
 }
 
 /** The call has been answered. */
 function end(call) {
+  const { scope } = call;
   call.isOver = true;
-  open.delete(call);
-  if (open.size === 0 && isOneAtATime) alone = call;
+  if (scope.open.delete(call)) openCount -= 1;
+  if (scope.open.size === 0 && scope.isOneAtATime) scope.alone = call;
+  scope.onAnswer?.(call);
 }
 
 /** Names that tell who asks. Where a call has none of them, writing one must not show it to others. */
 const PRIVATE = /^(WX|TCB)_/;
 const isOwn = (call, name) => call !== undefined && Object.hasOwn(call.identity, name);
 
-const environment = new Proxy(process.env, {
-  get(variables, name) {
+const processVariables = process.env;
+const variables = () => storage.getStore()?.scope.variables ?? processVariables;
+
+const environment = new Proxy(processVariables, {
+  get(_, name) {
     const call = current();
-    return isOwn(call, name) ? call.identity[name] : variables[name];
+    return isOwn(call, name) ? call.identity[name] : variables()[name];
   },
-  set(variables, name, value) {
+  set(_, name, value) {
     const call = current();
-    if (isOwn(call, name) || (call !== undefined && PRIVATE.test(String(name)))) call.identity[name] = String(value);
-    else variables[name] = value;
+    if (isOwn(call, name) || (call !== undefined && PRIVATE.test(String(name)))) {
+      call.identity[name] = String(value);
+    } else {
+      instance()?.onVariable(name, String(value));
+      variables()[name] = String(value);
+    }
     return true;
   },
-  has: (variables, name) => isOwn(current(), name) || name in variables,
-  deleteProperty(variables, name) {
+  defineProperty: (_, name, { value }) => Reflect.set(environment, name, value),
+  has: (_, name) => isOwn(current(), name) || name in variables(),
+  deleteProperty(_, name) {
     const call = current();
-    return isOwn(call, name) ? delete call.identity[name] : delete variables[name];
+    return isOwn(call, name) ? delete call.identity[name] : delete variables()[name];
   },
-  ownKeys(variables) {
+  ownKeys() {
     const call = current();
-    const names = Reflect.ownKeys(variables);
+    const names = Reflect.ownKeys(variables());
     return call === undefined ? names : [...new Set([...names, ...Object.keys(call.identity)])];
   },
-  getOwnPropertyDescriptor(variables, name) {
+  getOwnPropertyDescriptor(_, name) {
     const call = current();
-    if (!isOwn(call, name)) return Reflect.getOwnPropertyDescriptor(variables, name);
+    if (!isOwn(call, name)) return Reflect.getOwnPropertyDescriptor(variables(), name);
     return { value: call.identity[name], writable: true, enumerable: true, configurable: true };
   },
 });
@@ -95,4 +138,4 @@ Object.defineProperty(process, 'env', {
   set: (values) => Object.assign(environment, values),
 });
 
-module.exports = { start, current, guard, run, end, running: () => [...open], isIdle: () => open.size === 0 };
+module.exports = { start, newScope, instance, within, current, guard, run, end, uptimeMs, running: () => [...ownScope.open], isIdle: () => openCount === 0 };

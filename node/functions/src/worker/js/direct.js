@@ -6,7 +6,9 @@ const { createHook } = require('node:async_hooks');
 /**
  * @typedef {object} Call
  * @property {number} requests Those that are not answered.
- * @property {boolean} hasOtherWork It has started something that can call back later, such as a timer or a hash in the thread pool.
+ * @property {boolean} hasOtherWork It has started something that can call back later, such as a timer or a hash in the thread pool,
+ *   or one of its requests has had an effect.
+ * @property {{requests: number, isEnded: boolean, isQuiet?: () => boolean}} scope
  */
 
 /** @type {(name: string) => any} These modules have no types. */
@@ -14,8 +16,10 @@ const load = require;
 const calls = load('./calls');
 const frames = load('./frames');
 
-/** The node's `DIRECT_REQUESTS_MAX`. */
+/** Of one scope: the node's `DIRECT_REQUESTS_MAX`. */
 const REQUESTS_MAX = 64;
+/** Of all instances of a shared worker: the node's `SHARED_REQUESTS_MAX`. */
+const SHARED_REQUESTS_MAX = 2048;
 // A function may replace the globals, for example with fake timers.
 const { clearTimeout, queueMicrotask, setTimeout } = globalThis;
 const { getActiveResourcesInfo, nextTick } = process;
@@ -59,7 +63,11 @@ function start() {
 const afterTurn = (callback) => queueMicrotask(() => nextTick(callback));
 
 /** @param {Request} request */
+const hasRoom = ({ call }) => call.scope.requests < REQUESTS_MAX && sent.size < SHARED_REQUESTS_MAX;
+
+/** @param {Request} request */
 function transmit(request) {
+  request.call.scope.requests += 1;
   lastNumber = (lastNumber + 1) >>> 0;
   sent.set(lastNumber, request);
   frames.send(frames.ACTION, lastNumber, request.frame);
@@ -89,12 +97,12 @@ function send(call, frame, timeoutMs, timeoutError) {
     request.timer = setTimeout(() => {
       stopTimer(request);
       if (queued.delete(request)) call.requests -= 1;
-      reject(timeoutError());
+      if (!call.scope.isEnded) reject(timeoutError());
     }, timeoutMs);
     isOwnTimer = false;
     timers += 1;
     call.requests += 1;
-    if (sent.size < REQUESTS_MAX) transmit(request);
+    if (hasRoom(request)) transmit(request);
     else queued.add(request);
   });
 }
@@ -110,11 +118,20 @@ function receive(type, number, payload) {
   if (request === undefined) return;
   sent.delete(number);
   stopTimer(request);
-  request.call.requests -= 1;
-  if (type === frames.LOST) request.reject(Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' }));
-  else request.resolve(type === frames.REPLY ? payload.toString() : undefined);
-  const [next] = queued;
-  if (queued.delete(next)) transmit(next);
+  const { call } = request;
+  call.requests -= 1;
+  call.scope.requests -= 1;
+  if (type !== frames.REPLY) call.hasOtherWork = true;
+  // The code of an instance that has ended must not continue.
+  if (!call.scope.isEnded) {
+    if (type === frames.LOST) request.reject(Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' }));
+    else request.resolve(type === frames.DECLINED ? undefined : payload.toString());
+  }
+  for (const next of queued) {
+    if (!hasRoom(next) || !queued.delete(next) || next.call.scope.isEnded) continue;
+    transmit(next);
+    break;
+  }
   reportWaiting();
 }
 
@@ -134,8 +151,9 @@ function reportWaiting() {
  * @param {Call} call
  */
 function isSettled(call) {
+  if (call.requests > 0 || call.hasOtherWork) return false;
   // Timers and threads from before the call may work for it too. The channel is a pipe.
-  return call.requests === 0 && !call.hasOtherWork && getActiveResourcesInfo().filter((kind) => kind !== 'PipeWrap').length <= timers;
+  return call.scope.isQuiet?.() ?? getActiveResourcesInfo().filter((kind) => kind !== 'PipeWrap').length <= timers;
 }
 
 module.exports = { afterTurn, isSettled, receive, reportWaiting, send, start };

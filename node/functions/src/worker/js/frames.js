@@ -123,8 +123,16 @@ function whenIdle(onIdle) {
   });
 }
 
+/** Whether the host would receive all that has been sent, even if this process were killed now. */
+const isFlushed = () => socket.writableLength === 0;
+
+/** Calls `onFlushed` once that holds for what has been sent so far. */
+const whenFlushed = (onFlushed) => socket.write(Buffer.alloc(0), onFlushed);
+
 module.exports = {
   listen,
+  isFlushed,
+  whenFlushed,
   whenIdle,
   send,
   // From the host.
@@ -137,6 +145,14 @@ module.exports = {
   DECLINED: 7,
   LOST: 8,
   USE_COMPILED: 9,
+  REPLY_AFTER_EFFECT: 10,
+  // From the host, to a shared worker.
+  SHARE: 48,
+  DEFINE: 49,
+  CALL: 50,
+  DISCARD: 51,
+  FORGET: 52,
+  PING: 53,
   // To the host.
   READY: 16,
   LOADED: 17,
@@ -153,4 +169,12 @@ module.exports = {
   COMPILED: 28,
   /** A printed line; its level is added: 0 debug, 1 info, 2 warn, 3 error. */
   LINE: 32,
+  // To the host, from a shared worker.
+  BEGUN: 64,
+  LOADING: 65,
+  PONG: 66,
+  REFUSED: 67,
+  ALONE: 68,
+  LIMITED: 69,
+  EXITED: 70,
 };

@@ -77,4 +77,4 @@ async function load({ folder, module: name, member }) {
   );
 }
 
-module.exports = { load };
+module.exports = { load, locate };

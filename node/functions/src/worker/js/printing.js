@@ -32,6 +32,8 @@ function cut(call, bytes) {
 
 function print(level, text) {
   const call = calls.current() ?? outside;
+  // In a shared worker, the next call to be answered may be another function's.
+  if (call === outside && calls.instance()) return calls.instance().keepLine(level, text.slice(0, lineMax));
   const left = Math.min(lineMax, callMax - call.printed);
   if (text.length > left) {
     const kept = text.slice(0, Math.max(left, 0));
@@ -97,4 +99,4 @@ function describe(thrown) {
   }
 }
 
-module.exports = { start, finish, describe };
+module.exports = { start, print, finish, describe };

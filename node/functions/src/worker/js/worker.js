@@ -1,6 +1,6 @@
 'use strict';
 /*
- * The program of every worker: a process that serves one version of one function.
+ * The program of every worker: a process that serves one version of one function, or after SHARE many (`instances.js`).
  *
  * Its life: START prepares it before anybody knows what for; ASSIGN gives it its function, once; then every INVOKE is one call.
  * Nothing here trusts the function to behave, and nobody outside trusts what is here: once a function is loaded it can change
@@ -24,6 +24,8 @@ const shared = require('./shared');
 let target = null;
 /** What START has said. */
 let machine = null;
+/** Set in a shared worker. */
+let instances = null;
 /** Bytes that a result may have. */
 let resultBytesMax = 0;
 
@@ -113,18 +115,19 @@ function environ(identity) {
 }
 
 /** One call. The payload: two lengths (u32), then the identity, the context and the event, each JSON. */
-function invoke(id, payload) {
+function invoke(id, payload, instance) {
   const identityEnd = 8 + payload.readUInt32LE(0);
   const contextEnd = identityEnd + payload.readUInt32LE(4);
   const environment = payload.toString('utf8', 8, identityEnd);
   const identity = JSON.parse(environment);
-  calls.run({ id, identity, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false }, (call) => {
+  calls.run({ id, identity, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false, scope: instance }, (call) => {
     try {
+      instance?.onCall(call);
       const context = JSON.parse(payload.toString('utf8', identityEnd, contextEnd));
       context.environment = environment;
       context.environ = environ(identity);
       const event = JSON.parse(payload.toString('utf8', contextEnd));
-      const { module, member } = target;
+      const { module, member } = instance?.target ?? target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value));
       const returned = module[member](event, context, answer);
       if (isPromise(returned)) returned.then((value) => succeed(call, value, true), (error) => fail(call, error));
@@ -137,14 +140,23 @@ function invoke(id, payload) {
   direct.reportWaiting();
 }
 
+/** Makes this a shared worker. */
+function share(options) {
+  machine.network.allowedHosts = options.allowedHosts;
+  instances = require('./instances');
+  instances.start({ ...options, invoke, fail });
+}
+
 /** The host wants this process to end: whoever listens may tidy up for a moment, as with any other service. */
 function end() {
+  instances?.endAll();
   if (process.listenerCount('SIGTERM') === 0) process.exit(0);
   process.emit('SIGTERM', 'SIGTERM');
 }
 
 // Thrown in a timer or an event: nobody waits for it, and its call might never end. What else it has broken is not known.
 process.on('uncaughtException', (error) => {
+  if (instances !== null) return instances.onUncaught(error);
   // First, so that no further call comes here.
   frames.send(frames.SPOILED, 0, '');
   const call = calls.current();
@@ -153,11 +165,16 @@ process.on('uncaughtException', (error) => {
   if (!call || wasAnswered) console.error('Uncaught', error);
 });
 // A promise that nobody looked at does not fail the call: much existing code forgets an `await`.
-process.on('unhandledRejection', (error) => console.error('Unhandled rejection:', error));
+process.on('unhandledRejection', (error, promise) => {
+  console.error('Unhandled rejection:', error);
+  calls.instance()?.events?.emit('unhandledRejection', error, promise);
+});
 
 frames.listen((type, id, payload) => {
   if (type === frames.INVOKE) invoke(id, payload);
-  else if (type >= frames.REPLY && type <= frames.LOST) direct.receive(type, id, payload);
+  else if ((type >= frames.REPLY && type <= frames.LOST) || type === frames.REPLY_AFTER_EFFECT) direct.receive(type, id, payload);
+  else if (type > frames.SHARE) instances.receive(type, id, payload);
+  else if (type === frames.SHARE) share(JSON.parse(payload.toString()));
   else if (type === frames.USE_COMPILED) compiled.receive(payload);
   else if (type === frames.START) start(JSON.parse(payload.toString()));
   else if (type === frames.ASSIGN) assign(JSON.parse(payload.toString()));

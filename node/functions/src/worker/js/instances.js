@@ -1,0 +1,343 @@
+'use strict';
+/*
+ * A shared worker: many functions in one process. An instance is one evaluation of a function's modules, and serves `concurrency`
+ * calls at a time. It has its own modules (`modules.js`), globals (`globals.js`), files (`paths.js`), timers and sockets
+ * (`resources.js`), all found through the asynchronous context of the running code. `worker/shared.rs` is the other end.
+ *
+ * Instances prevent accidents, not attacks. A function that needs more than an instance is reported, and the node gives it its own
+ * processes.
+ */
+const v8 = require('node:v8');
+const vm = require('node:vm');
+const globals = require('./globals');
+const modules = require('./modules');
+const paths = require('./paths');
+const resources = require('./resources');
+const sdkCopies = require('./sdk-copies');
+const sources = require('./sources');
+
+/** @type {(name: string) => any} These modules have no types. */
+const load = require;
+const calls = load('./calls');
+const frames = load('./frames');
+const printing = load('./printing');
+
+/**
+ * @typedef {object} Definition What the node says about a version.
+ * @property {string} folder Its package.
+ * @property {string} shownFolder Where a function expects its package.
+ * @property {string} module
+ * @property {string} member
+ * @property {Record<string, string>} environment
+ * @property {number} concurrency
+ * @property {number} timeoutMs
+ */
+
+/**
+ * @typedef {object} VersionState
+ * @property {number} number
+ * @property {Instance[]} free The instances that have room for a call. The last one was used last.
+ * @property {Array<[number, string]>} lines What it has printed outside its calls.
+ * @property {modules.Code} code
+ * @property {number} loads
+ * @property {boolean} isLimited
+ * @property {string} [whyAlone]
+ * @typedef {Definition & VersionState} Version
+ */
+
+/**
+ * @typedef {object} Instance A scope of `calls.js`.
+ * @property {Version} version
+ * @property {Set<any>} open
+ * @property {boolean} isEnded
+ * @property {boolean} isClosed It takes no further call.
+ * @property {boolean} isBroken It ends with its last call, without waiting for work that was not awaited.
+ * @property {number} sinceMs
+ * @property {number} usedMs
+ * @property {number} served
+ * @property {string} cwd
+ * @property {string} [tmp]
+ * @property {Map<unknown, unknown>} values
+ * @property {Map<PropertyKey, unknown>} globals
+ * @property {resources.Held} held
+ * @property {import('node:events').EventEmitter} [events] Its listeners on `process`.
+ * @property {{module: any, member: string}} [target]
+ * @property {(why: string) => void} needsOwnProcess
+ * @property {(status: unknown) => never} exit
+ */
+
+/**
+ * @typedef {object} Settings
+ * @property {Record<string, string>} environment The variables that apply to the whole process.
+ * @property {string[]} processVariables The names of all such variables.
+ * @property {boolean} hasOwnTmp
+ * @property {number} memoryBytes
+ * @property {number} idleMs
+ * @property {number} ageMs
+ * @property {number} callsMax
+ * @property {(id: number, payload: Buffer, instance: Instance) => void} invoke
+ * @property {(call: unknown, thrown: unknown) => void} fail
+ */
+
+const SWEEP_EVERY_MS = 1000;
+/** After this long without a call, an instance ends unless it is the last one of its version. */
+const SPARE_IDLE_MS = 30_000;
+/** Lines that a version has printed outside its calls and that are kept for its next call. */
+const KEPT_LINES_MAX = 100;
+/** The node allows only few instances of a version that takes more CPU time than this to evaluate again. */
+const CHEAP_LOAD_US = 100_000;
+/** Shares of the memory limit: above the first, memory is released; if the second remains in use, the worker is replaced. */
+const [MEMORY_HIGH, MEMORY_LIVE_MAX] = [0.6, 0.45];
+
+const { setInterval } = globalThis;
+const { cpuUsage, memoryUsage } = process;
+
+/** @type {Settings} */
+let settings;
+/** @type {Record<string, string | undefined>} */
+let baseVariables;
+/** @type {Map<number, Version>} */
+const versions = new Map();
+/** @type {Set<Instance>} */
+const instances = new Set();
+/** @type {Map<number, any>} */
+const running = new Map();
+/** @type {Array<[number, number, Buffer]>} Frames that wait until the channel is flushed. */
+const deferred = [];
+let hasServed = false;
+/** @type {() => void} */
+let collectGarbage;
+
+/** @param {Version} version @param {string} why */
+function exclude(version, why) {
+  if (version.whyAlone !== undefined) return;
+  version.whyAlone = why;
+  frames.send(frames.ALONE, version.number, why.slice(0, 300).toWellFormed());
+  for (const instance of [...version.free]) close(instance);
+}
+
+/** @param {Version} version */
+function limit(version) {
+  if (!version.isLimited) frames.send(frames.LIMITED, version.number, '');
+  version.isLimited = true;
+}
+
+/** @param {Instance} instance */
+function close(instance) {
+  const { free } = instance.version;
+  if (free.includes(instance)) free.splice(free.indexOf(instance), 1);
+  instance.isClosed = true;
+}
+
+/** @param {Instance} instance */
+function end(instance) {
+  if (!instances.delete(instance)) return;
+  close(instance);
+  resources.notify(instance, ['SIGTERM', 'exit']);
+  instance.isEnded = true;
+  resources.release(instance);
+  paths.release(instance);
+}
+
+/** The instance is in an unknown state. @param {Instance} instance */
+function abandon(instance) {
+  close(instance);
+  instance.isBroken = true;
+  if (instance.open.size === 0) end(instance);
+}
+
+/** @param {Instance} instance @param {unknown} status @returns {never} */
+function exit(instance, status) {
+  exclude(instance.version, 'it calls process.exit');
+  for (const call of [...instance.open]) {
+    printing.finish(call);
+    calls.end(call);
+    frames.send(frames.EXITED, call.id, `exit status: ${Number(status ?? 0) & 0xff}`);
+  }
+  end(instance);
+  throw new Error('process.exit was called');
+}
+
+/** @param {Instance} instance @param {any} call */
+function onAnswer(instance, call) {
+  running.delete(call.id);
+  instance.usedMs = calls.uptimeMs();
+  instance.served += 1;
+  if (instance.isBroken) return abandon(instance);
+  if (instance.served >= settings.callsMax || instance.usedMs - instance.sinceMs >= settings.ageMs) close(instance);
+  const { version } = instance;
+  if (version.whyAlone !== undefined || !versions.has(version.number)) close(instance);
+  if (!instance.isClosed && instance.open.size === version.concurrency - 1) version.free.push(instance);
+}
+
+/** @param {Version} version @returns {Instance} */
+function newInstance(version) {
+  const now = calls.uptimeMs();
+  const variables = { ...baseVariables, ...version.environment };
+  /** @type {Instance} */
+  const instance = Object.assign(calls.newScope(version.concurrency, version.timeoutMs, variables), {
+    version,
+    isClosed: false,
+    isBroken: false,
+    sinceMs: now,
+    usedMs: now,
+    served: 0,
+    cwd: version.shownFolder,
+    tmp: undefined,
+    values: new Map(),
+    globals: new Map(),
+    held: resources.newHeld(),
+    events: undefined,
+    target: undefined,
+    needsOwnProcess: (/** @type {string} */ why) => exclude(version, why),
+    exit: (/** @type {unknown} */ status) => exit(instance, status),
+    isQuiet: () => resources.isQuiet(instance),
+    onAnswer: (/** @type {any} */ call) => onAnswer(instance, call),
+    onCall(/** @type {any} */ call) {
+      running.set(call.id, call);
+      for (const [level, text] of version.lines.splice(0)) printing.print(level, text);
+    },
+    onVariable(/** @type {string} */ name, /** @type {string} */ value) {
+      if (settings.processVariables.includes(name) && value !== baseVariables[name]) exclude(version, `it sets the variable ${name}`);
+    },
+    keepLine(/** @type {number} */ level, /** @type {string} */ text) {
+      if (!instance.isEnded && version.lines.length < KEPT_LINES_MAX) version.lines.push([level, text]);
+    },
+  });
+  instances.add(instance);
+  return instance;
+}
+
+/**
+ * Evaluates a version's modules once more. A version that fails here is loaded in a process of its own, which reports the error.
+ * @param {Version} version
+ */
+function addInstance(version) {
+  const isFirst = version.loads++ === 0;
+  frames.send(frames.LOADING, version.number, '');
+  const [instance, before] = [newInstance(version), cpuUsage()];
+  try {
+    const why = isFirst ? sources.whyAlone(version.folder) : undefined;
+    if (why !== undefined) exclude(version, why);
+    else instance.target = calls.within(instance, () => modules.loadHandler(instance));
+  } catch (error) {
+    exclude(version, `it cannot be loaded there: ${printing.describe(error).message.split('\n')[0]}`);
+  }
+  if (version.whyAlone !== undefined) return end(instance);
+  if (!isFirst && cpuUsage(before).user > CHEAP_LOAD_US) limit(version);
+  version.free.push(instance);
+}
+
+/**
+ * @param {number} id
+ * @param {Buffer} payload The version's number, and then an invocation unless the version is only to be loaded.
+ */
+function begin(id, payload) {
+  const version = versions.get(payload.readUInt32LE(0));
+  if (version?.free.length === 0 && version.whyAlone === undefined) addInstance(version);
+  const instance = version?.free.at(-1);
+  if (instance === undefined) return frames.send(frames.REFUSED, id, '');
+  // The node passes a call to another worker unless it has received this frame.
+  frames.send(frames.BEGUN, id, '');
+  if (payload.length === 4) return;
+  if (instance.open.size === instance.version.concurrency - 1) instance.version.free.pop();
+  hasServed = true;
+  if (frames.isFlushed()) return settings.invoke(id, payload.subarray(4), instance);
+  const invocation = Buffer.from(payload.subarray(4));
+  frames.whenFlushed(() => settings.invoke(id, invocation, instance));
+}
+
+/** A call has exceeded its time limit, and the node has answered it. @param {number} id */
+function discard(id) {
+  const call = running.get(id);
+  if (call === undefined) return;
+  call.identity = {};
+  call.scope.isBroken = true;
+  calls.end(call);
+}
+
+/** @param {number} type @param {number} id @param {Buffer} payload */
+function handle(type, id, payload) {
+  if (type === frames.CALL) {
+    begin(id, payload);
+  } else if (type === frames.DEFINE) {
+    const state = { number: id, free: [], lines: [], code: modules.newCode(), loads: 0, isLimited: false, whyAlone: undefined };
+    versions.set(id, { ...JSON.parse(payload.toString()), ...state });
+  } else if (type === frames.FORGET) {
+    for (const instance of [...(versions.get(id)?.free ?? [])]) close(instance);
+    versions.delete(id);
+  }
+}
+
+function resume() {
+  while (deferred.length > 0 && frames.isFlushed()) handle(.../** @type {[number, number, Buffer]} */ (deferred.shift()));
+  if (deferred.length > 0) frames.whenFlushed(resume);
+}
+
+/** Takes a frame from the node. @param {number} type @param {number} id @param {Buffer} payload */
+function receive(type, id, payload) {
+  if (type === frames.PING) frames.send(frames.PONG, 0, '');
+  else if (type === frames.DISCARD) discard(id);
+  else if (deferred.length === 0 && frames.isFlushed()) handle(type, id, payload);
+  else if (deferred.push([type, id, Buffer.from(payload)]) === 1) frames.whenFlushed(resume);
+}
+
+/** @param {unknown} error */
+function onUncaught(error) {
+  /** @type {Instance | undefined} */
+  const instance = calls.instance();
+  if (instance === undefined) return frames.send(frames.SPOILED, 0, '');
+  if (instance.isEnded) return;
+  const call = calls.current();
+  const wasAnswered = call?.isOver;
+  close(instance);
+  for (const broken of call ? [call] : [...instance.open]) settings.fail(broken, error);
+  if (!call || wasAnswered) console.error('Uncaught', error);
+  resources.notify(instance, ['uncaughtException'], error);
+}
+
+/**
+ * Ends the instances that are no longer needed. Work that a call did not await has until that call's time limit.
+ * @param {number} spareIdleMs
+ */
+function endUnused(spareIdleMs) {
+  const now = calls.uptimeMs();
+  for (const instance of instances) {
+    if (instance.open.size > 0) continue;
+    const { version, usedMs } = instance;
+    if (resources.isPermanent(instance) && now - usedMs > SWEEP_EVERY_MS) limit(version);
+    if (now - usedMs >= (version.free.at(-1) === instance ? settings.idleMs : spareIdleMs)) close(instance);
+    if (instance.isClosed && (now - usedMs >= version.timeoutMs || (now - usedMs >= SWEEP_EVERY_MS && resources.isQuiet(instance)))) end(instance);
+  }
+}
+
+function sweep() {
+  const isHigh = memoryUsage.rss() > settings.memoryBytes * MEMORY_HIGH;
+  endUnused(Math.min(settings.idleMs, isHigh ? SWEEP_EVERY_MS : SPARE_IDLE_MS));
+  if (!hasServed) return;
+  hasServed = false;
+  if (globals.hasChanged()) frames.send(frames.SPOILED, 0, 'it changes built-in objects during calls');
+  if (!isHigh) return;
+  collectGarbage();
+  const { heapUsed, external } = memoryUsage();
+  if (heapUsed + external > settings.memoryBytes * MEMORY_LIVE_MAX) frames.send(frames.SPOILED, 0, 'it holds too much memory');
+}
+
+/** @param {Settings} options */
+function start(options) {
+  settings = options;
+  Object.assign(process.env, options.environment);
+  baseVariables = { ...process.env };
+  // V8 sizes its heap by the machine, and would let garbage grow to several times what is in use.
+  v8.setFlagsFromString('--heap-growing-percent=40');
+  v8.setFlagsFromString('--expose-gc');
+  collectGarbage = vm.runInNewContext('gc');
+  v8.setFlagsFromString('--no-expose-gc');
+  setInterval(sweep, SWEEP_EVERY_MS).unref();
+  paths.start(options.hasOwnTmp);
+  resources.start();
+  sdkCopies.start();
+  globals.start();
+}
+
+module.exports = { endAll: () => instances.forEach(end), onUncaught, receive, start };

@@ -1,0 +1,193 @@
+'use strict';
+/*
+ * The CommonJS loader of a shared worker's instances. A file is resolved and compiled once, and evaluated once for each instance.
+ * Native modules, ES modules and the lower layers of the SDK are loaded by Node.js, once for the process.
+ */
+const { createHash } = require('node:crypto');
+const { readFileSync } = require('node:fs');
+const path = require('node:path');
+const vm = require('node:vm');
+const globals = require('./globals');
+const paths = require('./paths');
+const sdkCopies = require('./sdk-copies');
+const sources = require('./sources');
+
+/** @type {(name: string) => any} These modules have no types. */
+const load = require;
+const Module = load('node:module');
+const calls = load('./calls');
+const { locate } = load('./load');
+
+/** @typedef {import('./instances').Instance} Instance */
+
+/**
+ * @typedef {object} Unit A file, ready to be evaluated.
+ * @property {string} file
+ * @property {string} shownFile The path by which the function knows it.
+ * @property {Function} [run] Unset if Node.js loads the file.
+ * @property {boolean} [isSdk] The top module of an SDK, whose other modules are shared.
+ * @property {any} [parent] What Node.js resolves the file's requests from.
+ * @property {Map<string, string | Error>} resolved
+ */
+
+/** @typedef {{entry?: string, units: Map<string, Unit>}} Code What the instances of one version share. */
+
+const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname'];
+
+/** @type {Map<string, WeakRef<Function>>} By path and digest, so that equal files of different functions are compiled once. */
+const compiled = new Map();
+const collected = new FinalizationRegistry((/** @type {string} */ key) => compiled.get(key)?.deref() ?? compiled.delete(key));
+/** @type {Map<string, PropertyDescriptorMap>} */
+const builtinMembers = new Map();
+
+/** @returns {Code} */
+const newCode = () => ({ entry: undefined, units: new Map() });
+
+/** @param {Unit} unit @param {string} source */
+function compile({ file, shownFile }, source) {
+  // The name of a script is also the base from which `import()` resolves.
+  const hasImport = /\bimport\s*\(/.test(source);
+  const filename = hasImport ? file : shownFile;
+  const key = `${filename} ${createHash('sha1').update(source).digest('base64')}`;
+  let run = compiled.get(key)?.deref();
+  if (run !== undefined) return run;
+  if (file.endsWith('.json')) {
+    run = (/** @type {unknown[]} */ ...values) => Object.assign(/** @type {object} */ (values[2]), { exports: JSON.parse(source) });
+  } else {
+    const importModuleDynamically = hasImport ? vm.constants?.USE_MAIN_CONTEXT_DEFAULT_LOADER : undefined;
+    run = vm.compileFunction(source, PARAMETERS, { filename, importModuleDynamically });
+  }
+  compiled.set(key, new WeakRef(run));
+  collected.register(run, key);
+  return run;
+}
+
+/** @param {Instance} instance @param {string} file @returns {Unit} */
+function prepare(instance, file) {
+  const { version } = instance;
+  const sdkPart = sdkCopies.partOf(file);
+  /** @type {Unit} */
+  const unit = { file, shownFile: sdkPart ? file : paths.shown(version, file), isSdk: sdkPart === 'top', resolved: new Map() };
+  if (file.endsWith('.node')) instance.needsOwnProcess(`it loads the native module ${path.basename(file)}`);
+  if (sdkPart === 'lower' || file.endsWith('.node')) return unit;
+  try {
+    if (!file.endsWith('.mjs')) unit.run = compile(unit, readFileSync(file, 'utf8').replace(/^\uFEFF/, ''));
+  } catch (error) {
+    // Node.js loads it if it is an ES module, and otherwise reports the error.
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  if (unit.run === undefined && !file.includes(`${path.sep}node_modules${path.sep}`)) {
+    instance.needsOwnProcess(`${path.relative(version.folder, file)} is not a CommonJS module`);
+  }
+  return unit;
+}
+
+/** @param {Instance} instance @param {Unit} unit @param {string} request @returns {string} */
+function find({ version }, unit, request) {
+  unit.parent ??= Object.assign(new Module(unit.file), { filename: unit.file, paths: Module._nodeModulePaths(path.dirname(unit.file)) });
+  try {
+    return sdkCopies.choose(request, Module._resolveFilename(paths.inPackage(version, request), unit.parent, false));
+  } catch (error) {
+    // As in `root.js`, the function's own folder is searched last.
+    const isBare = !/^[./]/.test(request) && /** @type {NodeJS.ErrnoException} */ (error).code === 'MODULE_NOT_FOUND';
+    return (isBare && Module._findPath(path.join(version.folder, request), [])) || /** @type {string} */ (error);
+  }
+}
+
+/** @param {Instance} instance @param {Unit} unit @param {string} request */
+function resolve(instance, unit, request) {
+  let found = unit.resolved.get(request);
+  if (found === undefined) {
+    found = calls.within(undefined, () => find(instance, unit, request));
+    // A function may write a module to /tmp, or build requests from its input.
+    if (typeof found === 'string' || unit.resolved.size < 64) unit.resolved.set(request, /** @type {string | Error} */ (found));
+  }
+  if (typeof found !== 'string') throw found;
+  return found;
+}
+
+/**
+ * A module of Node.js, as an object of the instance's own, so that replacing a member affects no other instance.
+ * @param {Instance} instance
+ * @param {string} request
+ */
+function builtin(instance, request) {
+  const name = request.replace(/^node:/, '');
+  if (sources.PROCESS_MODULES.includes(name)) instance.needsOwnProcess(`it uses the module ${name}`);
+  const original = load(request);
+  if (typeof original !== 'object' || name === 'process' || name === 'console') return original;
+  if (!instance.values.has(original)) {
+    if (!builtinMembers.has(name)) builtinMembers.set(name, Object.getOwnPropertyDescriptors(original));
+    instance.values.set(original, Object.create(Object.getPrototypeOf(original), builtinMembers.get(name) ?? {}));
+  }
+  return instance.values.get(original);
+}
+
+/** The modules of one instance. */
+class Loader {
+  /** @type {Record<string, any>} `require.cache` */
+  cache = Object.create(null);
+  depth = 0;
+
+  /** @param {Instance} instance */
+  constructor(instance) {
+    this.instance = instance;
+  }
+
+  /** @param {Unit} unit @param {any} module */
+  requireOf(unit, module) {
+    const { instance, cache } = this;
+    /** @param {string} request */
+    const require = (request) => {
+      if (Module.isBuiltin(request)) return unit.isSdk ? load(request) : builtin(instance, request);
+      if (paths.isTemporary(instance.version, request)) return calls.within(undefined, load.bind(undefined, paths.real(instance, request)));
+      const file = resolve(instance, unit, request);
+      return unit.isSdk && sdkCopies.partOf(file) !== 'top' ? sdkCopies.loadShared(file) : this.evaluate(file, module);
+    };
+    const resolveShown = (/** @type {string} */ request) => paths.shown(instance.version, resolve(instance, unit, request));
+    return Object.assign(require, { resolve: resolveShown, cache, main: process.mainModule, extensions: { ...Module._extensions } });
+  }
+
+  /** @param {string} file @param {any} [parent] */
+  evaluate(file, parent) {
+    const { instance, cache } = this;
+    const { units } = instance.version.code;
+    let unit = units.get(file);
+    if (unit === undefined) units.set(file, unit = calls.within(undefined, () => prepare(instance, file)));
+    const { run, shownFile } = /** @type {Unit} */ (unit);
+    if (instance.target === undefined && instance.version.whyAlone !== undefined) throw new Error(instance.version.whyAlone);
+    if (run === undefined) return sdkCopies.loadShared(file);
+    if (shownFile in cache) return cache[shownFile].exports;
+    /** @type {any} */
+    const module = { id: shownFile, filename: shownFile, path: path.dirname(shownFile), exports: {}, loaded: false, parent, children: [], paths: [] };
+    module.require = this.requireOf(/** @type {Unit} */ (unit), module);
+    cache[shownFile] = module;
+    this.depth += 1;
+    try {
+      run.call(module.exports, module.exports, module.require, module, shownFile, module.path);
+    } catch (error) {
+      delete cache[shownFile];
+      throw error;
+    } finally {
+      if (--this.depth === 0) globals.adopt(instance);
+    }
+    module.loaded = true;
+    return module.exports;
+  }
+}
+
+/**
+ * Evaluates a function's modules for a new instance.
+ * @param {Instance} instance
+ * @returns {{module: any, member: string}}
+ */
+function loadHandler(instance) {
+  const { code, folder, module: name, member } = instance.version;
+  code.entry ??= /** @type {string} */ (calls.within(undefined, () => locate(folder, name)));
+  const loaded = new Loader(instance).evaluate(code.entry, process.mainModule);
+  const module = [loaded, loaded?.default].find((one) => typeof one?.[member] === 'function');
+  if (module === undefined) throw new Error(`it exports no function "${member}"`);
+  return { module, member };
+}
+
+module.exports = { loadHandler, newCode };

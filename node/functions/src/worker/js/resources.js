@@ -1,0 +1,179 @@
+'use strict';
+/*
+ * The timers, connections and `process` listeners of each instance of a shared worker. They end with their instance, as they would
+ * with a process, and an instance that has ended gets no new ones.
+ */
+const { subscribe } = require('node:diagnostics_channel');
+const { EventEmitter } = require('node:events');
+const { syncBuiltinESMExports } = require('node:module');
+const net = require('node:net');
+const timers = require('node:timers');
+
+/** @type {(name: string) => any} This module has no types. */
+const load = require;
+const calls = load('./calls');
+
+/** @typedef {import('./instances').Instance} Instance */
+
+/**
+ * @typedef {object} Held
+ * @property {Set<any>} timers Some may have fired or been cleared.
+ * @property {number} pruneAt
+ * @property {Set<net.Socket>} sockets
+ * @property {Set<import('node:http').ClientRequest>} requests
+ * @property {AbortController} [fetches]
+ * @property {number} fetching
+ */
+
+const PRUNE_AT_MIN = 16;
+const { clearImmediate, clearTimeout } = timers;
+const ignore = () => {};
+/** @type {WeakMap<object, Instance>} */
+const ownerOfRequest = new WeakMap();
+
+/** @returns {Held} */
+const newHeld = () => ({ timers: new Set(), pruneAt: PRUNE_AT_MIN, sockets: new Set(), requests: new Set(), fetches: undefined, fetching: 0 });
+
+/** @param {Held} held */
+function prune(held) {
+  for (const timer of held.timers) if (timer._destroyed) held.timers.delete(timer);
+  held.pruneAt = Math.max(PRUNE_AT_MIN, held.timers.size * 2);
+  return held.timers;
+}
+
+/** @param {any} timer */
+const clear = (timer) => ('_onImmediate' in timer ? clearImmediate(timer) : clearTimeout(timer));
+
+/** The socket of an HTTP agent serves one request after another, of any instance that uses the agent. @param {net.Socket} socket */
+const isOfAgent = (socket) => socket.listenerCount('agentRemove') > 0;
+
+/** @param {Held} held */
+const hasOwnSockets = ({ sockets }) => sockets.size > 0 && ![...sockets].every(isOfAgent);
+
+/** Whether the instance keeps a connection or an interval, of which a worker can hold only few. @param {Instance} instance */
+const isPermanent = ({ held }) => hasOwnSockets(held) || [...prune(held)].some((timer) => timer._repeat && timer.hasRef());
+
+/** Whether nothing could make the instance's code run again. @param {Instance & {requests?: number}} instance */
+const isQuiet = ({ held, requests }) => !requests && held.fetching === 0 && held.requests.size === 0 && prune(held).size === 0 && !hasOwnSockets(held);
+
+/** Closes a request or a socket without running its listeners. @param {EventEmitter & {destroy(): unknown}} stream */
+function closeSilently(stream) {
+  stream.removeAllListeners().on('error', ignore).destroy();
+}
+
+/** @param {Instance} instance One that has ended. */
+function release(instance) {
+  const { held } = instance;
+  held.timers.forEach(clear);
+  held.timers.clear();
+  held.fetches?.abort();
+  held.requests.forEach(closeSilently);
+  for (const socket of held.sockets) {
+    if (!isOfAgent(socket)) closeSilently(socket);
+    else if ((ownerOfRequest.get(Reflect.get(socket, '_httpMessage')) ?? instance) === instance) socket.destroy();
+  }
+}
+
+/**
+ * Calls an instance's listeners on `process`. What they throw no longer matters.
+ * @param {Instance} instance
+ * @param {string[]} names
+ * @param {unknown} [value]
+ */
+function notify(instance, names, value) {
+  for (const name of instance.events ? names : []) {
+    try {
+      calls.within(instance, () => instance.events?.emit(name, value ?? (name === 'exit' ? 0 : name)));
+    } catch {
+      continue;
+    }
+  }
+}
+
+function trackTimers() {
+  for (const name of /** @type {const} */ (['setTimeout', 'setInterval', 'setImmediate'])) {
+    const original = timers[name];
+    /** @param {unknown[]} values */
+    const tracked = (...values) => {
+      const timer = Reflect.apply(original, undefined, values);
+      /** @type {Instance | undefined} */
+      const instance = calls.instance();
+      if (instance?.isEnded) clear(timer);
+      else if (instance && instance.held.timers.add(timer).size >= instance.held.pruneAt) prune(instance.held);
+      return timer;
+    };
+    // `promisify` finds its variant through the prototype.
+    for (const owner of [timers, globalThis]) Object.assign(owner, { [name]: Object.setPrototypeOf(tracked, original) });
+  }
+}
+
+function trackConnections() {
+  const { connect } = net.Socket.prototype;
+  /** @param {any[]} values */
+  net.Socket.prototype.connect = function trackedConnect(...values) {
+    /** @type {Instance | undefined} */
+    const instance = calls.instance();
+    if (instance?.isEnded) return this;
+    if (instance?.held.sockets.add(this)) this.once('close', () => instance.held.sockets.delete(this));
+    return Reflect.apply(connect, this, values);
+  };
+  subscribe('http.client.request.start', (message) => {
+    const { request } = /** @type {{request: import('node:http').ClientRequest}} */ (message);
+    /** @type {Instance | undefined} */
+    const instance = calls.instance();
+    if (instance === undefined) return;
+    if (instance.isEnded) return closeSilently(request);
+    ownerOfRequest.set(request, instance);
+    instance.held.requests.add(request);
+    request.once('close', () => instance.held.requests.delete(request));
+  });
+}
+
+/** The connections and timers of `fetch` serve all instances, so it runs as the worker's own code. */
+function trackFetch() {
+  const original = globalThis.fetch;
+  const never = () => new Promise(ignore);
+  globalThis.fetch = async function fetch(input, options) {
+    /** @type {Instance | undefined} */
+    const instance = calls.instance();
+    if (instance === undefined) return original(input, options);
+    if (instance.isEnded) return never();
+    const { held } = instance;
+    Object.assign(calls.current() ?? {}, { hasOtherWork: true });
+    const given = options?.signal ?? (input instanceof Request ? input.signal : undefined);
+    const signal = AbortSignal.any([(held.fetches ??= new AbortController()).signal, ...(given ? [given] : [])]);
+    held.fetching += 1;
+    return calls.within(undefined, () => original(input, { ...options, signal })).finally(() => {
+      held.fetching -= 1;
+      return instance.isEnded ? never() : undefined;
+    });
+  };
+}
+
+function trackProcess() {
+  for (const name of /** @type {const} */ (['on', 'once', 'addListener', 'prependListener', 'prependOnceListener', 'off', 'removeListener', 'removeAllListeners'])) {
+    const original = process[name];
+    /** @param {unknown[]} values */
+    const tracked = (...values) => {
+      /** @type {Instance | undefined} */
+      const instance = calls.instance();
+      if (instance === undefined) return Reflect.apply(original, process, values);
+      instance.events ??= new EventEmitter();
+      Reflect.apply(instance.events[name], instance.events, values);
+      return process;
+    };
+    Object.assign(process, { [name]: tracked });
+  }
+  const { exit } = process;
+  process.exit = (status) => calls.instance()?.exit(status) ?? exit(status);
+}
+
+function start() {
+  trackTimers();
+  trackConnections();
+  trackFetch();
+  trackProcess();
+  syncBuiltinESMExports();
+}
+
+module.exports = { isPermanent, isQuiet, newHeld, notify, release, start };
