@@ -286,7 +286,10 @@ function receive(type, id, payload) {
 function onUncaught(error) {
   /** @type {Instance | undefined} */
   const instance = calls.instance();
-  if (instance === undefined) return frames.send(frames.SPOILED, 0, '');
+  if (instance === undefined) {
+    frames.send(frames.SPOILED, 0, '');
+    return console.error('Uncaught', error);
+  }
   if (instance.isEnded) return;
   const call = calls.current();
   const wasAnswered = call?.isOver;

@@ -74,7 +74,8 @@ function translating(original, name) {
     return Reflect.apply(original, this, values);
   };
   for (const member of ['native', promisify.custom]) {
-    if (original[member]) Object.assign(translated, { [member]: translating(original[member], name) });
+    const variant = original[member];
+    if (variant) Object.assign(translated, { [member]: variant === original ? translated : translating(variant, name) });
   }
   // Among the others is the symbol by which `promisify` names results.
   return Object.setPrototypeOf(translated, original);
