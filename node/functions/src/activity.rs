@@ -46,6 +46,8 @@ struct State {
     /// Requests and connections to the cluster.
     awaited: u32,
     connections: u32,
+    /// Calls of other functions over its channel.
+    nested: u32,
     /// When it last received information that this node's replica may not have had.
     informed: Instant,
     effects: u64,
@@ -59,6 +61,10 @@ pub(crate) struct Connection {
     is_to_cluster: bool,
 }
 
+/// A call that a worker has made over its channel. Unlike a query, it may wait for anything.
+#[derive(Debug)]
+pub(crate) struct NestedCall(Arc<Activity>);
+
 impl Activity {
     pub(crate) fn new(is_observed: bool) -> Arc<Self> {
         let now = Instant::now();
@@ -69,6 +75,7 @@ impl Activity {
             changed: now,
             awaited: 0,
             connections: 0,
+            nested: 0,
             informed: now,
             effects: 0,
             wrote: None,
@@ -125,6 +132,12 @@ impl Activity {
         }
     }
 
+    /// One of its requests is a call of another function, until the result is dropped.
+    pub(crate) fn nested_call(self: &Arc<Self>) -> NestedCall {
+        self.0.lock().nested += 1;
+        NestedCall(self.clone())
+    }
+
     pub(crate) fn doing(&self) -> Doing {
         let state = self.0.lock();
         let is_writer = state
@@ -133,7 +146,9 @@ impl Activity {
         match (state.computing_since, state.awaited) {
             (Some(_), _) => Doing::Computing,
             (None, 0) => Doing::AwaitingOutside(state.changed),
-            (None, _) if state.connections == 0 && !is_writer => Doing::Querying,
+            (None, _) if state.connections == 0 && state.nested == 0 && !is_writer => {
+                Doing::Querying
+            }
             (None, _) => Doing::AwaitingCluster,
         }
     }
@@ -171,6 +186,12 @@ impl Drop for Connection {
             state.awaited -= 1;
             state.changed = now;
         }
+    }
+}
+
+impl Drop for NestedCall {
+    fn drop(&mut self) {
+        self.0.0.lock().nested -= 1;
     }
 }
 

@@ -1,5 +1,5 @@
 'use strict';
-// Runs inside a function: the same database requests with any SDK, and an exact description of what each returns or throws.
+// Runs inside a function: the same database requests and calls with any SDK, and an exact description of what each returns or throws.
 
 const { subscribe } = require('node:diagnostics_channel');
 const { inspect } = require('node:util');
@@ -9,7 +9,7 @@ subscribe('http.client.request.start', () => (httpRequests += 1));
 
 /** @param {unknown} value Shown with the classes and numbers that JSON would lose, and without what differs between any two runs. */
 const describe = (value) => inspect(value, { depth: null, maxArrayLength: null, breakLength: Infinity, sorted: true })
-  .replace(/requestId: '[^']+'/g, 'requestId');
+  .replace(/requestI[dD]: '[^']+'/g, 'requestId');
 /** @param {any} error */
 const describeError = (error) => describe({ ...error, name: error?.constructor?.name, message: error?.message ?? error });
 
@@ -67,6 +67,25 @@ function cases(connect, name, data) {
   };
 }
 
+/** @param {(request: object, settings?: {env?: string} & Record<string, unknown>) => Promise<any>} callFunction */
+function nestedCases(callFunction) {
+  /** @type {(code: string, more?: object) => object} */
+  const runs = (code, more) => ({ name: 'shared', data: { code, ...more } });
+  return {
+    callResult: () => callFunction(runs('({ sent }) => sent', { sent: [1.5, '订单\n😀', null, new Date(0)] })),
+    callNothing: () => callFunction(runs('() => {}')),
+    callContext: () => callFunction(runs('() => [cloud.getWXContext(), process.env.TCB_SOURCE]')),
+    callThrows: () => callFunction(runs('() => Promise.reject(new Error("no"))')),
+    callWithoutData: () => callFunction({ name: 'computes' }).then(({ result }) => typeof result),
+    callMissing: () => callFunction({ name: 'absent' }),
+    callVersion: () => callFunction({ ...runs('() => 1'), qualifier: '99' }),
+    callLarge: () => callFunction(runs('({ text }) => text.length', { text: 'x'.repeat(1 << 20) })),
+    callLargeResult: () => callFunction(runs('() => "x".repeat(2 << 20)')).then(({ result }) => result.length),
+    callOtherEnvironment: () => callFunction(runs('() => 1'), { env: 'other' }),
+    callReturnsErrors: () => callFunction({ name: 'absent' }, { throwOnCode: false }),
+  };
+}
+
 /** @param {{sdk: string, transport: string, name: string}} event */
 exports.main = async ({ sdk, transport, name }) => {
   process.env.DATABASE_TRANSPORT = transport;
@@ -76,12 +95,17 @@ exports.main = async ({ sdk, transport, name }) => {
     const app = cloud.init({ env: isWx ? cloud.DYNAMIC_CURRENT_ENV : cloud.SYMBOL_CURRENT_ENV, ...settings });
     return isWx ? cloud.database({ env: settings?.env }) : app.database();
   };
+  /** @type {Parameters<typeof nestedCases>[0]} */
+  const callFunction = (request, settings) => {
+    const app = cloud.init({ env: isWx ? cloud.DYNAMIC_CURRENT_ENV : cloud.SYMBOL_CURRENT_ENV, ...settings });
+    return isWx ? cloud.callFunction({ ...request, config: settings }) : app.callFunction(request);
+  };
   /** @type {[Record<string, string>, string[]]} */
   const [outcomes, overHttp] = [{}, []];
-  for (const [title, run] of Object.entries(cases(connect, name, (data) => (isWx ? { data } : data)))) {
+  for (const [title, run] of Object.entries({ ...nestedCases(callFunction), ...cases(connect, name, (data) => (isWx ? { data } : data)) })) {
     const before = httpRequests;
     const outcome = await (async () => run())().then(describe, (error) => `throws ${describeError(error)}`);
-    outcomes[title] = outcome.replaceAll(name, 'NAME');
+    outcomes[title] = outcome.replaceAll(name, 'NAME').replace(/[\w-]+-[\da-f]+_[\da-f]+/g, 'ID');
     if (httpRequests > before) overHttp.push(title);
   }
   return { outcomes, overHttp };

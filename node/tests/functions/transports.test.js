@@ -1,5 +1,5 @@
 'use strict';
-// The database requests of functions over the worker's channel: the same outcomes as over HTTP, each caller's own identity, fresh reads,
+// The database requests and calls of functions over the worker's channel: the same outcomes as over HTTP, each caller's own identity, fresh reads,
 // and what follows for repeated calls and for the number of workers.
 
 const test = require('node:test');
@@ -66,8 +66,10 @@ for (const sdk of [...PROVIDED, ...OWN]) {
     assert.match(direct.outcomes.readsItsWrite, /value: 8\b/);
     assert.match(direct.outcomes.all, /2023-11-14T22:13:20\.123Z/);
     assert.match(direct.outcomes.otherEnvironment, /the key is for environment/);
+    assert.match(direct.outcomes.callContext, /,scf/);
+    assert.match(direct.outcomes.callMissing, /`absent` does not exist/);
     // `wx-server-sdk` ignores a key in a later `init`.
-    assert.deepEqual(direct.overHttp, sdk.startsWith('wx-') ? ['large'] : ['large', 'wrongKey']);
+    assert.deepEqual(direct.overHttp, sdk.startsWith('wx-') ? ['callLarge', 'large'] : ['callLarge', 'large', 'wrongKey']);
     assert.ok(plain.overHttp.length > 20, String(plain.overHttp));
   });
 }
@@ -157,6 +159,55 @@ test('a request that takes too long fails as over HTTP', async () => {
   };
   assert.equal(await run(code, { name, transport: 'direct' }), 'ESOCKETTIMEDOUT request timeout');
   assert.match(await run(code, { name, transport: 'http' }), /^E(SOCKET)?TIMEDOUT (request|connect) timeout$/);
+});
+
+test('a nested call has the same user, depth and time limit over both transports', async () => {
+  const { token, openid } = await newWechatUser();
+  const code = async ({ code, transport, depth = 0 }) => {
+    const app = require('@cloudbase/node-sdk').init({ env: process.env.TCB_ENV });
+    const send = (data, options) => {
+      process.env.DATABASE_TRANSPORT = transport;
+      return app.callFunction({ name: 'shared', data }, options).finally(() => delete process.env.DATABASE_TRANSPORT);
+    };
+    const deepest = await send({ code, transport, depth: depth + 1 })
+      .then(({ result }) => result, ({ message }) => [depth, cloud.getWXContext().OPENID, message]);
+    if (depth > 0) return deepest;
+    const late = await send({ code: '() => new Promise((done) => setTimeout(done, 3000))' }, { timeout: 500 }).catch((error) => error);
+    return [...deepest, late.code, late.message];
+  };
+  const through = (transport) => run(code, { transport }, { token, node: dev.http[0] });
+  const direct = await through('direct');
+  assert.deepEqual(direct, await through('http'));
+  assert.match(direct.join(' '), new RegExp(`${openid} function call depth reached .* ESOCKETTIMEDOUT`));
+});
+
+test('a nested call goes on when its parent exits', async () => {
+  const journal = await named();
+  const code = ({ name }) => {
+    cloud.callFunction({ name: 'shared', data: { code: `() => db.collection('${name}').add({ data: {} })` } });
+    return new Promise(() => setImmediate(() => process.exit()));
+  };
+  await assert.rejects(run(code, { name: journal.name }), /exited/);
+  await eventually(1, async () => assert.equal((await journal.count()).total, 1));
+});
+
+test('nested calls leave room on the channel for queries', async () => {
+  const [{ name }, held] = [await named(), []];
+  let isOpen = false;
+  const url = await outside((request, response) => {
+    held.push(response);
+    isOpen ||= request.url === '/open';
+    if (isOpen) held.splice(0).forEach((one) => one.setHeader('connection', 'close').end());
+  });
+  const code = async ({ name, url }) => {
+    const waits = () => cloud.callFunction({ name: 'shared', data: { code: '({ url }) => fetch(url).then(() => 1)', url } });
+    const all = Promise.all(Array.from({ length: 70 }, waits));
+    await new Promise(setImmediate);
+    await db.collection(name).count();
+    await fetch(`${url}/open`);
+    return (await all).length;
+  };
+  assert.equal(await run(code, { name, url }), 70);
 });
 
 test('a function that waits one second for an outside server serves 20 calls at once', async () => {

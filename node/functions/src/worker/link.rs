@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::FutureExt as _;
 use tokio::task::JoinSet;
 use yunbase_functions_types::{Action, Gateway, Reply};
 
@@ -17,12 +18,14 @@ use crate::runner::Compiled;
 
 /// A request that takes longer is taken to be waiting for something other than this node's processor.
 const RECENT: Duration = Duration::from_millis(100);
+/// How the body of a nested call begins when `js/sdk.js` sends it.
+const NESTED_CALL: &[u8] = br#"{"action":"functions.invokeFunction""#;
 
 pub(super) struct Link {
     channel: Channel,
     gateway: Arc<dyn Gateway>,
     pub(super) activity: Arc<Activity>,
-    /// Requests in progress, by number. They are cancelled with the worker.
+    /// Requests in progress, by number. All but nested calls are cancelled with the worker.
     requests: JoinSet<(u32, Option<Reply>)>,
     pub(super) requests_max: usize,
     /// The numbers of recent requests in progress and when they came, oldest first.
@@ -127,12 +130,19 @@ impl Link {
             return Err(Closed::Garbled);
         }
         self.recent.push_back((number, Instant::now()));
-        let served = self.gateway.execute(Action {
+        let is_nested_call = body.starts_with(NESTED_CALL);
+        let mut served = self.gateway.execute(Action {
             request_id,
             authorization,
             body,
             since: self.activity.requested(),
         });
+        if is_nested_call && let Some(call) = served.take() {
+            // A task of its own outlives the worker, which may end right after a call that it does not await.
+            let nested = self.activity.nested_call();
+            let call = tokio::spawn(call.inspect(move |_| drop(nested)));
+            served = Some(Box::pin(call.map(|ended| ended.unwrap_or_else(|_| lost()))));
+        }
         self.requests.spawn(async move {
             match served {
                 Some(served) => (number, Some(served.await)),
@@ -154,6 +164,15 @@ impl Link {
             Some(body) => self.send(Request::ReplyAfterEffect, number, b"", &body),
             None => self.send(Request::Lost, number, b"", b""),
         }
+    }
+}
+
+/// The reply to a request whose outcome is unknown.
+fn lost() -> Reply {
+    Reply {
+        body: Box::new(|| None),
+        is_read_only: false,
+        is_local: false,
     }
 }
 

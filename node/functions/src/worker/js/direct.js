@@ -65,6 +65,13 @@ const afterTurn = (callback) => queueMicrotask(() => nextTick(callback));
 /** @param {Request} request */
 const hasRoom = ({ call }) => call.scope.requests < REQUESTS_MAX && sent.size < SHARED_REQUESTS_MAX;
 
+/**
+ * Whether a call may send a nested call. That holds its place until the called function ends, which may run in this worker, so half
+ * of the places are kept for other requests.
+ * @param {Call} call
+ */
+const mayNest = (call) => call.scope.requests < REQUESTS_MAX / 2 && sent.size < SHARED_REQUESTS_MAX / 2;
+
 /** @param {Request} request */
 function transmit(request) {
   request.call.scope.requests += 1;
@@ -156,4 +163,4 @@ function isSettled(call) {
   return call.scope.isQuiet?.() ?? getActiveResourcesInfo().filter((kind) => kind !== 'PipeWrap').length <= timers;
 }
 
-module.exports = { afterTurn, isSettled, receive, reportWaiting, send, start };
+module.exports = { afterTurn, isSettled, mayNest, receive, reportWaiting, send, start };
