@@ -17,6 +17,7 @@
 //! | `links` | dependencies that another unpacked package already has |
 //! | `recheck` | whether such a folder still is what it was |
 //! | `handler`, `dependencies` | whether a function's module is there, and what it needs of others |
+//! | `settings` | the settings that nodes read from a package |
 //! | `source` | the files of a package, for people to read |
 
 mod contents;
@@ -29,6 +30,8 @@ mod names;
 mod pack;
 mod part;
 mod recheck;
+#[doc(hidden)]
+pub mod settings;
 mod source;
 mod tar_reader;
 mod unpack;
@@ -52,6 +55,8 @@ pub use ignored::Ignored;
 pub use pack::pack;
 #[doc(hidden)]
 pub use part::Part;
+#[doc(hidden)]
+pub use recheck::Rechecks;
 pub use recheck::digest_of;
 pub use source::{SourceFile, SourceFiles, read_source};
 #[doc(hidden)]

@@ -95,7 +95,7 @@ test('a dry run changes nothing, and its diff is what a real run does', () => {
   const { 'miniprogram/wx-cloud.js': client, 'miniprogram/wx-cloud.wxs': viewModule, ...rest } = contents(project);
   assert.deepEqual(rest, contents(patched));
   assert.match(client + viewModule, /^\/\*! yunbase/);
-  assert.deepEqual(JSON.parse(rest['yunbase.json']), { aliases: ['shop-1a2b3c'], httpPaths: 'relative', preset: 'production', collections: { teas: {} } });
+  assert.deepEqual(JSON.parse(rest['yunbase.json']), { aliases: ['shop-1a2b3c'], httpPaths: 'relative', preset: 'production', policy: { shared_workers: true }, collections: { teas: {} } });
   assert.deepEqual(json(...words).changes, []);
 });
 

@@ -14,6 +14,7 @@ use crate::failure::{CliError, conclude};
 use crate::hidden_documents;
 use crate::management::Management;
 use crate::output::{Format, OutputArgs, Printed, line, print_note, print_warning};
+use crate::sharing;
 use crate::target::{Target, TargetArgs};
 
 /// The checks that find functions which are open to callers that they were not written for.
@@ -97,6 +98,9 @@ async fn print_notes(management: &mut Management, target: &Target) {
             cluster: target.clone(),
             env: listed.name,
         };
+        if let Some(note) = sharing::note(management, &environment).await {
+            print_note(format_args!("environment {}: {note}", environment.env));
+        }
         if let Ok(client) = environment.builder().connect_lazily()
             && let Some(note) = hidden_documents::note(&client, &[]).await
         {

@@ -39,6 +39,7 @@ mod progress;
 pub mod recovery;
 mod replica_digests;
 pub mod rules;
+pub mod sharing;
 pub mod status;
 pub mod storage;
 pub mod target;

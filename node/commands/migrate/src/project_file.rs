@@ -4,6 +4,7 @@ use jsonc_parser::ParseOptions;
 use jsonc_parser::cst::{CstInputValue, CstObject, CstObjectProp, CstRootNode};
 use serde_json::{Value, json};
 use yunbase_base::policy::INVOKE_PREFIX;
+use yunbase_base::policy::names::SHARED_WORKERS;
 use yunbase_cli::failure::CliError;
 
 use crate::survey::{CLOSED, Survey};
@@ -53,6 +54,7 @@ fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> 
     };
     add(&["httpPaths"], json!("relative"))?;
     add(&["preset"], json!("production"))?;
+    add(&["policy", SHARED_WORKERS], json!(true))?;
     for (function, chosen) in &survey.invoke_rules {
         add(
             &["policy", &format!("{INVOKE_PREFIX}{function}")],

@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
+use super::Runner;
+
 /// What a worker is charged until it is measured: about that of a process with the SDK loaded.
 pub(crate) const WORKER_KIB: u64 = 48 << 10;
 /// Workers get this much however large the node is, so that functions still run.
@@ -106,6 +108,16 @@ impl Budget {
     pub(crate) fn is_short(&self) -> bool {
         let refused = self.0.lock().refused;
         refused.is_some_and(|at| at.elapsed() < SHORT_FOR) || self.excess_kib() > 0
+    }
+}
+
+impl Runner {
+    /// Whether this many more workers can start without ending any.
+    #[doc(hidden)]
+    pub fn has_room_for(&self, workers: usize) -> bool {
+        let kib = workers as u64 * WORKER_KIB;
+        self.facts().assigned + workers <= self.pool.limits().workers_max
+            && self.pool.budget().0.lock().has_room(kib)
     }
 }
 

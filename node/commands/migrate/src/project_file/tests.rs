@@ -16,7 +16,7 @@ fn merged(text: &str) -> Option<String> {
 
 #[test]
 fn a_new_file_is_indented_json() {
-    let expected = json!({"aliases": "@", "httpPaths": "relative", "preset": "production", "policy": {"invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
+    let expected = json!({"aliases": "@", "httpPaths": "relative", "preset": "production", "policy": {"shared_workers": true, "invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
     let expected = format!("{expected:#}\n").replace("\"@\"", r#"["old-1", "old-2"]"#);
     assert_eq!(merged("").unwrap(), expected);
     assert_eq!(merged("// mine").unwrap(), format!("// mine\n{expected}"));
@@ -24,7 +24,7 @@ fn a_new_file_is_indented_json() {
 
 #[test]
 fn members_comments_and_line_endings_stay() {
-    let text = "\u{feff}{\r\n\r\n  \"httpPaths\": \"full\", \"preset\": \"open\", \"policy\": {\"invoke.hook\": false}, // mine\r\n  \"aliases\": [\"old-2\", /* c */ \"x\"],\r\n  \"collections\": {\r\n    \"b\": {\"rules\": \"PRIVATE\"} // why\r\n \r\n  },\r\n  \"other\": 1.0\r\n}\r\n";
+    let text = "\u{feff}{\r\n\r\n  \"httpPaths\": \"full\", \"preset\": \"open\", \"policy\": {\"invoke.hook\": false, \"shared_workers\": false}, // mine\r\n  \"aliases\": [\"old-2\", /* c */ \"x\"],\r\n  \"collections\": {\r\n    \"b\": {\"rules\": \"PRIVATE\"} // why\r\n \r\n  },\r\n  \"other\": 1.0\r\n}\r\n";
     let expected = text
         .replace("\"x\"]", "\"x\", \"old-1\"]")
         .replace("} // why", "}, // why\r\n    \"a\": {}");

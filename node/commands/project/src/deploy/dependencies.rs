@@ -307,10 +307,10 @@ mod tests {
             let source = super::complete(&function, &mut installer).await.unwrap();
             let installation = source.installation().unwrap().clone();
             assert_eq!(installation.archive.get().is_some(), name == "second");
-            let package = Package::of(source).await.unwrap();
+            let package = Package::of(source, None).await.unwrap();
 
             copy_folder(installation.folder(), &function.folder, None).unwrap();
-            let whole = Package::of(Source::Own(function.folder, Vec::new())).await;
+            let whole = Package::of(Source::Own(function.folder, Vec::new()), None).await;
             assert_eq!(package.summary, whole.unwrap().summary);
         }
     }

@@ -5,13 +5,16 @@ use std::io::{BufWriter, Write as _};
 use std::path::Path;
 use std::sync::Arc;
 
+use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_client::storage::{Condition, Storage};
+use yunbase_functions::package::settings::{OVERRIDES_FILE, SHARED_WORKER, shared_worker};
 use yunbase_functions::package::{PackageLimits, Part, Summary, check_function};
 
 use super::dependencies::Source;
+use super::lenient_json;
 use super::project::LocalFunction;
 use yunbase_cli::failure::CliError;
 
@@ -22,9 +25,8 @@ const WAITING: &str = ".yunbase/packages";
 #[derive(Debug)]
 pub(super) struct Package {
     pub(super) summary: Summary,
-    own: Archive,
-    /// The installation, if that is packed separately.
-    shared: Option<Arc<Archive>>,
+    /// Its own files; the file with its overrides, if it needs one; and the installation, if that is packed separately.
+    archives: Vec<Arc<Archive>>,
 }
 
 /// A packed folder.
@@ -43,10 +45,10 @@ pub(super) struct Sent {
 }
 
 impl Package {
-    /// Packs what `source` holds.
-    pub(super) async fn of(source: Source) -> Result<Self, CliError> {
+    /// Packs what `source` holds, and the settings `overrides` as the file that nodes read them from.
+    pub(super) async fn of(source: Source, overrides: Option<Value>) -> Result<Self, CliError> {
         let failed = |error: String| CliError::failed(format!("cannot package it: {error}"));
-        let packing = tokio::task::spawn_blocking(move || packed(&source));
+        let packing = tokio::task::spawn_blocking(move || packed(&source, overrides.as_ref()));
         packing
             .await
             .map_err(|error| failed(error.to_string()))?
@@ -78,16 +80,18 @@ impl Package {
 
     /// Its content as one tar file, and the size of that.
     async fn open(&self) -> std::io::Result<(Box<dyn AsyncRead + Send + Unpin>, u64)> {
-        let own = tokio::fs::File::open(self.own.file.path()).await?;
-        let Some(shared) = &self.shared else {
-            return Ok((Box::new(own), self.own.bytes));
-        };
-        let own_bytes = self.own.bytes.saturating_sub(Part::END_BYTES);
-        let rest = tokio::fs::File::open(shared.file.path()).await?;
-        Ok((
-            Box::new(own.take(own_bytes).chain(rest)),
-            own_bytes + shared.bytes,
-        ))
+        let mut content: Box<dyn AsyncRead + Send + Unpin> = Box::new(tokio::io::empty());
+        let mut total = 0;
+        for (index, archive) in self.archives.iter().enumerate() {
+            let bytes = match index + 1 == self.archives.len() {
+                true => archive.bytes,
+                false => archive.bytes.saturating_sub(Part::END_BYTES),
+            };
+            let file = tokio::fs::File::open(archive.file.path()).await?;
+            content = Box::new(content.chain(file.take(bytes)));
+            total += bytes;
+        }
+        Ok((content, total))
     }
 }
 
@@ -116,21 +120,41 @@ pub(super) fn check_main(function: &LocalFunction) -> Result<(), CliError> {
     check_function(&function.folder, module).map_err(|error| CliError::usage(error.to_string()))
 }
 
-fn packed(source: &Source) -> Result<Package, String> {
-    let mut own = archive(source.path(), &source.ignored())?;
+/// The settings that nodes read from the package, where the project's files give other values than the function's own.
+pub(super) fn overrides(function: &LocalFunction) -> Result<Option<Value>, CliError> {
+    let Some(shares) = function.settings.shares else {
+        return Ok(None);
+    };
+    let own = lenient_json::read(&function.folder.join("config.json"))?.unwrap_or_default();
+    let own = shared_worker(&own)
+        .map_err(CliError::usage)?
+        .unwrap_or(true);
+    Ok((shares != own).then(|| json!({ SHARED_WORKER: shares })))
+}
+
+fn packed(source: &Source, overrides: Option<&Value>) -> Result<Package, String> {
+    // Only the project decides what that file holds, even if the function's folder has a copy from a deployed version.
+    let ignored = [source.ignored(), vec![format!("/{OVERRIDES_FILE}")]].concat();
+    let mut first = archive(source.path(), &ignored)?;
+    let mut rest = Vec::new();
+    if let Some(overrides) = overrides {
+        let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
+        let written = std::fs::write(folder.path().join(OVERRIDES_FILE), overrides.to_string());
+        written.map_err(|error| error.to_string())?;
+        rest.push(Arc::new(archive(folder.path(), &[])?));
+    }
     let shared = source.installation().map(|installation| {
         let pack = || archive(installation.folder(), &[]).map(Arc::new);
         installation.archive.get_or_init(pack).clone()
     });
-    let shared = shared.transpose()?;
-    if let Some(shared) = &shared {
-        let appended = own.part.append(&shared.part);
+    rest.extend(shared.transpose()?);
+    for next in &rest {
+        let appended = first.part.append(&next.part);
         appended.map_err(|error| error.to_string())?;
     }
     Ok(Package {
-        summary: own.part.summary(),
-        own,
-        shared,
+        summary: first.part.summary(),
+        archives: [vec![Arc::new(first)], rest].concat(),
     })
 }
 

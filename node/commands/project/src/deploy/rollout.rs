@@ -14,7 +14,7 @@ use super::broken::{self, Broken};
 use super::dependencies::complete;
 use super::deployed::{Deployed, conflict};
 use super::installer::{Installer, Processor};
-use super::package::{Package, Sent, check_main};
+use super::package::{Package, Sent, check_main, overrides};
 use super::package_cache::cache;
 use super::plan::Change;
 use super::project::{LocalFunction, Project};
@@ -311,7 +311,7 @@ async fn packed(
     installer: &mut Installer<'_>,
 ) -> Result<Package, CliError> {
     check_main(function)?;
-    Package::of(complete(function, installer).await?).await
+    Package::of(complete(function, installer).await?, overrides(function)?).await
 }
 
 fn by_name(functions: Vec<FunctionInfo>) -> BTreeMap<String, FunctionInfo> {

@@ -10,6 +10,7 @@ use yunbase_base::cluster::aliases::ALIASES_MAX;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::Preset;
+use yunbase_base::policy::names::SHARED_WORKERS;
 use yunbase_client::proto::{PolicyOverride, UpdatePolicyRequest};
 use yunbase_client::{Client, Index};
 use yunbase_docdb_core::limits::INDEXES_PER_COLLECTION_MAX;
@@ -258,7 +259,19 @@ impl Schema {
         if file.preset.is_none() && file.policy.0.is_empty() {
             return Ok(());
         }
-        let set = file.policy_overrides();
+        let management = Management::of(&environment.cluster).await?;
+        let before = management.policy(&environment.env).await?;
+        // `init` and `migrate` write this setting, and a node of an earlier release would refuse the whole deploy for it.
+        let can_share = before.settings.iter().any(|one| one.name == SHARED_WORKERS);
+        let set = file.policy_overrides().filter(|(name, _)| {
+            let is_unknown = name == SHARED_WORKERS && !can_share;
+            if is_unknown {
+                print_note(format_args!(
+                    "ignoring `{name}`; upgrade the cluster and deploy again to apply it"
+                ));
+            }
+            !is_unknown
+        });
         let request = UpdatePolicyRequest {
             env: environment.env.clone(),
             preset: file.preset.map_or("", Preset::as_str).to_owned(),
@@ -267,8 +280,6 @@ impl Schema {
                 .collect(),
             ..UpdatePolicyRequest::default()
         };
-        let management = Management::of(&environment.cluster).await?;
-        let before = management.policy(&environment.env).await?;
         let trial = UpdatePolicyRequest {
             dry_run: true,
             ..request.clone()

@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::{Map, Value};
 use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_client::functions::FunctionConfig;
+use yunbase_functions::package::settings::SHARED_WORKER;
 
 use super::triggers;
 use yunbase_cli::failure::CliError;
@@ -15,10 +16,11 @@ const RUNTIME: &str = "Node.js 24";
 /// How labels of runtimes begin that it can stand for.
 const RUNTIME_LABEL: &str = "nodejs";
 /// The members that [`Settings::add`] applies.
-pub(super) const APPLIED: [&str; 13] = [
+pub(super) const APPLIED: [&str; 14] = [
     "timeout",
     "memorySize",
     "concurrency",
+    SHARED_WORKER,
     "handler",
     "allowedHosts",
     "triggers",
@@ -57,6 +59,8 @@ pub(super) struct Settings {
     pub(super) ignored: Vec<String>,
     /// Whether npm may get what `package.json` names.
     pub(super) installs: bool,
+    /// Whether it may run in a shared worker, if the files say so.
+    pub(super) shares: Option<bool>,
     /// Whether it is an HTTP function, if the files say so.
     is_server: Option<bool>,
     /// The label of its runtime, and the place that names it.
@@ -70,6 +74,7 @@ impl Default for Settings {
             variables: BTreeMap::new(),
             ignored: Vec::new(),
             installs: true,
+            shares: None,
             is_server: None,
             runtime: None,
         }
@@ -125,6 +130,7 @@ impl Settings {
             _ => self.ignored.extend(members.texts("ignore")?),
         }
         self.installs = members.flag("installDependency")?.unwrap_or(self.installs);
+        self.shares = members.flag(SHARED_WORKER)?.or(self.shares);
         if let Some(label) = members.text("runtime")? {
             self.runtime = Some((label, place.to_owned()));
         }
@@ -374,6 +380,7 @@ mod tests {
             (json!({"timeout": -1}), "`timeout` must be an integer"),
             (json!({"ignore": 1}), "`ignore` must be a list"),
             (json!({"installDependency": "no"}), "true or false"),
+            (json!({"sharedWorker": 0}), "true or false"),
             (json!({"envVariables": []}), "must be an object"),
             (json!({"runtime": "Php7"}), "unknown runtime `Php7`"),
             (json!([]), "config.json must be an object"),

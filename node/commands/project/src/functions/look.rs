@@ -1,22 +1,35 @@
 //! Commands that show deployed functions: `list`, `versions`.
 
+use std::collections::BTreeMap;
+
 use serde_json::json;
 
 use super::Session;
 use crate::deploy::next_runs;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::moment::shown;
-use yunbase_cli::output::Printed;
+use yunbase_cli::output::{Printed, print_warning};
+use yunbase_cli::sharing;
 
 pub(super) async fn list(session: &Session) -> Result<Printed, CliError> {
     let functions = session.functions.list().await?;
+    let reasons = sharing::reasons(&session.target)
+        .await
+        .unwrap_or_else(|error| {
+            print_warning(format_args!(
+                "cannot tell which functions share a worker: {error}"
+            ));
+            BTreeMap::new()
+        });
     let rows = functions.iter().map(|function| {
         let version = function.version.clone().unwrap_or_default();
         let config = version.config.clone().unwrap_or_default();
+        let reason = reasons.get(&function.name);
         json!({
             "function": function.name, "version": version.number, "updated": shown(function.updated_at_ms),
             "bytes": version.bytes, "timeout_s": config.timeout_s, "memory_mib": config.memory_mib,
             "next_run": next_runs(&version, 1).pop(), "paths": config.http_paths,
+            "shared": reason.map(Option::is_none), "why_not": reason.cloned().flatten(),
         })
     });
     Ok(Printed::Rows(rows.collect()))

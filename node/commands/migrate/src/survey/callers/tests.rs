@@ -56,10 +56,13 @@ fn a_mere_string_opens_a_timer_only_if_some_name_is_unknown() {
     let timer = r#"{"triggers": [{"type": "timer"}]}"#;
     let users = "auth.loginType != 'ANONYMOUS'";
     for (argument, expected) in [
-        ("'both'", json!({"invoke.both": users})),
+        (
+            "'both'",
+            json!({"shared_workers": true, "invoke.both": users}),
+        ),
         (
             "chosen || 'both'",
-            json!({"invoke.both": users, "invoke.nightly": users}),
+            json!({"shared_workers": true, "invoke.both": users, "invoke.nightly": users}),
         ),
     ] {
         let page = format!("require('./api').callFunction({argument}); label = 'nightly'");

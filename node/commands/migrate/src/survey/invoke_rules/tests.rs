@@ -14,7 +14,9 @@ fn migrate(files: &[(&str, &str)]) -> (Value, Report) {
     let project = Project::with(&[&[INIT][..], files].concat());
     let report = project.migrate();
     let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
-    (file["policy"].clone(), report)
+    let mut rules = file["policy"].as_object().unwrap().clone();
+    assert_eq!(rules.remove("shared_workers"), Some(json!(true)));
+    (rules.into(), report)
 }
 
 #[test]
@@ -47,7 +49,7 @@ fn a_callback_that_must_stay_open_is_reported_unless_it_checks_its_source() {
     let checked = format!("{ORDER}; const {{ SOURCE }} = cloud.getWXContext()");
     let path = "cloudfunctions/paid/index.js";
     let (policy, report) = migrate(&[call, (path, ORDER)]);
-    assert_eq!(policy, Value::Null);
+    assert_eq!(policy, json!({}));
     assert_eq!(places(&report), ["cloudfunctions/paid:0 access"]);
     assert!(migrate(&[call, (path, &checked)]).1.findings.is_empty());
 

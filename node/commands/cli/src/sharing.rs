@@ -1,0 +1,53 @@
+//! Which functions share a worker, for `fn list` and `doctor`.
+
+use std::collections::BTreeMap;
+
+use tonic::Code;
+use yunbase_base::policy::names::SHARED_WORKERS;
+use yunbase_proto::workers_client::WorkersClient;
+use yunbase_proto::{FunctionSharing, ListSharingRequest};
+
+use crate::connection::Connection;
+use crate::environment::Environment;
+use crate::failure::CliError;
+use crate::management::Management;
+
+/// The names of the functions, each with the reason why it has its own processes, if it has. A node of an earlier release
+/// lists none.
+pub async fn reasons(target: &Environment) -> Result<BTreeMap<String, Option<String>>, CliError> {
+    let listed = list(target).await?.into_iter();
+    let reasons = listed.map(|one| (one.name, (!one.shared).then_some(one.detail)));
+    Ok(reasons.collect())
+}
+
+/// Recommends shared workers for an environment with functions that could use them, unless its operator has decided.
+pub(crate) async fn note(management: &Management, target: &Environment) -> Option<String> {
+    let env = &target.env;
+    let settings = management.policy(env).await.ok()?.settings;
+    let setting = settings.iter().find(|one| one.name == SHARED_WORKERS)?;
+    if setting.overridden {
+        return None;
+    }
+    let listed = list(target).await.ok()?;
+    listed.iter().any(|one| one.reason == "policy").then(|| {
+        format!(
+            "each concurrent call of a function takes a process; to save memory and cold starts, run `yunbase policy set {SHARED_WORKERS}=true --env {env}`, or set it to false if this is intended"
+        )
+    })
+}
+
+async fn list(target: &Environment) -> Result<Vec<FunctionSharing>, CliError> {
+    let connection = Connection::to(target.endpoints(), target.deadline(), target.credentials());
+    let connection = connection.await?;
+    let request = ListSharingRequest {
+        env: target.env.clone(),
+        name: String::new(),
+    };
+    let request = connection.signed("Workers/ListSharing", request)?;
+    let mut client = WorkersClient::new(connection.channel());
+    match client.list_sharing(request).await {
+        Ok(response) => Ok(response.into_inner().functions),
+        Err(status) if status.code() == Code::Unimplemented => Ok(Vec::new()),
+        Err(status) => Err(status.into()),
+    }
+}
