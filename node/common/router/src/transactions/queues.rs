@@ -11,9 +11,11 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 /// How long a document counts as contended after a conflict, or after a write that others waited for.
-const CONTENDED_FOR: Duration = Duration::from_secs(3);
+const CONTENDED_FOR: Duration = Duration::from_secs(5);
 /// How long a turn lasts if others wait. A holder that vanishes delays them by this much.
 const TURN_MAX: Duration = Duration::from_secs(1);
+/// A holder that ends after its turn has expired was slow, not gone. Turns then grow, up to this.
+const SLOW_TURN_MAX: Duration = Duration::from_secs(4);
 /// Each turn that expires shortens the next by this factor, so that abandoned transactions do not cost a second each.
 const SHORTEN_BY: u32 = 4;
 /// A queue whose turns would be shorter than this is of no use, and is dissolved.
@@ -176,13 +178,17 @@ impl State {
             return;
         };
         for id in holder.queues {
-            if let Some(queue) = self.queues.get_mut(&id)
-                && queue.holder == Some(transaction)
-            {
+            let Some(queue) = self.queues.get_mut(&id) else {
+                continue;
+            };
+            let enough = if queue.holder == Some(transaction) {
                 queue.holder = None;
-                queue.turn = (queue.turn * 2).min(TURN_MAX);
-                self.advance(id, now);
-            }
+                (queue.turn * 2).min(TURN_MAX)
+            } else {
+                (now.duration_since(holder.since) * 2).clamp(TURN_MAX, SLOW_TURN_MAX)
+            };
+            queue.turn = queue.turn.max(enough);
+            self.advance(id, now);
         }
     }
 
@@ -294,8 +300,8 @@ impl State {
         self.documents.retain(|_, id| queues.contains_key(id));
         self.holders.retain(|transaction, holder| {
             let holds = |queue: &Queue| queue.holder == Some(*transaction);
-            (holder.queues).retain(|id| queues.get(id).is_some_and(holds));
-            !holder.queues.is_empty()
+            now < holder.since + SLOW_TURN_MAX
+                || (holder.queues.iter()).any(|id| queues.get(id).is_some_and(holds))
         });
     }
 }

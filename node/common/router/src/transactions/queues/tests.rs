@@ -56,6 +56,19 @@ fn abandoned_turns_get_shorter_and_then_the_queue_is_dissolved() {
 }
 
 #[test]
+fn a_holder_that_ends_late_lengthens_the_turns() {
+    let (mut state, began) = contended();
+    for transaction in 1..=3 {
+        state.join(transaction, A, began);
+    }
+    let (until, expired) = (began + TURN_MAX * 60, began + TURN_MAX);
+    let shortened = expired + TURN_MAX / SHORTEN_BY;
+    assert_eq!(state.check(3, until, expired), Some(shortened));
+    state.leave(1, &[A], false, expired);
+    assert_eq!(state.check(3, until, expired), Some(expired + TURN_MAX * 2));
+}
+
+#[test]
 fn a_deadlock_merges_its_queues() {
     let (mut state, now) = contended();
     for (transaction, document) in [(1, A), (2, B), (3, A), (4, B), (1, B), (2, A)] {
