@@ -7,6 +7,8 @@ export interface Failure extends Error {
   requestID?: string;
   /** Whether another attempt, or another node, may succeed. */
   transient?: boolean;
+  /** Whether the node refused a function call for lack of capacity. */
+  busy?: boolean;
 }
 
 /** The texts that the native API has for its codes. Apps search `errMsg` for some of them. */

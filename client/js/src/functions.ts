@@ -14,6 +14,8 @@ const CLOUD_IDS_MAX = 5;
 const CALL_TIMEOUT_MS = 60_000;
 /** The server remembers a call's key for 24 hours (`RUN_LIFE`). */
 const KEY_LIFE_MS = 23 * 3_600_000;
+/** The function has not run. The limit on depth has this code too, but only functions can reach it. */
+const NO_WORKER = 'FUNCTION_EXCEED_RESOURCE_LIMIT';
 const CDN_FOLDER = 'yunbase-cdn-temp';
 
 /** Marks a top-level member that the server replaces with the open data it stands for. */
@@ -91,19 +93,27 @@ function uploadTarget(session: Session, cloudPath: string, target: unknown): Pro
 }
 
 function invoke(session: Session, path: string, event: Event) {
-  const header: Record<string, string> = { 'Idempotency-Key': randomId() };
+  const header: Record<string, string> = {};
   if (event.cloudIds.length > 0) header['X-Yunbase-Cloud-Ids'] = encodeURIComponent(JSON.stringify(event.cloudIds));
   let attempts = 0;
+  const settle = (response: Response) => {
+    if (response.status === 200) return resultOf(response);
+    const failed = failureOf(response);
+    // No attempt has run, so the call starts anew. A later attempt of the same key would cost the busy node a read and two writes.
+    if (failed.code === NO_WORKER && attempts === 1) attempts = 0;
+    failed.busy = failed.code === NO_WORKER || failed.code === 'EXCEED_CONCURRENT_REQUEST_LIMIT';
+    throw failed;
+  };
   const call = (attempt: Attempt) => {
+    if (attempts === 0) header['Idempotency-Key'] = randomId();
     header['X-Yunbase-Attempt'] = String(++attempts);
     const authorization = `Bearer ${attempt.credentials.accessToken}`;
-    return attempt.send({ path, body: event.text, header: { ...header, authorization }, timeoutMs: CALL_TIMEOUT_MS }).then(resultOf);
+    return attempt.send({ path, body: event.text, header: { ...header, authorization }, timeoutMs: CALL_TIMEOUT_MS }).then(settle);
   };
   return session.run(READ_ROUNDS, call, KEY_LIFE_MS);
 }
 
 function resultOf(response: Response) {
-  if (response.status !== 200) throw failureOf(response);
   const result = JSON.parse(response.text || 'null', response.text.includes('"Buffer"') ? reviveBuffer : undefined) as Members;
   return { result, requestID: response.requestID };
 }

@@ -11,6 +11,10 @@ const RETRY_MS_MAX = 60_000;
 const REQUEST_TIMEOUT_MS = 16_000;
 /** The pause after every address has failed once. It doubles with each round. */
 const FIRST_PAUSE_MS = 200;
+/** The longest pause after a busy node's first refusal. It doubles with each refusal. */
+const FIRST_BUSY_PAUSE_MS = 500;
+/** At most 7.5 seconds of pauses, which outlasts a burst. More would only add to a lasting overload. */
+const BUSY_RETRIES_MAX = 4;
 
 export const READ_ROUNDS = 3;
 /** About six seconds of pauses, which covers an election or the restart of a node. */
@@ -85,7 +89,7 @@ export class Transport {
   async retry<T>(budget: Budget, attempt: (base: string) => Promise<T>): Promise<T> {
     const count = this.urls.length;
     let base = this.next;
-    for (let tried = 0, triedHidden = 0; ; ) {
+    for (let tried = 0, triedHidden = 0, refused = 0; ; ) {
       const wasHidden = trackHiding();
       try {
         const result = await attempt(base);
@@ -104,6 +108,13 @@ export class Transport {
         base = this.avoid(base);
         if (wasHidden()) {
           if (++triedHidden % count === 0) await untilShown();
+          continue;
+        }
+        if (failed.busy) {
+          // Random from zero on, so that the phones that were refused together do not return together.
+          const pauseMs = Math.random() * FIRST_BUSY_PAUSE_MS * 2 ** refused;
+          if (++refused > BUSY_RETRIES_MAX || pauseMs >= budget.remainingMs()) throw failed;
+          await pause(pauseMs);
           continue;
         }
         if (++tried >= budget.rounds * count || budget.remainingMs() <= 0) throw failed;

@@ -1,5 +1,5 @@
 'use strict';
-// A proxy in front of one node, which loses or holds responses and goes down on demand.
+// A proxy in front of one node, which refuses requests, loses or holds responses and goes down on demand.
 
 const http = require('node:http');
 const net = require('node:net');
@@ -11,6 +11,10 @@ async function createProxy(target) {
   const connections = new Set();
   const proxy = {
     url: '',
+    /** @type {string[]} The codes with which the next requests are refused, as by a node that lacks capacity. */
+    refusals: [],
+    /** @type {(() => unknown) | undefined} Called when a request is refused. */
+    onRefusal: undefined,
     /** @type {RegExp | undefined} The next request whose path or body matches is forwarded, but its response is lost. */
     lose: undefined,
     /** @type {(() => unknown) | undefined} Called when a response is lost. */
@@ -34,6 +38,11 @@ async function createProxy(target) {
 
   const server = http.createServer(async (request, response) => {
     const body = Buffer.concat(await request.toArray().catch(() => []));
+    const code = proxy.refusals.shift();
+    if (code) {
+      proxy.onRefusal?.();
+      return void response.writeHead(429).end(JSON.stringify({ code, message: 'try again later' }));
+    }
     const summary = `${request.url} ${body.subarray(0, 1000)}`;
     const lose = proxy.lose?.test(summary);
     if (lose) proxy.lose = undefined;
