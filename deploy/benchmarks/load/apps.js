@@ -3,19 +3,13 @@
 'use strict';
 
 const { execFileSync } = require('node:child_process');
-const { writeBson } = require('../query-benchmark/data');
 const { Yunbase } = require('../query-benchmark/yunbase');
 const { compare, parseOptions } = require('./compare');
 const { awaitIdle, memoryMib } = require('./cpu');
 const { HEADERS, httpPost } = require('./generator');
-const { ORDERS_PER_USER, PAGE, id, loadMongoDb, loadYunbase, order, random } = require('./shop');
+const { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, random, signIn, writeOrders } = require('./shop');
 
-/** @typedef {{openid: string, token: string}} User */
-
-/** Enough that none of them reaches a quota of the `production` policy. */
-const USERS = 400;
 const ORDERS = USERS * ORDERS_PER_USER;
-const FIRST_ORDER_MS = Date.UTC(2026, 0, 1);
 
 /** @type {{workload: string, name: string, exchange: (position: number) => {request: object, marker: string}}[]} */
 const WORKLOADS = [
@@ -23,30 +17,16 @@ const WORKLOADS = [
   { workload: 'Get, update and add', name: 'pay', exchange: (n) => ({ request: { order: id(n) }, marker: '"updated":1' }) },
 ];
 
-/**
- * Uses the development sign-in, which stands in for WeChat.
- * @param {Yunbase} yunbase
- * @param {number} n
- * @returns {Promise<User>}
- */
-async function signIn(yunbase, n) {
-  /** @type {(route: string, body: object) => Promise<any>} */
-  const post = (route, body) => yunbase.request(`/auth/v1/${route}`, '', { client_id: yunbase.dev.env, ...body }, { 'x-device-id': `user${n}` });
-  const { provider_token } = await post('provider/token', { provider_id: 'touristappid', provider_code: 'code', development: true });
-  const token = (await post('signin/with/provider', { provider_token })).access_token;
-  return { token, openid: JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()).openid };
-}
-
 async function main() {
   const options = parseOptions(['dev', 'file', 'yunbase', 'mongorestore', 'uri', 'peer', 'peer-port', 'peer-pids']);
   const yunbase = new Yunbase(options.dev);
-  /** @type {User[]} */
+  /** @type {import('./shop').User[]} */
   const users = [];
   while (users.length < USERS) users.push(await signIn(yunbase, users.length));
   const cli = (/** @type {string[]} */ ...words) => execFileSync(options.yunbase, [...words, '--target', options.dev], { stdio: 'pipe' });
   cli('policy', 'preset', 'production');
 
-  writeBson(options.file, ORDERS, (n) => ({ _id: id(n), _openid: users[n % USERS].openid, ...order(n), createdAt: new Date(FIRST_ORDER_MS + n * 1000) }));
+  writeOrders(options.file, users);
   await loadYunbase(yunbase, options.yunbase, options.file);
   await yunbase.execute({ createCollection: { collection: 'payments' } });
   const nodes = { ports: yunbase.dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)), pids: yunbase.pids };

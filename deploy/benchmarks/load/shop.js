@@ -1,13 +1,19 @@
-// The orders of a shop, and how they are loaded into yunbase and MongoDB.
+// The users and orders of a shop, and how they are loaded into yunbase and MongoDB.
 'use strict';
 
 const { execFileSync } = require('node:child_process');
+const { writeBson } = require('../query-benchmark/data');
 const { MongoClient } = require('../query-benchmark/driver');
 const { Yunbase } = require('../query-benchmark/yunbase');
 const { awaitIdle } = require('./cpu');
 
+/** @typedef {{openid: string, token: string}} User */
+
+/** Enough that none of them reaches a quota of the `production` policy. */
+const USERS = 400;
 const ORDERS_PER_USER = 50;
 const PAGE = 20;
+const FIRST_ORDER_MS = Date.UTC(2026, 0, 1);
 
 /** @param {number} position */
 const id = (position) => position.toString(16).padStart(32, '0');
@@ -25,6 +31,30 @@ const order = (n) => ({
   address: { city: `city ${n % 300}`, street: `${n % 977} Long Street, Building ${n % 31}`, phone: String(13_800_000_000 + n) },
   items: [1, 2, 3].map((k) => ({ sku: (n * k) % 20_011, name: `product ${(n * k) % 20_011}`, count: k, price: (n * k) % 499 })),
 });
+
+/**
+ * Uses the development sign-in, which stands in for WeChat.
+ * @param {Yunbase} yunbase
+ * @param {number} n
+ * @returns {Promise<User>}
+ */
+async function signIn(yunbase, n) {
+  /** @type {(route: string, body: object) => Promise<any>} */
+  const post = (route, body) => yunbase.request(`/auth/v1/${route}`, '', { client_id: yunbase.dev.env, ...body }, { 'x-device-id': `user${n}` });
+  const { provider_token } = await post('provider/token', { provider_id: 'touristappid', provider_code: 'code', development: true });
+  const token = (await post('signin/with/provider', { provider_token })).access_token;
+  return { token, openid: JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()).openid };
+}
+
+/**
+ * Writes a BSON file in which the users take turns to order.
+ * @param {string} file
+ * @param {User[]} users
+ */
+function writeOrders(file, users) {
+  const make = (/** @type {number} */ n) => ({ _id: id(n), _openid: users[n % USERS].openid, ...order(n), createdAt: new Date(FIRST_ORDER_MS + n * 1000) });
+  writeBson(file, USERS * ORDERS_PER_USER, make);
+}
 
 /**
  * Loads the orders of a BSON file into MongoDB and reads them into its cache.
@@ -60,4 +90,4 @@ async function loadYunbase(yunbase, program, file) {
   for (const node of yunbase.pids.keys()) await new Yunbase(yunbase.folder, node).run({ op: 'count', filter: { amount: -1 } });
 }
 
-module.exports = { ORDERS_PER_USER, PAGE, id, loadMongoDb, loadYunbase, order, random };
+module.exports = { ORDERS_PER_USER, PAGE, USERS, id, loadMongoDb, loadYunbase, order, random, signIn, writeOrders };

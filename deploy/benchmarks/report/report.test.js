@@ -8,6 +8,7 @@ const os = require('node:os');
 const { test } = require('node:test');
 const { chart } = require('./chart');
 const { replaceSection } = require('./markdown');
+const { Results } = require('./results');
 const { comparison, summaryTable } = require('./summary');
 
 /** @param {number} rate */
@@ -51,4 +52,20 @@ test('publishing saved results writes each figure once and keeps other sections'
   const page = fs.readFileSync(`${folder}/benchmarks.md`, 'utf8');
   assert.deepEqual(page.match(/\d+\.5|old|kept/g), ['51.5', '601.5', '21.5', 'kept']);
   assert.ok(fs.existsSync(`${folder}/benchmarks.svg`));
+});
+
+test('a busy day compares each mode with the same run of the peer, and shows failures', () => {
+  const steady = { nodes: 1, row: 'thirty', rate: 100, calls: 800, errors: 0, retried: 0, p99_us: 20_000, peak_mib: 400 };
+  const { sections } = require('../suites/busy-day').report(new Results([
+    { name: 'peer', ...steady },
+    { name: 'yunbase', mode: 'shared', ...steady, p99_us: 5000, peak_mib: 300 },
+    { name: 'yunbase', mode: 'processes', ...steady, errors: 800, warmup_errors: 3, retried: 700, p99_us: null },
+    { name: 'yunbase', mode: 'shared', nodes: 3, row: 'capacity', highest_rate: 500, served_per_s: 450, peak_mib: 900 },
+  ]));
+  const lines = sections['busy-day'].split('\n');
+  assert.deepEqual(lines.filter((line) => line.startsWith('| 30')), [
+    '| 30 functions, warm | 100 | 0 / 0 | 0 / 0 | 5.0 / 20 (0.25) | 300 / 400 (0.75) |',
+    '| 30 functions, warm | 100 | 800 of 800 (3 in the warm-up) / 0 | 700 / 0 | none / 20 | 400 / 400 (1.00) |',
+  ]);
+  assert.ok(lines.includes('* Served at three times that rate: 450/s (90%)'));
 });

@@ -1,0 +1,88 @@
+// An open-loop load: calls arrive at random times whether or not earlier ones have ended, and are timed from when they were due.
+'use strict';
+
+const { setTimeout: sleep } = require('node:timers/promises');
+
+/**
+ * @typedef {import('./phones').Call & {isCorrect: (answer: Buffer) => boolean}} CheckedCall
+ *
+ * @typedef {object} Load
+ * @property {number} rate Calls per second.
+ * @property {number} seconds
+ * @property {() => CheckedCall} next
+ * @property {number} [warmupSeconds] The same load before the measurement, without a pause between them.
+ * @property {boolean} [abandons] Does not wait for the calls that are in progress at the end.
+ */
+
+const WRONG_ANSWER = 'wrong answer';
+
+/**
+ * A Poisson process with exactly the expected number of arrivals.
+ * @param {number} rate
+ * @param {number} fromMs
+ * @param {number} seconds
+ */
+const dueTimes = (rate, fromMs, seconds) => Float64Array.from({ length: Math.round(rate * seconds) }, () => fromMs + Math.random() * seconds * 1000).sort();
+
+/**
+ * Returns a function that picks the name of rank k with a probability proportional to 1/k.
+ * @param {string[]} names
+ */
+function byRank(names) {
+  let total = 0;
+  const bounds = names.map((_, at) => (total += 1 / (at + 1)));
+  return () => {
+    const point = Math.random() * total;
+    return names[bounds.findIndex((bound) => point <= bound)];
+  };
+}
+
+/**
+ * @param {import('./phones').Phones} phones
+ * @param {Load} load
+ * @returns {Promise<Record<string, any>>} The latencies are those of correct answers.
+ */
+async function offer(phones, { rate, seconds, next, warmupSeconds = 0, abandons }) {
+  const [fromMs, untilMs] = [warmupSeconds * 1000, (warmupSeconds + seconds) * 1000];
+  const times = [...dueTimes(rate, 0, warmupSeconds), ...dueTimes(rate, fromMs, seconds)];
+  const run = { rate, calls: 0, errors: 0, warmup_errors: 0, wrong: 0, retried: 0, served_per_s: 0 };
+  /** @type {Record<string, {count: number, example?: string}>} */
+  const failures = {};
+  /** @type {number[]} */
+  const latencies = [];
+  const began = performance.now();
+  const now = () => performance.now() - began;
+  let isOver = false;
+
+  /** @param {number} due */
+  async function arrive(due) {
+    const call = next();
+    const { body, code = WRONG_ANSWER, message, requests } = await phones.call(call);
+    if (isOver) return;
+    const [ended, isMeasured] = [now(), due >= fromMs];
+    if (isMeasured) run.calls++;
+    if (isMeasured && requests > 1) run.retried++;
+    if (body && call.isCorrect(body)) {
+      if (isMeasured) latencies.push(ended - due);
+      if (ended >= fromMs && ended < untilMs) run.served_per_s += 1 / seconds;
+      return;
+    }
+    run[isMeasured ? 'errors' : 'warmup_errors']++;
+    if (body) run.wrong++;
+    failures[code] ??= { count: 0, example: body ? `${call.user.openid} ${call.name}: ...${body.subarray(-200)}` : message?.slice(0, 400) };
+    failures[code].count++;
+  }
+
+  const calls = [];
+  for (const due of times) {
+    while (now() < due) await sleep(due - now());
+    calls.push(arrive(due));
+  }
+  await (abandons ? sleep(Math.max(0, untilMs - now())) : Promise.all(calls));
+  isOver = true;
+  const sorted = Float64Array.from(latencies).sort();
+  const [p50_us, p99_us] = [0.5, 0.99].map((share) => (sorted.length ? 1000 * sorted[Math.floor(sorted.length * share)] : null));
+  return { ...run, p50_us, p99_us, failures };
+}
+
+module.exports = { byRank, offer };

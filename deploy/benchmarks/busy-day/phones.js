@@ -1,0 +1,150 @@
+// Calls functions with the requests and retries of the Mini Program client (`client/js/src/functions.ts` and `transport.ts`), over
+// a pool of plain sockets. The client itself would take more CPU time than the servers.
+'use strict';
+
+const { randomUUID } = require('node:crypto');
+const net = require('node:net');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { HEADERS, httpPost } = require('../load/generator');
+
+/**
+ * @typedef {{name: string, user: import('../load/shop').User, event: object}} Call
+ * @typedef {{body?: Buffer, code?: string, message?: string}} Reply The body of a success, or the code of a failure.
+ * @typedef {{socket: net.Socket, settle?: (reply: Reply) => void}} Connection
+ */
+
+const CALL_TIMEOUT_MS = 60_000;
+const ROUNDS = 3;
+const FIRST_PAUSE_MS = 200;
+const BUSY_RETRIES_MAX = 4;
+const FIRST_BUSY_PAUSE_MS = 500;
+const NO_WORKER = 'FUNCTION_EXCEED_RESOURCE_LIMIT';
+const BUSY_CODES = [NO_WORKER, 'EXCEED_CONCURRENT_REQUEST_LIMIT'];
+const NO_RESPONSE = 'no response';
+const TRANSIENT_CODES = [
+  NO_RESPONSE, 'SYS_ERR', 'SERVER_TIMEOUT', 'UNAVAILABLE', 'RESOURCE_NOT_INITIAL', 'RESOURCE_UNAVAILABLE', 'ACCESS_CHANGED', 'FUNCTION_STATUS_ABNORMAL',
+];
+/** Keeps the generator and the server below common limits on open files. Further requests wait for a connection. */
+const CONNECTIONS_MAX = 8000;
+
+const { length: responseLength } = httpPost('');
+
+/**
+ * @param {Buffer} response
+ * @returns {Reply}
+ */
+function replyOf(response) {
+  const [status, body] = [response.toString('latin1', 9, 12), response.subarray(response.indexOf('\r\n\r\n') + 4)];
+  if (status === '200') return { body };
+  const message = body.toString();
+  return { code: /"code":"(\w+)"/.exec(message)?.[1] ?? `HTTP ${status}`, message };
+}
+
+/** The keep-alive connections to one address. */
+class Pool {
+  /** @type {Set<Connection>} */
+  all = new Set();
+  /** @type {Connection[]} */
+  idle = [];
+  /** @type {(() => void)[]} */
+  waiting = [];
+  isClosed = false;
+
+  /** @param {number} port */
+  constructor(port) {
+    this.port = port;
+  }
+
+  /**
+   * @param {Buffer | string} request
+   * @returns {Promise<Reply>}
+   */
+  async send(request) {
+    while (!this.idle.length && this.all.size >= CONNECTIONS_MAX) await new Promise((resolve) => this.waiting.push(() => resolve(undefined)));
+    if (this.isClosed) return { code: NO_RESPONSE };
+    const connection = this.idle.pop() ?? this.connect();
+    return new Promise((resolve) => {
+      connection.settle = resolve;
+      connection.socket.write(request);
+    });
+  }
+
+  connect() {
+    const socket = net.connect({ host: '127.0.0.1', port: this.port, noDelay: true, timeout: CALL_TIMEOUT_MS });
+    /** @type {Connection} */
+    const connection = { socket };
+    /** @type {Buffer | undefined} */
+    let received;
+    let message = 'the connection was closed';
+    /** @param {Reply} reply */
+    const settle = (reply) => {
+      connection.settle?.(reply);
+      connection.settle = received = undefined;
+      this.waiting.shift()?.();
+    };
+    socket.on('data', (/** @type {Buffer} */ data) => {
+      received = received ? Buffer.concat([received, data]) : data;
+      if (received.length < responseLength(received)) return;
+      this.idle.push(connection);
+      settle(replyOf(received));
+    });
+    socket.on('timeout', () => socket.destroy(new Error(`timed out after ${CALL_TIMEOUT_MS} ms`)));
+    socket.on('error', (error) => (message = error.message)).on('close', () => {
+      this.all.delete(connection);
+      if (!connection.settle) this.idle = this.idle.filter((other) => other !== connection);
+      settle({ code: NO_RESPONSE, message });
+    });
+    this.all.add(connection);
+    return connection;
+  }
+
+  close() {
+    this.isClosed = true;
+    const all = [...this.all];
+    this.all.clear();
+    this.idle = [];
+    for (const { socket } of all) socket.destroy();
+    for (const wake of this.waiting.splice(0)) wake();
+  }
+}
+
+class Phones {
+  turn = 0;
+
+  /** @param {number[]} ports Calls are spread over them. */
+  constructor(ports) {
+    this.pools = ports.map((port) => new Pool(port));
+  }
+
+  /**
+   * @param {Call} call
+   * @returns {Promise<Reply & {requests: number}>} The last reply.
+   */
+  async call({ name, user, event }) {
+    const { encode } = httpPost(`/v1/functions/${name}`, [`authorization: Bearer ${user.token}`, `x-openid: ${user.openid}`]);
+    const [deadline, count, first] = [performance.now() + CALL_TIMEOUT_MS, this.pools.length, this.turn++];
+    let [key, attempt, tried, refused] = ['', 0, 0, 0];
+    for (let requests = 1; ; requests++) {
+      if (attempt++ === 0) key = randomUUID().replaceAll('-', '');
+      const pool = this.pools[(first + requests) % count];
+      const reply = await pool.send(encode({ ...event, [HEADERS]: `idempotency-key: ${key}\r\nx-yunbase-attempt: ${attempt}\r\n` }));
+      const code = reply.code ?? '';
+      let pauseMs;
+      if (BUSY_CODES.includes(code) && refused < BUSY_RETRIES_MAX) {
+        pauseMs = Math.random() * FIRST_BUSY_PAUSE_MS * 2 ** refused++;
+        if (code === NO_WORKER && attempt === 1) attempt = 0;
+      } else if (TRANSIENT_CODES.includes(code) && ++tried < ROUNDS * count) {
+        pauseMs = tried % count === 0 ? FIRST_PAUSE_MS * 2 ** (tried / count - 1) : 0;
+      }
+      if (pauseMs === undefined || pool.isClosed || performance.now() + pauseMs >= deadline) return { ...reply, requests };
+      await sleep(pauseMs);
+    }
+  }
+
+  /** Calls that are in progress fail. */
+  close() {
+    for (const pool of this.pools) pool.close();
+  }
+}
+
+module.exports = { Phones };

@@ -1,0 +1,38 @@
+# An app with many functions whose calls arrive regardless of earlier ones, compared with a plain Node.js server on MongoDB.
+# shellcheck shell=bash source=deploy/benchmarks/suite.sh
+source "$(dirname "$0")/../suite.sh"
+
+functions=${BENCH_FUNCTIONS:-100}
+ensure_functions_runtime
+NODE_PATH=$(npm_packages "$root/deploy/benchmarks/query-benchmark")/node_modules
+export NODE_PATH
+# shellcheck source=deploy/benchmarks/replica-set.sh
+[[ ${BENCH_NO_PEER:-} ]] || source "$root/deploy/benchmarks/replica-set.sh"
+# A kept cluster is used again only for the same app and ports.
+app=$({ echo "$functions $port"; cat "$benchmarks/busy-day/project.js" "$benchmarks/load/shop.js"; } | sha256sum | cut -c1-8)
+
+IFS=, read -ra sizes <<<"${BENCH_NODES:-1,3}"
+for nodes in "${sizes[@]}"; do
+  say "cluster of $nodes"
+  dev=$(realpath -m "${YUNBASE_BENCH_DATA:-$work}/busy-day-$nodes-$app")
+  folder=$(mktemp -d -p "$work")
+  peer=()
+  if [[ ! ${BENCH_NO_PEER:-}${BENCH_PREPARE:-} ]]; then
+    # The cache that MongoDB chooses on a machine of 2 GiB.
+    start_mongodb "$folder" $((port + 100)) 0.5 "$nodes"
+    peer=(--uri "$mongodb_uri" --mongorestore "$mongo/mongorestore" --mongodb-pids "${members[*]}" --node "$(worker_node)" --peer-port $((port + 110)))
+  fi
+  node "$benchmarks/busy-day/main.js" --yunbase "$yunbase" --dev "$dev" --work "$folder" --nodes "$nodes" --port "$port" \
+    --modes "${BENCH_MODE:-shared,processes}" --only "${BENCH_ONLY:-}" --functions "$functions" --rate "${BENCH_RATE:-100}" \
+    --seconds "${BENCH_SECONDS:-}" --warmup-seconds "${BENCH_WARMUP_SECONDS:-}" --prepare "${BENCH_PREPARE:-}" "${peer[@]}" >>"$results" &
+  wait $!
+  stop_jobs
+  members=()
+done
+[[ ! ${BENCH_PREPARE:-} ]] || exit 0
+
+wrong=$(grep -c '"wrong":[1-9]' "$results" || true)
+seconds=${BENCH_SECONDS:-8}
+note functions "$functions"
+finish
+((wrong == 0)) || fail "$wrong of the runs had wrong answers"
