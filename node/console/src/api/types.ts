@@ -1452,6 +1452,19 @@ export interface FunctionLogsRequest {
   follow?: boolean | undefined;
 }
 
+export interface FunctionSharing {
+  name: string;
+  /** Whether the live version runs in a shared worker. A node can find a reason against it when it loads or runs the version. */
+  shared: boolean;
+  /**
+   * Why not: `policy` (`shared_workers` is off), `http` (an HTTP function), `setting` (its `sharedWorker` is `false`) or
+   * `code` (what it loads or does). Empty if it is shared.
+   */
+  reason: string;
+  /** The reason as an English clause, such as "it loads the native module sharp.node". */
+  detail: string;
+}
+
 export interface FunctionSourceRequest {
   env?: string | undefined;
   name?: string | undefined;
@@ -2004,6 +2017,16 @@ export interface ListSessionsRequest {
 export interface ListSessionsResponse {
   uid: string;
   sessions: Session[];
+}
+
+export interface ListSharingRequest {
+  env?: string | undefined;
+  /** Empty = all functions. */
+  name?: string | undefined;
+}
+
+export interface ListSharingResponse {
+  functions: FunctionSharing[];
 }
 
 export type ListStoredBackupsRequest = Record<string, never>;
@@ -4258,6 +4281,8 @@ export interface Methods {
   'WechatSignIn/TakeWechatScan': { request: TakeWechatScanRequest; answer: TakeWechatScanResponse };
   /** Removes a link. Only owners may remove those of other operators. */
   'WechatSignIn/UnlinkWechat': { request: UnlinkWechatRequest; answer: WechatSignInResponse };
+  /** Whether each function runs in a shared worker on the node that responds. Needs `schema.view`. */
+  'Workers/ListSharing': { request: ListSharingRequest; answer: ListSharingResponse };
 }
 
 /** Methods that answer with any number of messages. */

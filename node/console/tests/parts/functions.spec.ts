@@ -110,3 +110,15 @@ test('everything fits on a phone', async ({ page }) => {
     await expectFits(page);
   }
 });
+
+test('the settings say why a function does not share a worker', async ({ page }) => {
+  const detail = 'it loads the native module sharp.node';
+  await fake(page, {
+    ...answers,
+    'Workers/ListSharing': ({ name = '' }) => ({ functions: [{ name, shared: false, reason: 'code', detail }] }),
+  });
+  await asOperator(page);
+  await page.goto('demo/functions/pay-order/settings');
+  await expect(page.getByText('Its own processes')).toBeVisible();
+  await expect(page.getByText(`This node keeps it alone because ${detail}.`)).toBeVisible();
+});

@@ -4,7 +4,7 @@ import type { Policy, PolicySetting } from '@/api/types';
 export const INVOKE_PREFIX = 'invoke.';
 export const UNLIMITED = 'unlimited';
 
-export const GROUPS = ['signIn', 'servers', 'files', 'triggers', 'traces', 'invoke', 'user', 'env', 'other'] as const;
+export const GROUPS = ['signIn', 'servers', 'files', 'workers', 'triggers', 'traces', 'invoke', 'user', 'env', 'other'] as const;
 export type Group = (typeof GROUPS)[number];
 
 /** The section of the page. Settings that only a newer node knows may be in `other`. */
@@ -12,6 +12,7 @@ export function groupOf(name: string): Group {
   if (name.startsWith('sign_')) return 'signIn';
   if (name === 'appsecret_access') return 'servers';
   if (name === 'unsigned_file_urls') return 'files';
+  if (name === 'shared_workers') return 'workers';
   if (name === 'triggers' || name === 'outside_calls') return 'triggers';
   if (name === 'traces' || name === 'trace_payloads') return 'traces';
   if (name.startsWith('invoke')) return 'invoke';

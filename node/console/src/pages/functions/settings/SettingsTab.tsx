@@ -18,6 +18,7 @@ import { limitsPart } from '../config/parts';
 import { useConfig } from '../config/useConfig';
 import { InvokeRule } from './InvokeRule';
 import { LimitsForm } from './LimitsForm';
+import { Sharing } from './Sharing';
 import { Variables } from './Variables';
 
 export interface SettingsTabProps {
@@ -73,6 +74,7 @@ export function SettingsTab({ env, info, versions }: SettingsTabProps) {
           />
         )}
       </Section>
+      <Sharing env={env} name={info.name} />
       <InvokeRule env={env} info={info} />
       <Variables env={env} info={info} refusal={refusal} />
       <Section title={t('settings.end')}>
