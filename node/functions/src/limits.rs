@@ -6,13 +6,13 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunnerLimits {
     /// Workers that wait without a function, so that a cold call finds one started; as many more have the packages loaded that most
-    /// functions use. At least 1.
+    /// functions use. At least 1. All but one of each kind end while none is taken.
     pub prewarmed: usize,
-    /// Workers of all functions together. Each takes some 10 MiB when idle, and what its function needs.
+    /// Workers of all functions together. Each takes 10 to 60 MiB when idle, and what its function needs.
     pub workers_max: usize,
     /// Workers of one version.
     pub workers_per_version_max: usize,
-    /// Calls of one version that wait for a worker; more are refused.
+    /// Calls of one version that wait for a worker; more are refused, and so is one that could not start in time.
     pub queue_max: usize,
     /// A worker that had no call for so long is ended.
     pub idle_max: Duration,
@@ -96,6 +96,28 @@ pub(crate) const BACKDATE_MAX: Duration = Duration::from_millis(100);
 pub(crate) const COMPILED_BYTES_MAX: u64 = 32 << 20;
 /// A version whose call has waited so long for room gets it from a version with more workers. Each change costs a process.
 pub(crate) const FAIR_AFTER: Duration = Duration::from_millis(50);
+/// A worker that had a call within this time is in use: it is replaced only as fast as the cores can start another.
+pub(crate) const IN_USE_FOR: Duration = Duration::from_secs(10);
+/// Workers that may be starting at once, for each core. More would only take the places of warm ones while they wait.
+pub(crate) const STARTS_PER_CORE: usize = 2;
+/// The same on the smallest machine.
+pub(crate) const STARTS_MIN: usize = 4;
+/// A load that takes longer no longer counts as a start, so that a module that hangs does not hold up others.
+pub(crate) const LOAD_COUNTS_FOR: Duration = Duration::from_secs(2);
+/// Spare workers beyond one of each kind end when none was taken for so long.
+pub(crate) const SPARE_IDLE_MAX: Duration = Duration::from_secs(30);
+/// A nested call waits so long for workers that may be held by its ancestors.
+pub(crate) const NESTED_STALL: Duration = Duration::from_millis(50);
+/// A place is kept for nested calls until none has come for so long.
+pub(crate) const NESTED_PLACE_FOR: Duration = Duration::from_secs(60);
+/// Workers that a version may have beyond its limit: one for each level of nested calls.
+pub(crate) const NESTED_LEVELS: usize = 8;
+/// Workers that a full node starts for nested calls before they wait for each other.
+pub(crate) const NESTED_EXTRA_WORKERS: usize = 4;
+/// Waiting calls of all versions, unless one version's limit is near it. Each holds one of the node's 4,096 requests.
+pub(crate) const WAITING_CALLS_MAX: usize = 3072;
+/// Their events. Nested calls have as much again; both stay below the node's 256 MiB for request bodies.
+pub(crate) const WAITING_BYTES_MAX: usize = 96 << 20;
 /// After so many loads in a row that failed, a version is not loaded for `LOAD_PAUSE`: each costs a process.
 pub(crate) const LOAD_FAILURES_MAX: u32 = 5;
 /// How long a version is not loaded then.

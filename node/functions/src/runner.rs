@@ -43,7 +43,7 @@ pub(crate) use self::shared::{Entry, Family, PROCESS_VARIABLES, Seat};
 use crate::call::{CallError, Completion, Invocation, LateOutput, Observed, Reason, Version};
 use crate::egress::Policy;
 use crate::limits::RunnerLimits;
-use crate::sandbox::{Launcher, SandboxError};
+use crate::sandbox::{Gauge, Launcher, SandboxError};
 use crate::server::{Host, Lease};
 
 /// What a runner needs.
@@ -131,6 +131,17 @@ impl Runner {
         })
     }
 
+    /// Bounds the memory of this process and its workers together. Call it before any function runs.
+    #[doc(hidden)]
+    pub fn limit_memory(&self, total_mib: u64) {
+        let budget = self.pool.budget();
+        budget.limit(total_mib);
+        budget.set_node_kib(Gauge::node_kib());
+        Launcher::size_tmp(total_mib);
+        let workers_mib = budget.total_mib();
+        tracing::info!(total_mib, workers_mib, "memory budget for function workers");
+    }
+
     /// The same runner, for calls that a running function makes, or for others.
     #[doc(hidden)]
     #[must_use]
@@ -171,7 +182,7 @@ impl Runner {
 
     fn job(&self, deadline: Instant) -> (Job, oneshot::Receiver<(Answer, Observed)>) {
         let (mut job, answer) = Job::new(deadline);
-        job.is_nested = self.depth > 0;
+        (job.is_nested, job.depth) = (self.depth > 0, self.depth);
         (job, answer)
     }
 
@@ -208,7 +219,9 @@ impl Runner {
         if bytes > bytes_max {
             return unobserved(refused(Reason::EventTooLarge { bytes, bytes_max }));
         }
-        let (mut job, answer) = self.job(invocation.deadline);
+        // A call that starts too late to finish would be killed with its worker, and the start of another would delay the rest.
+        let left = (invocation.deadline).saturating_duration_since(Instant::now());
+        let (mut job, answer) = self.job(invocation.deadline - left.min(version.timeout) / 2);
         (job.invocation, job.late_output, job.arrived) = (Some(invocation), late_output, arrived);
         self.run(version, job, answer).await
     }

@@ -19,11 +19,14 @@ pub(crate) struct Job {
     pub(crate) request: Option<(Arc<dyn Host>, oneshot::Sender<Lease>)>,
     /// Whether a running function waits for it. Such a call uses its parent's admission, and never waits for its parent's place.
     pub(crate) is_nested: bool,
+    /// How many running calls are above it.
+    pub(super) depth: u32,
     /// When its request reached the node.
     pub(crate) arrived: Instant,
     pub(crate) queued: Instant,
     /// Sent with the answer.
     pub(crate) observed: Observed,
+    /// It must have a worker by then.
     pub(super) deadline: Instant,
     reply: oneshot::Sender<(Answer, Observed)>,
     /// Distinguishes it from others that wait.
@@ -38,6 +41,7 @@ impl Job {
             late_output: None,
             request: None,
             is_nested: false,
+            depth: 0,
             arrived: now,
             queued: now,
             observed: Observed::default(),
@@ -51,6 +55,11 @@ impl Job {
     /// Answers the caller, if there still is one.
     pub(crate) fn answer(self, answer: Answer) {
         let _ = self.reply.send((answer, self.observed));
+    }
+
+    /// Whether it only wants the function loaded.
+    pub(super) fn is_preparation(&self) -> bool {
+        self.invocation.is_none() && self.request.is_none()
     }
 
     pub(super) fn is_wanted(&self, now: Instant) -> bool {

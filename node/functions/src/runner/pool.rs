@@ -1,33 +1,36 @@
 //! Who gets a worker: the versions with their workers and waiting calls, behind one lock that is never held across a wait.
 //!
-//! Within a version calls are served in order. Between versions: when all workers that the node may have are busy, a version that waits
-//! for one gets it from a version that has more.
+//! A call is queued if it can be expected to start in time, and refused at once otherwise. `group` orders the calls of one version,
+//! and `room` divides the node among versions.
 
+mod group;
 mod place;
+mod room;
 
-use std::collections::{HashMap, VecDeque};
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use tokio::sync::{Notify, Semaphore, mpsc};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout_at};
 use yunbase_load::Processors;
 
+use self::group::Group;
 pub(crate) use self::place::Place;
+use self::room::Start;
 use super::RunnerFacts;
-use super::budget::Budget;
-use super::crashes::Crashes;
-use super::growth::{self, Busy, Cores};
-use super::job::{Answer, Job};
+use super::budget::{Budget, Charge};
+use super::job::Job;
+use super::pace::Pace;
 use super::prewarm::Prewarmed;
-use crate::activity::Activity;
 use crate::call::{CallError, Reason, Version};
 use crate::limits::{
-    FAIR_AFTER, GROW_AFTER, LOAD_FAILURES_MAX, RunnerLimits, SWEEP_EVERY, WORKERS_PER_DRAINING,
+    GROW_AFTER, LOAD_FAILURES_MAX, RunnerLimits, SWEEP_EVERY, WAITING_BYTES_MAX, WAITING_CALLS_MAX,
+    WORKERS_PER_DRAINING,
 };
-use crate::server::Host;
+use crate::sandbox::Gauge;
 
 /// What became of a call that was handed in.
 #[derive(Debug)]
@@ -38,45 +41,23 @@ pub(super) enum Placed {
     Waiting(u64),
 }
 
-/// A worker with its function loaded.
-#[derive(Debug)]
-struct Slot {
-    id: u64,
-    /// Dropping it lets the worker end after its calls.
-    jobs: mpsc::Sender<Job>,
-    activity: Arc<Activity>,
-    /// A server keeps sessions and sockets, so its worker decides when it is old.
-    is_server: bool,
-    running: u32,
-    calls: u64,
-    since: Instant,
-    used: Instant,
-}
-
-/// A version with its workers and waiting calls.
-#[derive(Debug)]
-struct Group {
-    version: Arc<Version>,
-    /// Set for an HTTP function.
-    host: Option<Arc<dyn Host>>,
-    slots: Vec<Slot>,
-    /// Workers that are being loaded.
-    starting: usize,
-    waiting: VecDeque<Job>,
-    /// Loads that failed, in a row; the last one's reason, and until when none is tried.
-    failures: u32,
-    failure: Option<(Reason, Instant)>,
-    crashes: Crashes,
-    is_retired: bool,
-}
-
 #[derive(Debug, Default)]
 struct State {
     groups: HashMap<String, Group>,
-    /// Versions that would have another worker if the node had room.
-    hungry: VecDeque<String>,
+    starts: Vec<Start>,
+    /// How fast versions without a worker get one.
+    cold_pace: Pace,
+    /// Whether a version would have another worker if the node had room.
+    is_full: bool,
+    /// A worker has just given way; its memory counts as free.
+    has_vacancy: bool,
+    /// When a worker was last ended for another.
+    replaced: Option<Instant>,
+    /// The memory of workers that were ended for room and have not exited yet.
+    leaving: Vec<Weak<Charge>>,
     last_number: u64,
     processors: Processors,
+    idle_cores: Option<usize>,
     is_closed: bool,
     tasks: JoinSet<()>,
 }
@@ -88,122 +69,39 @@ pub(super) struct Pool {
     prewarmed: Prewarmed,
     /// Workers that have left the pool and are finishing work that was not awaited.
     draining: Semaphore,
+    /// Bytes that waiting calls may still hold: outer ones, and nested ones.
+    queue_room: [Arc<Semaphore>; 2],
     /// A call has begun to wait.
     queued: Arc<Notify>,
-}
-
-impl Group {
-    fn new(version: &Arc<Version>) -> Self {
-        Self {
-            version: version.clone(),
-            host: None,
-            slots: Vec::new(),
-            starting: 0,
-            waiting: VecDeque::new(),
-            failures: 0,
-            failure: None,
-            crashes: Crashes::default(),
-            is_retired: false,
-        }
-    }
-
-    fn workers(&self) -> usize {
-        self.slots.len() + self.starting
-    }
-
-    /// Calls that want another worker: those that have waited for a busy one long enough, or all when there is none.
-    fn in_need(&self, now: Instant) -> usize {
-        let waits = |job: &&Job| now.duration_since(job.queued) >= GROW_AFTER;
-        match self.workers() {
-            0 => self.waiting.len(),
-            _ => self.waiting.iter().filter(waits).count(),
-        }
-    }
-
-    /// Whether calls need another worker, and one would help.
-    fn wants_worker(&self, cores: Cores, now: Instant) -> bool {
-        let busy = self
-            .slots
-            .iter()
-            .map(|slot| Busy::of(slot.activity.doing(), now - slot.used, slot.calls == 0, now));
-        let youngest = self.slots.iter().map(|slot| now - slot.since).min();
-        self.in_need(now) > self.starting * self.version.concurrency.max(1) as usize
-            && self.starting < growth::starts_max(busy, youngest.unwrap_or_default(), cores)
-    }
-
-    fn running(&self) -> usize {
-        self.slots.iter().map(|slot| slot.running as usize).sum()
-    }
-
-    /// Gives a call to the free worker that was used last, so that the others can end; gives it back if none is free.
-    fn run(&mut self, job: Job, now: Instant) -> Option<Job> {
-        let concurrency = self.version.concurrency.max(1);
-        let free = self.slots.iter_mut();
-        let free = free.filter(|slot| slot.running < concurrency && !slot.jobs.is_closed());
-        let Some(slot) = free.max_by_key(|slot| slot.used) else {
-            return Some(job);
-        };
-        slot.used = now;
-        match slot.jobs.try_send(job) {
-            Ok(()) => {
-                slot.running += 1;
-                None
-            }
-            Err(error) => Some(error.into_inner()),
-        }
-    }
-
-    /// The next call that somebody still waits for.
-    fn next(&mut self, now: Instant) -> Option<Job> {
-        while let Some(job) = self.waiting.pop_front() {
-            if job.is_wanted(now) {
-                return Some(job);
-            }
-            job.answer(too_late());
-        }
-        None
-    }
-
-    /// Answers calls that wait and whose time is over. Mostly their callers have withdrawn them before.
-    fn refuse_late(&mut self, now: Instant) {
-        if self.waiting.iter().all(|job| job.is_wanted(now)) {
-            return;
-        }
-        for job in std::mem::take(&mut self.waiting) {
-            if job.is_wanted(now) {
-                self.waiting.push_back(job);
-            } else {
-                job.answer(too_late());
-            }
-        }
-    }
-
-    /// Answers all calls that wait.
-    fn refuse(&mut self, error: &CallError) {
-        for job in self.waiting.drain(..) {
-            job.answer(Err(error.clone()));
-        }
-    }
-
-    fn describe(&self) -> String {
-        format!(
-            "the function {} has {} calls running in {} workers and {} waiting",
-            self.version.function,
-            self.running(),
-            self.slots.len(),
-            self.waiting.len(),
-        )
-    }
-}
-
-fn too_late() -> Answer {
-    let why = "its deadline has passed".to_owned();
-    Err(super::refused(Reason::NotStarted(why)))
 }
 
 /// What callers are told from when the runner is stopped.
 fn stopping() -> CallError {
     super::refused(Reason::Unavailable("this node is shutting down".into()))
+}
+
+impl State {
+    /// The expected wait of a new call, if that is too long.
+    fn excessive_wait(&self, group: &Group, job: &Job) -> Option<Duration> {
+        let now = job.queued;
+        let allowed = job.deadline.saturating_duration_since(now);
+        let (pace, (ahead, oldest), allowed) = match (group.slots.len(), group.starting) {
+            (0, 0) => {
+                let own = group.in_line_since.unwrap_or(now);
+                let ahead = self.cold_line().filter(|since| *since <= own).count();
+                (&self.cold_pace, (ahead, self.cold_line().min()), allowed)
+            }
+            // Its first worker is loading, which says nothing about its pace.
+            (0, _) => return None,
+            // A call that starts at its deadline has little time to run.
+            _ => (&group.pace, group.outer_queue(), allowed.mul_f64(0.75)),
+        };
+        if pace.admits(ahead, oldest, now) {
+            return None;
+        }
+        // A function with a long timeout may wait longer.
+        Some(pace.expected(ahead, oldest, now)).filter(|expected| *expected > allowed)
+    }
 }
 
 impl Pool {
@@ -216,6 +114,7 @@ impl Pool {
                     .div_ceil(WORKERS_PER_DRAINING)
                     .min(Semaphore::MAX_PERMITS),
             ),
+            queue_room: [(); 2].map(|()| Arc::new(Semaphore::new(WAITING_BYTES_MAX))),
             queued: Arc::default(),
             limits,
             prewarmed,
@@ -235,7 +134,7 @@ impl Pool {
                     sweep_at = Instant::now() + every;
                     pool.sweep();
                 }
-                has_queue = pool.grow();
+                has_queue = pool.schedule(&mut pool.state.lock());
             }
         });
         pool
@@ -275,7 +174,7 @@ impl Pool {
         };
         group.is_retired = false;
         group.host = job.request.as_ref().map(|(host, _)| host.clone());
-        let Some(job) = group.run(job, now) else {
+        let Some(job) = group.offer(job, now) else {
             return Ok(Placed::Running);
         };
 
@@ -291,43 +190,65 @@ impl Pool {
                 "{why} (failed {failures} times in a row; next attempt in {left} s)"
             )));
         }
-        if group.waiting.len() >= self.limits.queue_max {
-            group.waiting.retain(|job| job.is_wanted(now));
+        if group.outer_queue().0 >= self.limits.queue_max {
+            group.expire(now);
         }
-        if group.waiting.len() >= self.limits.queue_max {
-            let (state, max) = (group.describe(), self.limits.queue_max);
-            return Err(Reason::Overloaded(format!(
-                "{state}; the queue limit is {max}; try again later"
-            )));
-        }
+        let room = self.admit(&state, &state.groups[&version.id], &job)?;
+        let Some(group) = state.groups.get_mut(&version.id) else {
+            return Err(stopping().reason);
+        };
         let number = job.number;
-        group.waiting.push_back(job);
+        group.push(job, room);
         self.queued.notify_one();
-        if group.workers() == 0 {
-            self.add_workers(&mut state, &version.id);
+        if group.workers() == 0 && group.in_line_since.is_none() {
+            self.schedule(&mut state);
         }
         Ok(Placed::Waiting(number))
     }
 
-    /// Starts workers for the calls that have waited, where that helps. Returns whether any call waits.
-    fn grow(self: &Arc<Self>) -> bool {
-        let mut state = self.state.lock();
-        let queued = state
-            .groups
-            .iter()
-            .filter(|(_, group)| !group.waiting.is_empty());
-        let queued: Vec<String> = queued.map(|(id, _)| id.clone()).collect();
-        queued
-            .iter()
-            .for_each(|id| self.add_workers(&mut state, id));
-        !queued.is_empty()
+    /// Decides whether a call may wait. A nested one was admitted with its parent, and meets only the bound on the node's memory.
+    fn admit(
+        &self,
+        state: &State,
+        group: &Group,
+        job: &Job,
+    ) -> Result<Option<OwnedSemaphorePermit>, Reason> {
+        let refuse = |why: &str| {
+            let text = format!("{}; {why}; try again later", group.describe());
+            Err(Reason::Overloaded(text))
+        };
+        let max = self.limits.queue_max;
+        if !job.is_nested && group.outer_queue().0 >= max {
+            return refuse(&format!("the queue limit is {max}"));
+        }
+        if !job.is_nested
+            && !job.is_preparation()
+            && let Some(wait) = state.excessive_wait(group, job)
+        {
+            let seconds = wait.as_secs();
+            return refuse(&format!("a new call would wait {seconds} s for a worker"));
+        }
+        // Each call counts with a least size, which bounds their number too.
+        let calls_max = WAITING_CALLS_MAX.max(max.saturating_add(max / 2));
+        let bytes = job.invocation.as_ref().map_or(0, |it| it.event.len());
+        let bytes = u32::try_from(bytes.max(WAITING_BYTES_MAX / calls_max)).unwrap_or(u32::MAX);
+        let room = self.queue_room[usize::from(job.is_nested)].clone();
+        match room.try_acquire_many_owned(bytes) {
+            Ok(room) => Ok(Some(room)),
+            // Other functions must not shut this one out.
+            Err(_) if group.waiting.is_empty() => Ok(None),
+            Err(_) => refuse(&format!(
+                "the queues of this node are at their limit of {calls_max} calls or {} MiB",
+                WAITING_BYTES_MAX >> 20
+            )),
+        }
     }
 
     /// Takes back a call that waits; tells why it had to. `None` = it does not wait any more.
     pub(super) fn withdraw(&self, version: &Version, number: u64) -> Option<String> {
         let mut state = self.state.lock();
         let group = state.groups.get_mut(&version.id)?;
-        let at = group.waiting.iter().position(|job| job.number == number)?;
+        let at = (group.waiting.iter()).position(|it| it.job.number == number)?;
         let why = group.describe();
         group.waiting.remove(at);
         Some(match group.starting {
@@ -336,63 +257,19 @@ impl Pool {
         })
     }
 
-    fn add_workers(self: &Arc<Self>, state: &mut State, id: &str) {
-        let now = Instant::now();
-        let cores = Cores {
-            all: yunbase_load::cores(),
-            idle: state
-                .processors
-                .idle_cores()
-                .map_or(0, |idle| idle.round() as usize),
-        };
-        loop {
-            let all = state.groups.values().map(Group::workers).sum::<usize>();
-            let Some(group) = state.groups.get_mut(id) else {
-                return;
-            };
-            if !group.wants_worker(cores, now)
-                || group.workers() >= self.limits.workers_per_version_max
-                || state.is_closed
-            {
-                return;
-            }
-            if all >= self.limits.workers_max && !state.end_least_used() {
-                if !state.hungry.iter().any(|hungry| hungry == id) {
-                    state.hungry.push_back(id.to_owned());
-                }
-                return;
-            }
-            let Some(group) = state.groups.get_mut(id) else {
-                return;
-            };
-            group.starting += 1;
-            state.last_number += 1;
-            let place = Place::new(self.clone(), group, state.last_number, now);
-            state.tasks.spawn(place.employ());
-        }
-    }
-
-    /// There may be room: gives it to those that wait for it, first to who has least.
-    fn feed(self: &Arc<Self>, state: &mut State) {
-        let mut hungry = std::mem::take(&mut state.hungry);
-        let workers = |id: &String| state.groups.get(id).map_or(0, Group::workers);
-        hungry.make_contiguous().sort_by_key(workers);
-        for id in hungry {
-            self.add_workers(state, &id);
-        }
-    }
-
-    /// Ends workers that were idle for long or are old, and forgets versions that nobody uses.
-    fn sweep(self: &Arc<Self>) {
+    /// Ends workers that were idle for long, are old or exceed the limits, and forgets versions that nobody uses.
+    fn sweep(&self) {
+        self.budget().set_node_kib(Gauge::node_kib());
+        self.prewarmed.lapse();
         let now = Instant::now();
         let mut state = self.state.lock();
         while state.tasks.try_join_next().is_some() {}
         let limits = &self.limits;
         state.groups.retain(|_, group| {
-            group.refuse_late(now);
+            group.expire(now);
             group.slots.retain(|slot| {
                 let is_idle = now.duration_since(slot.used) >= limits.idle_max;
-                slot.running > 0 || !(is_idle || slot.is_worn(limits, now))
+                !slot.running.is_empty() || !(is_idle || slot.is_worn(limits, now))
             });
             let is_paused = group
                 .failure
@@ -403,7 +280,10 @@ impl Pool {
                 || is_paused
                 || group.crashes.are_recent(now)
         });
-        self.feed(&mut state);
+        if state.cold_line().next().is_none() {
+            state.cold_pace = Pace::default();
+        }
+        self.relieve(&mut state, now);
     }
 
     pub(super) fn retire(self: &Arc<Self>, is_over: impl Fn(&Version) -> bool) {
@@ -416,7 +296,7 @@ impl Pool {
                 }
             }
         }
-        self.feed(&mut state);
+        self.schedule(&mut state);
     }
 
     pub(super) fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
@@ -425,9 +305,7 @@ impl Pool {
             .groups
             .values()
             .filter(|group| is_meant(&group.version));
-        let oldest = groups
-            .filter_map(|group| Some(group.waiting.front()?.queued))
-            .min();
+        let oldest = groups.filter_map(|group| group.outer_queue().1).min();
         oldest.map_or(Duration::ZERO, |queued| queued.elapsed())
     }
 
@@ -451,37 +329,5 @@ impl Pool {
             group.refuse(&stopping);
         }
         std::mem::take(&mut state.tasks)
-    }
-}
-
-impl State {
-    /// Ends the idle worker that was not used for longest; tells whether there was one.
-    fn end_least_used(&mut self) -> bool {
-        let idle = self.groups.values().flat_map(|group| {
-            let idle = group.slots.iter().filter(|slot| slot.running == 0);
-            idle.map(move |slot| (slot.used, slot.id, &group.version.id))
-        });
-        let Some((_, slot, group)) = idle.min() else {
-            return false;
-        };
-        let group = group.clone();
-        if let Some(group) = self.groups.get_mut(&group) {
-            group.slots.retain(|other| other.id != slot);
-        }
-        true
-    }
-
-    /// Whether a version that has fewer workers than `workers` has waited for room long enough.
-    fn is_unfair(&self, workers: usize, now: Instant) -> bool {
-        let waits = |job: &Job| now.duration_since(job.queued) >= FAIR_AFTER;
-        let mut hungry = self.hungry.iter().filter_map(|id| self.groups.get(id));
-        hungry.any(|group| group.workers() < workers && group.waiting.front().is_some_and(waits))
-    }
-}
-
-impl Slot {
-    fn is_worn(&self, limits: &RunnerLimits, now: Instant) -> bool {
-        let is_old = now.duration_since(self.since) >= limits.age_max;
-        !self.is_server && (self.calls >= limits.calls_max || is_old)
     }
 }

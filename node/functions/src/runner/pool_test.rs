@@ -218,3 +218,53 @@ async fn a_crash_loop_is_slowed_down_until_a_call_is_survived() {
     assert_ne!(usual, on_probation);
     assert_eq!(kit.value(&function, json!(false)).await, usual);
 }
+
+#[tokio::test]
+async fn nested_calls_exceed_the_limits_only_where_they_could_wait_for_their_ancestors() {
+    let kit = Kit::new(|options| {
+        options.limits.workers_max = 1;
+        options.limits.workers_per_version_max = 1;
+        options.limits.queue_max = 1;
+    })
+    .await;
+    let function = kit.function("sleeps", SLEEPS);
+    let call = |depth, ms: u32| {
+        let (runner, version) = (kit.runner.at_depth(depth), function.clone());
+        tokio::spawn(async move { runner.call(&version, invocation(&json!(ms), "")).await })
+    };
+    let ancestor = call(0, 100_000);
+    until(&kit, |facts| facts.running == 1).await;
+    let parent = call(1, 100_000);
+    until(&kit, |facts| facts.running == 2).await;
+    // These wait for each other, beyond the queue limit.
+    for child in join_all((0..10).map(|_| call(2, 20))).await {
+        child.unwrap().unwrap();
+    }
+    assert_eq!(kit.runner.facts().assigned, 3);
+
+    let outer = call(0, 0);
+    until(&kit, |facts| facts.waiting == 1).await;
+    call(2, 0).await.unwrap().unwrap();
+    assert!(
+        !outer.is_finished(),
+        "the free worker is kept for nested calls"
+    );
+    assert!(!ancestor.is_finished() && !parent.is_finished());
+    kit.runner.stop(Instant::now()).await;
+}
+
+#[tokio::test]
+async fn a_call_does_not_start_without_time_to_finish() {
+    let kit = Kit::new(|options| options.limits.workers_per_version_max = 1).await;
+    let function = kit.function("sleeps", SLEEPS);
+    let process = kit.value(&function, json!(0)).await;
+    let mut late = invocation(&json!(60_000), "");
+    late.deadline = Instant::now() + Duration::from_millis(1200);
+    let (first, late) = tokio::join!(
+        kit.value(&function, json!(1000)),
+        kit.runner.call(&function, late)
+    );
+    assert!(matches!(late.unwrap_err().reason, Reason::NotStarted(_)));
+    assert_eq!(first, process);
+    assert_eq!(kit.value(&function, json!(0)).await, process);
+}

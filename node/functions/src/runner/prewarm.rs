@@ -2,24 +2,25 @@
 //! neither.
 //!
 //! Ready workers lie in a bounded queue, and whoever fills it waits for a free place there: so there are never too many, and the next
-//! one starts when one is taken.
+//! one starts when one is taken. Only the first of each kind is kept regardless of demand and of the memory budget.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Instant;
 
 use parking_lot::Mutex;
-use tokio::sync::{Mutex as AsyncMutex, Semaphore, mpsc};
+use tokio::sync::{Mutex as AsyncMutex, Notify, Semaphore, mpsc};
 use tokio::task::JoinSet;
 
-use super::budget::Budget;
+use super::budget::{Budget, Charge};
 use super::compiled::CompiledCode;
 use super::preload::Preload;
 use super::{Gateway, RunnerOptions, gateway};
 use crate::activity::Activity;
 use crate::call::Version;
 use crate::egress::Policy;
-use crate::limits::{CRASH_PAUSE, IDLE_START_MAX, RunnerLimits, START_PAUSE};
+use crate::limits::{CRASH_PAUSE, IDLE_START_MAX, RunnerLimits, SPARE_IDLE_MAX, START_PAUSE};
 use crate::sandbox::{Launcher, Priority, SandboxError};
 use crate::worker::{Network, Start, StartPreload, Worker, scripts};
 
@@ -50,6 +51,37 @@ struct Maker {
 struct Shelf {
     ready: AsyncMutex<mpsc::Receiver<Ready>>,
     count: Arc<AtomicUsize>,
+    stock: Arc<Stock>,
+}
+
+/// Decides when a shelf gets another worker.
+#[derive(Debug)]
+struct Stock {
+    /// Workers that are ready or starting, and when one was last asked for.
+    state: Mutex<(usize, Instant)>,
+    changed: Notify,
+}
+
+impl Stock {
+    fn is_in_demand(&self) -> bool {
+        self.state.lock().1.elapsed() < SPARE_IDLE_MAX
+    }
+
+    /// Waits until another worker is wanted, and counts it.
+    async fn order(&self, budget: &Arc<Budget>) -> Charge {
+        loop {
+            let changed = self.changed.notified();
+            let wants_more = self.is_in_demand() && budget.has_room();
+            {
+                let mut state = self.state.lock();
+                if wants_more || state.0 == 0 {
+                    state.0 += 1;
+                    return budget.force();
+                }
+            }
+            changed.await;
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -130,15 +162,23 @@ impl Shelf {
         let places = maker.limits.prewarmed.max(1);
         let (put, ready) = mpsc::channel(places);
         let count = Arc::new(AtomicUsize::new(0));
+        let stock = Arc::new(Stock {
+            state: Mutex::new((0, Instant::now())),
+            changed: Notify::new(),
+        });
         for _ in 0..places.min(maker.cores) {
             let (put, maker, count) = (put.clone(), maker.clone(), count.clone());
-            let mut first = first.take();
+            let (mut first, stock) = (first.take(), stock.clone());
             tasks.spawn(async move {
                 while let Ok(place) = put.reserve().await {
-                    let made = match first.take() {
+                    let charge = stock.order(&maker.budget).await;
+                    let mut made = match first.take() {
                         Some(worker) => Ok(worker),
                         None => maker.make(is_ahead).await,
                     };
+                    if let Ok(worker) = &mut made {
+                        worker.charge_to(charge);
+                    }
                     let failed = made.as_ref().err().map(ToString::to_string);
                     count.fetch_add(1, Ordering::Relaxed);
                     place.send(made);
@@ -152,15 +192,35 @@ impl Shelf {
         Self {
             ready: AsyncMutex::new(ready),
             count,
+            stock,
         }
     }
 
     async fn take(&self) -> Ready {
+        self.stock.state.lock().1 = Instant::now();
         let Some(next) = self.ready.lock().await.recv().await else {
             return Err(SandboxError::Refused("this node is shutting down".into()));
         };
-        self.count.fetch_sub(1, Ordering::Relaxed);
+        self.removed();
         next
+    }
+
+    fn removed(&self) {
+        self.count.fetch_sub(1, Ordering::Relaxed);
+        self.stock.state.lock().0 -= 1;
+        self.stock.changed.notify_waiters();
+    }
+
+    fn lapse(&self, is_over_budget: bool) {
+        while (is_over_budget || !self.stock.is_in_demand())
+            && self.count.load(Ordering::Relaxed) > 1
+            && let Ok(mut ready) = self.ready.try_lock()
+            && ready.try_recv().is_ok()
+        {
+            self.removed();
+        }
+        // The budget may have room again.
+        self.stock.changed.notify_waiters();
     }
 }
 
@@ -251,6 +311,14 @@ impl Prewarmed {
             preload.is_some_and(|preload| preload.is_wanted(&package, &version.module))
         });
         is_wanted.await.unwrap_or(false)
+    }
+
+    /// Ends all but one of each kind, if nobody has taken any for a while or memory is short.
+    pub(super) fn lapse(&self) {
+        let is_over_budget = self.maker.budget.excess_kib() > 0;
+        for shelf in std::iter::once(&self.plain).chain(&self.laden) {
+            shelf.lapse(is_over_budget);
+        }
     }
 
     pub(super) fn compiled(&self) -> &CompiledCode {

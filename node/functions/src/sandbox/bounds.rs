@@ -10,7 +10,9 @@ pub(super) const OPEN_FILES: u64 = 1024;
 pub(super) const FILE_BYTES: u64 = 512 << 20;
 /// Size of its own `/tmp`. It lies in memory: `memory` keeps all workers together within the machine.
 pub(super) const TMP: &str = "size=512m,nr_inodes=16k,mode=1777";
-/// The files in `/tmp` of all workers get this fraction of the machine's memory beyond the workers' own limits.
+/// The files in `/tmp` of all workers get this fraction of the node's memory budget beyond the workers' own limits.
+pub(super) const TMP_BUDGET_DIVISOR: u64 = 6;
+/// The fraction of the machine's memory that they get where there is no budget.
 pub(super) const TMP_MACHINE_DIVISOR: u64 = 8;
 /// The most that they get, in MiB. A container may have far less memory than its machine reports.
 pub(super) const TMP_SHARED_MIB_MAX: u64 = 2048;

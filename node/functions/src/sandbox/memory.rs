@@ -6,18 +6,31 @@
 
 use std::os::fd::OwnedFd;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock, Weak};
+use std::sync::{Arc, LazyLock, OnceLock, Weak};
 use std::time::Duration;
 
 use super::groups::Group;
-use super::{bounds, tree};
+use super::{Launcher, bounds, tree};
+
+/// The memory budget of the node, if it has one.
+static NODE_BUDGET_MIB: OnceLock<u64> = OnceLock::new();
+
+impl Launcher {
+    /// Sizes what all workers may borrow for `/tmp`, before the first one does.
+    pub(crate) fn size_tmp(node_budget_mib: u64) {
+        NODE_BUDGET_MIB.get_or_init(|| node_budget_mib);
+    }
+}
 
 /// MiB of the budget that no worker has borrowed.
 static UNUSED_MIB: LazyLock<AtomicU64> = LazyLock::new(|| {
     let text = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
     let total = text.lines().find_map(|line| line.strip_prefix("MemTotal:"));
     let kib = total.and_then(|total| total.trim().trim_end_matches(" kB").parse().ok());
-    let share = (kib.unwrap_or(0_u64) >> 10) / bounds::TMP_MACHINE_DIVISOR;
+    let share = match NODE_BUDGET_MIB.get() {
+        Some(budget) => budget / bounds::TMP_BUDGET_DIVISOR,
+        None => (kib.unwrap_or(0_u64) >> 10) / bounds::TMP_MACHINE_DIVISOR,
+    };
     AtomicU64::new(share.min(bounds::TMP_SHARED_MIB_MAX))
 });
 
@@ -76,6 +89,11 @@ pub(crate) struct Gauge {
 impl Gauge {
     pub(super) fn new(root: Option<u32>, tmp: Tmp) -> Self {
         Self { root, tmp }
+    }
+
+    /// The private memory of this process, without its workers.
+    pub(crate) fn node_kib() -> u64 {
+        tree::of_process(std::process::id()).own
     }
 
     /// What ending the worker would free. The pages of Node.js itself, which all workers share, are not part of it.

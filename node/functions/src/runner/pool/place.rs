@@ -6,14 +6,14 @@ use std::time::Instant;
 
 use tokio::sync::{SemaphorePermit, mpsc};
 
-use super::{Group, Pool, Slot, stopping};
-use crate::activity::Activity;
+use super::group::{Group, Slot};
+use super::{Pool, stopping};
 use crate::call::{CallError, Reason, Version};
 use crate::limits::{GONE_MAX, LOAD_PAUSE};
 use crate::runner::crashes::Crashes;
-use crate::runner::{Job, refused};
+use crate::runner::{Charge, Job, refused};
 use crate::server::Host;
-use crate::worker::LoadError;
+use crate::worker::{LoadError, Worker};
 
 #[derive(Debug)]
 pub(crate) struct Place {
@@ -40,8 +40,8 @@ impl Place {
     }
 
     /// The life of a worker, from when it gets its function.
-    pub(super) async fn employ(self) {
-        let mut attempts = 0;
+    pub(super) async fn employ(self, charge: Charge) {
+        let (mut attempts, mut charge) = (0, Some(charge));
         let (worker, connector) = loop {
             let prewarmed = &self.pool.prewarmed;
             let taken = match self.is_on_probation {
@@ -56,6 +56,8 @@ impl Place {
                     return self.failed(refused(reason));
                 }
             };
+            worker.charge_to(charge.take().unwrap_or_else(|| self.pool.budget().force()));
+            self.loading();
             let compiled = prewarmed.compiled().of_version(&self.version.id);
             match worker
                 .load(
@@ -78,7 +80,7 @@ impl Place {
             }
         };
         let (jobs, receiver) = mpsc::channel(self.version.concurrency.max(1) as usize);
-        self.open(jobs, worker.activity().clone());
+        self.open(jobs, &worker);
         match self.host.as_deref().zip(connector) {
             Some(server) => {
                 worker
@@ -89,11 +91,20 @@ impl Place {
         }
     }
 
+    /// It has a process, and begins to load its function.
+    fn loading(&self) {
+        let mut state = self.pool.state.lock();
+        if let Some(start) = state.starts.iter_mut().find(|start| start.id == self.id) {
+            start.loading = Some(Instant::now());
+        }
+    }
+
     /// The function is loaded: takes the calls that wait.
-    fn open(&self, jobs: mpsc::Sender<Job>, activity: Arc<Activity>) {
+    fn open(&self, jobs: mpsc::Sender<Job>, worker: &Worker) {
         self.is_starting.store(false, Ordering::Relaxed);
         let now = Instant::now();
         let mut state = self.pool.state.lock();
+        state.starts.retain(|start| start.id != self.id);
         let Some(group) = state.groups.get_mut(&self.version.id) else {
             return;
         };
@@ -102,31 +113,28 @@ impl Place {
         group.failure = None;
         // One on probation is not left lying for a later call, which may have done nothing to deserve it.
         if (group.is_retired || self.is_on_probation) && group.waiting.is_empty() {
-            self.pool.feed(&mut state);
+            self.pool.schedule(&mut state);
             return;
         }
         group.slots.push(Slot {
             id: self.id,
             jobs,
-            activity,
+            activity: worker.activity().clone(),
+            charge: worker.charge(),
             is_server: self.host.is_some(),
-            running: 0,
+            running: Vec::new(),
             calls: 0,
             since: now,
             used: now,
         });
-        while let Some(job) = group.next(now) {
-            if let Some(job) = group.run(job, now) {
-                group.waiting.push_front(job);
-                return;
-            }
-        }
+        self.pool.schedule(&mut state);
     }
 
     /// The function is not loaded.
     fn failed(&self, error: CallError) {
         self.is_starting.store(false, Ordering::Relaxed);
         let mut state = self.pool.state.lock();
+        state.starts.retain(|start| start.id != self.id);
         if let Some(group) = state.groups.get_mut(&self.version.id) {
             group.starting = group.starting.saturating_sub(1);
             // Others may serve the calls that wait.
@@ -139,42 +147,40 @@ impl Place {
                 group.failure = Some((error.reason, Instant::now() + LOAD_PAUSE));
             }
         }
-        self.pool.feed(&mut state);
+        self.pool.schedule(&mut state);
     }
 
     /// A call is over. Gives the next one, if the worker is to take one.
     pub(crate) fn done(&self) -> Option<Job> {
         let now = Instant::now();
         let mut state = self.pool.state.lock();
-        let is_hungry = !state.hungry.is_empty();
-        let workers = state.groups.get(&self.version.id)?.workers();
-        let is_unfair = is_hungry && state.is_unfair(workers, now);
         let group = state.groups.get_mut(&self.version.id)?;
         let at = group.slots.iter().position(|slot| slot.id == self.id)?;
         let slot = group.slots.get_mut(at)?;
-        slot.running = slot.running.saturating_sub(1);
+        slot.running.pop();
         slot.calls += 1;
-        group.crashes = Crashes::default();
         slot.used = now;
-        let is_unfair = is_unfair && (!slot.is_server || slot.running == 0);
-        let is_over = slot.is_worn(&self.pool.limits, now) || is_unfair || self.is_on_probation;
+        let is_over = slot.is_worn(&self.pool.limits, now) || self.is_on_probation;
+        // An idle worker makes room as any other does, and a server only without open requests.
+        let may_give_way = (!slot.is_server || slot.running.is_empty())
+            && (!group.waiting.is_empty() || group.needs_all_workers());
+        group.crashes = Crashes::default();
         if is_over || (group.is_retired && group.waiting.is_empty()) {
             group.slots.remove(at);
-            // First those that have waited for room, then the calls that this worker does not take.
-            self.pool.feed(&mut state);
-            self.pool.add_workers(&mut state, &self.version.id);
+            self.pool.schedule(&mut state);
             return None;
         }
-        let next = group.next(now);
-        if next.is_some() {
-            if let Some(slot) = group.slots.get_mut(at) {
-                slot.running += 1;
-            }
-        } else if is_hungry {
-            // This worker may be the idle one that makes room.
-            self.pool.feed(&mut state);
+        if may_give_way && state.give_way(&self.version.id, self.id, now) {
+            self.pool.schedule(&mut state);
+            return None;
         }
-        next
+        let group = state.groups.get_mut(&self.version.id)?;
+        let next = group.next(now)?;
+        if let Some(slot) = group.slots.get_mut(at) {
+            slot.begin(next.depth);
+        }
+        group.dispatch(now);
+        Some(next)
     }
 
     /// The worker has died, hangs or is of no use any more, by what its function did.
@@ -183,7 +189,7 @@ impl Place {
             && let Some(group) = self.pool.state.lock().groups.get_mut(&self.version.id)
             && let Some(slot) = group.slots.iter().find(|slot| slot.id == self.id)
             && slot.calls == 0
-            && slot.running > 0
+            && !slot.running.is_empty()
         {
             group.crashes.add(Instant::now());
         }
@@ -200,8 +206,7 @@ impl Place {
                 return;
             }
         }
-        self.pool.feed(&mut state);
-        self.pool.add_workers(&mut state, &self.version.id);
+        self.pool.schedule(&mut state);
     }
 
     /// Whether the node has room for a worker that stays after it has left the pool.
@@ -213,9 +218,9 @@ impl Place {
     pub(crate) fn give_back(&self, job: Job) {
         let mut state = self.pool.state.lock();
         if let Some(group) = state.groups.get_mut(&self.version.id) {
-            group.waiting.push_front(job);
+            group.put_back(job);
             self.pool.queued.notify_one();
-            self.pool.add_workers(&mut state, &self.version.id);
+            self.pool.schedule(&mut state);
         } else {
             drop(state);
             job.answer(Err(stopping()));
