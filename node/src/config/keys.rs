@@ -219,9 +219,14 @@ pub const KEYS: &[Key] = &[
     ),
     key("log_format", "text", "log format: `text` or `json`"),
     key(
+        "total_memory_mib",
+        "auto",
+        "memory for the node and its function workers together; `auto` = three quarters of the machine or control group",
+    ),
+    key(
         "memory_mib",
         "",
-        "memory budget, which sizes each cache that is not set; `auto` = half of the machine or control group; empty = none",
+        "memory of the node without its workers, which sizes each cache that is not set; `auto` = half of the machine or control group; empty = none",
     ),
     key(
         "block_cache_mib",

@@ -1,11 +1,12 @@
-//! Divides a node's memory budget, `memory_mib`, among its caches.
+//! Sizes a node's memory: `total_memory_mib` for the node and its workers, and `memory_mib`, which is divided among its caches.
 
 use std::fs::read_to_string;
 use std::path::Path;
 
-use super::{ConfigError, Layers, Source};
+use super::{Config, ConfigError, Layers, Source};
 
 const KEY: &str = "memory_mib";
+const TOTAL_KEY: &str = "total_memory_mib";
 /// For everything but the three caches: the program, the Raft log, the small fixed caches and requests in progress.
 const RESERVED_MIB: usize = 320;
 const BUDGET_MIB_MIN: usize = 512;
@@ -52,6 +53,42 @@ impl Caches {
     }
 }
 
+/// The memory of the node and its workers together. `None` if the size of the machine is unknown.
+pub(super) fn total_mib(layers: &Layers) -> Result<Option<u64>, ConfigError> {
+    let total = match layers.text(TOTAL_KEY) {
+        // The rest is for the system, the page cache, and peaks between two measurements.
+        "auto" => available_mib(Path::new("/")).map(|available| available - available / 4),
+        text => Some(size_mib(text).map_err(|reason| layers.invalid(TOTAL_KEY, reason))?),
+    };
+    Ok(total.map(|mib| mib as u64))
+}
+
+impl Config {
+    /// Logs how the memory is divided.
+    pub(crate) fn report_memory(&self, total_mib: u64) {
+        let caches = (self.block_cache_bytes + self.write_buffer_bytes) as u64;
+        let caches_mib = (caches + self.chunk_cache_bytes) >> 20;
+        tracing::info!(
+            total_mib,
+            caches_mib,
+            "memory budget; function workers get what the node does not use"
+        );
+        if caches_mib + RESERVED_MIB as u64 > total_mib {
+            tracing::warn!(
+                "caches of {caches_mib} MiB leave no room for functions in a memory budget of {total_mib} MiB; lower `memory_mib` or the cache sizes, or raise `total_memory_mib`"
+            );
+        }
+    }
+}
+
+fn size_mib(text: &str) -> Result<usize, String> {
+    (text.parse::<u32>().ok().map(|mib| mib as usize))
+        .filter(|mib| *mib >= BUDGET_MIB_MIN)
+        .ok_or_else(|| {
+            format!("`{text}` is neither `auto` nor a number of at least {BUDGET_MIB_MIN}")
+        })
+}
+
 fn budget_mib(layers: &Layers) -> Result<Option<usize>, ConfigError> {
     let budget = match layers.text(KEY) {
         "" => return Ok(None),
@@ -61,11 +98,7 @@ fn budget_mib(layers: &Layers) -> Result<Option<usize>, ConfigError> {
             .ok_or_else(|| {
                 "failed to read the size of the memory from /proc/meminfo; set a number".to_owned()
             }),
-        text => (text.parse::<u32>().ok().map(|mib| mib as usize))
-            .filter(|mib| *mib >= BUDGET_MIB_MIN)
-            .ok_or_else(|| {
-                format!("`{text}` is neither `auto` nor a number of at least {BUDGET_MIB_MIN}")
-            }),
+        text => size_mib(text),
     };
     budget
         .map(Some)
@@ -132,6 +165,17 @@ mod tests {
                     .unwrap_err()
                     .contains("at least 512")
             );
+        }
+    }
+
+    #[test]
+    fn the_total_is_a_number_or_three_quarters_of_the_machine() {
+        let mut layers = Layers::defaults();
+        let machine = available_mib(Path::new("/")).unwrap() as u64;
+        assert_eq!(total_mib(&layers).unwrap(), Some(machine - machine / 4));
+        for (text, expected) in [("700", Some(700)), ("511", None), ("", None)] {
+            layers.set(TOTAL_KEY, text.into(), Source::File).unwrap();
+            assert_eq!(total_mib(&layers).ok(), expected.map(Some), "{text}");
         }
     }
 

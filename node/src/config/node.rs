@@ -33,6 +33,7 @@ const OWN_KEYS: &[&str] = &[
     "replica_check_interval_s",
     "tls_cert_file",
     "tls_key_file",
+    "total_memory_mib",
     "user_documents_examined_max",
 ];
 
@@ -56,6 +57,8 @@ pub struct NodeConfig {
     pub raft_fast_failover: bool,
     /// The interpreter of HTTP functions that are written in Python.
     pub(crate) functions_python: Option<PathBuf>,
+    /// The memory of the node and its workers together; `None` if the size of the machine is unknown.
+    pub(crate) total_memory_mib: Option<u64>,
     /// The credentials for an ACME authority that requires external account binding.
     pub(crate) acme_external_account: Option<ExternalAccount>,
     /// Shows whether a recovery file is outdated.
@@ -93,6 +96,7 @@ impl NodeConfig {
         Ok(Self {
             base,
             functions_python,
+            total_memory_mib: super::memory::total_mib(layers)?,
             public_url,
             development_sign_in: false,
             security,

@@ -64,6 +64,7 @@ impl From<FunctionParts> for FunctionDependencies {
 
 impl EngineConfig for Config {
     fn engine_options(&self, data: &DataDir) -> EngineOptions {
+        let defaults = RunnerLimits::default();
         EngineOptions {
             node: self.functions_node.clone(),
             runtime: self.functions_runtime.clone(),
@@ -71,7 +72,9 @@ impl EngineConfig for Config {
             isolation_min: self.functions_isolation,
             limits: RunnerLimits {
                 workers_max: self.functions_workers_max,
-                ..RunnerLimits::default()
+                // The expected wait decides who is queued. This only keeps one function from holding all requests.
+                queue_max: defaults.queue_max.max(self.concurrent_requests_max / 2),
+                ..defaults
             },
             allowed_networks: self.functions_allowed_networks.clone(),
         }

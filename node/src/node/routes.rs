@@ -378,7 +378,8 @@ fn app_routes(
     let config = &node.config;
     let clock = Arc::new(SystemClock);
     let enforced = Enforced::new(services.enforcer.clone(), node.fail_fast());
-    let transfers = TransferState::new(files.clone(), services.keys.clone(), clock.clone());
+    let transfers = TransferState::new(files.clone(), services.keys.clone(), clock.clone())
+        .within_memory(config.total_memory_mib);
     let signer = TokenSigner::of_cluster(node.map.clone());
     let state = gateway::GatewayState {
         execute: enforced.clone(),

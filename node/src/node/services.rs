@@ -115,6 +115,10 @@ impl Services {
         if let Some(python) = &config.functions_python {
             functions.use_python(python.clone());
         }
+        if let Some(total_mib) = config.total_memory_mib {
+            config.report_memory(total_mib);
+            functions.limit_memory(total_mib);
+        }
         peers.tell_of(functions.clone());
         let enforcer = Enforcer::new(map.clone(), execute.clone(), clock.clone(), timeout);
         files.admit_with(enforcer.clone());

@@ -31,7 +31,8 @@ pub(super) fn mount(
     let access = StorageAccess::new(execute.clone(), node.config.request_timeout);
     let links = Links::of_cluster(map.clone());
     let files = FileService::new(services.files.clone(), links, access);
-    let transfers = TransferState::new(files, services.keys.clone(), clock);
+    let transfers = TransferState::new(files, services.keys.clone(), clock)
+        .within_memory(node.config.total_memory_mib);
     let environments = map.clone();
     let home = console::home(Box::new(move |env| environments.has_env(env)));
     // `routes` is merged last to keep its response for unknown paths.

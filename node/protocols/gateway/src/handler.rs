@@ -25,6 +25,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::shared_barrier;
 use yunbase_net::body::{self, HeldBody};
 use yunbase_net::head;
+use yunbase_net::inside::PublicHost;
 use yunbase_net::large::LARGE_BODY_BYTES;
 
 pub(super) use self::server_api::server_api;
@@ -95,6 +96,8 @@ struct Head {
 pub(super) struct Gateway {
     state: GatewayState,
     requests: Semaphore,
+    /// For requests of this node's functions, which must not fail because their callers hold all of `requests`.
+    function_requests: Semaphore,
     body_memory: Arc<Semaphore>,
     outgoing: Outgoing,
     /// The polls of the leases of open streams.
@@ -105,6 +108,7 @@ impl Gateway {
     pub(super) fn new(state: GatewayState) -> Self {
         Self {
             requests: Semaphore::new(state.limits.requests_in_flight_max),
+            function_requests: Semaphore::new(state.limits.requests_in_flight_max),
             body_memory: Arc::new(Semaphore::new(state.limits.body_bytes_in_flight_max)),
             outgoing: Outgoing::new(state.limits.answer_bytes_in_flight_max),
             polls: Polls::default(),
@@ -173,7 +177,7 @@ impl Gateway {
             }
         };
         let patience = DeadlineExtension::default();
-        let admitted = Box::pin(self.bounded(request_id, deadline, &patience, work)).await;
+        let admitted = Box::pin(self.bounded(&parts, request_id, deadline, &patience, work)).await;
         let outcome = match (admitted, &state.transfers) {
             (Ok(passage), Some(transfers)) => {
                 passage.open(transfers, &parts, body, request_id).await
@@ -292,19 +296,30 @@ impl Gateway {
         let work = shared_barrier::scope(Box::pin(work));
         let patience = head.parts.extensions.get::<DeadlineExtension>();
         let patience = patience.cloned().unwrap_or_default();
-        self.bounded(&head.request_id, head.deadline, &patience, work)
-            .await
+        self.bounded(
+            &head.parts,
+            &head.request_id,
+            head.deadline,
+            &patience,
+            work,
+        )
+        .await
     }
 
     /// Runs `work` within the gateway's permits and the request's deadline.
     async fn bounded<T>(
         &self,
+        parts: &Parts,
         request_id: &str,
         deadline: Instant,
         patience: &DeadlineExtension,
         work: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
-        let Ok(_permit) = self.requests.try_acquire() else {
+        let requests = match parts.extensions.get::<PublicHost>() {
+            Some(_) => &self.function_requests,
+            None => &self.requests,
+        };
+        let Ok(_permit) = requests.try_acquire() else {
             let message = "too many concurrent requests; retry later";
             return Err(Failure::new(
                 ErrorCode::ExceedConcurrentRequestLimit,

@@ -164,7 +164,12 @@ impl Calls {
         let share = admission.map(|admission| admission.share(&call.env, Work::Call));
         let (share, mut observed) = (share.unwrap_or_default(), Observed::default());
         let here = Box::pin(self.run_here(call, runnable, arrived, &mut observed));
-        let outcome = match share.run(Instant::now() + START_MAX, here).await {
+        // A nested call has its parent's turn.
+        let ran = match call.depth {
+            0 => share.run(Instant::now() + START_MAX, here).await,
+            _ => Ok(here.await),
+        };
+        let outcome = match ran {
             Ok(Ran::Answered(outcome)) => outcome,
             Ok(Ran::Unable(why)) => Box::pin(self.0.others.run(call, &why)).await,
             Err(late) => Err(late.into()),
@@ -196,7 +201,7 @@ impl Calls {
     ) -> Ran {
         let parts = &self.0;
         let runner = match parts.engine.runner().await {
-            Ok(runner) => runner,
+            Ok(runner) => runner.at_depth(call.depth.into()),
             Err(why) => return Ran::Unable(why),
         };
         let code = Code::of(call);

@@ -96,6 +96,8 @@ struct Inner {
     /// The started runner, readable without a lock.
     runner: std::sync::OnceLock<Runner>,
     python: std::sync::OnceLock<PathBuf>,
+    /// Of the node and its workers together.
+    memory_mib: std::sync::OnceLock<u64>,
     report: parking_lot::Mutex<FunctionsReport>,
     attacks: SandboxSelfTest,
 }
@@ -116,6 +118,7 @@ impl Engine {
             state: Mutex::default(),
             runner: std::sync::OnceLock::new(),
             python: std::sync::OnceLock::new(),
+            memory_mib: std::sync::OnceLock::new(),
             report: parking_lot::Mutex::default(),
             attacks: SandboxSelfTest::default(),
         }))
@@ -123,6 +126,10 @@ impl Engine {
 
     pub(crate) fn use_python(&self, interpreter: PathBuf) {
         self.0.python.get_or_init(|| interpreter);
+    }
+
+    pub(crate) fn limit_memory(&self, total_mib: u64) {
+        self.0.memory_mib.get_or_init(|| total_mib);
     }
 
     /// The runner, or why there is none.
@@ -197,6 +204,9 @@ impl Engine {
             preload: shared,
         });
         let runner = runner.await.map_err(|error| error.to_string())?;
+        if let Some(total_mib) = self.0.memory_mib.get() {
+            runner.limit_memory(*total_mib);
+        }
         self.0.attacks.begin(attacked);
         Ok(runner)
     }

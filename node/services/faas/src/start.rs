@@ -267,6 +267,12 @@ impl NodeFunctions {
         self.engine.use_python(interpreter);
     }
 
+    /// Bounds the memory of the node and its workers together. Call it before any function runs.
+    #[doc(hidden)]
+    pub fn limit_memory(&self, total_mib: u64) {
+        self.engine.limit_memory(total_mib);
+    }
+
     /// Describes the live functions of an environment for `doctor`. `with_openid` also searches their code.
     #[doc(hidden)]
     pub async fn exposures(

@@ -79,11 +79,19 @@ impl TransferState {
         Self {
             uploads: Arc::new(Semaphore::new(limits.uploads_max)),
             downloads: Arc::new(Semaphore::new(limits.downloads_max)),
-            thumbnails: Arc::new(thumbnails::Thumbnails::new()),
+            thumbnails: Arc::new(thumbnails::Thumbnails::new(None)),
             door,
             keys,
             clock,
         }
+    }
+
+    /// Sizes the cache and the decoders of thumbnails for the memory budget of the node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn within_memory(mut self, total_mib: Option<u64>) -> Self {
+        self.thumbnails = Arc::new(thumbnails::Thumbnails::new(total_mib));
+        self
     }
 
     fn now_s(&self) -> i64 {

@@ -43,7 +43,7 @@ pub(crate) async fn server_api(
             refused => refused,
         })
     };
-    let outcome = Box::pin(gateway.bounded(request_id, deadline, &patience, work)).await;
+    let outcome = Box::pin(gateway.bounded(&parts, request_id, deadline, &patience, work)).await;
     let outcome = outcome.unwrap_or_else(|failure| Err(failure.into()));
     let logged = outcome
         .as_ref()

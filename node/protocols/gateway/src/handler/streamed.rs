@@ -49,7 +49,7 @@ impl Gateway {
                 }
             }
         };
-        let outcome = match Box::pin(self.bounded(id, deadline, &patience, work)).await {
+        let outcome = match Box::pin(self.bounded(&parts, id, deadline, &patience, work)).await {
             Ok(Next::Respond(response)) => self.outgoing.hold(response).await,
             Ok(Next::Stream(resolved, body)) => {
                 let stream = resolved.into_stream(state, &parts);
@@ -82,7 +82,7 @@ impl Gateway {
             streams::admit(state, request, id, deadline, &mut trace).await
         };
         let patience = DeadlineExtension::default();
-        let outcome = match Box::pin(self.bounded(id, deadline, &patience, work)).await {
+        let outcome = match Box::pin(self.bounded(&parts, id, deadline, &patience, work)).await {
             Ok(stream) => {
                 // `held` keeps its share of the memory for bodies until the response begins.
                 let read = held

@@ -193,6 +193,7 @@ impl HttpFunctions for Calls {
                 let message = format!("this node cannot run HTTP function `{name}`: {why}");
                 Failure::new(ErrorCode::ResourceUnavailable, message, Retry::Safe)
             })?;
+            let runner = runner.at_depth(call.depth.into());
             self.exchange(&runner, (&call, &runnable), request, slot)
                 .await
         })

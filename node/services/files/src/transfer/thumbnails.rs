@@ -19,8 +19,12 @@ use crate::record::FileRecord;
 
 const SOURCE_BYTES_MAX: u64 = 32 << 20;
 const CACHE_BYTES_MAX: u64 = 64 << 20;
+/// The cache takes at most this fraction of the node's memory budget.
+const CACHE_BUDGET_DIVISOR: u64 = 48;
 /// Each may need a few hundred MiB.
-const DECODES_MAX: usize = 2;
+const DECODES_MAX: u64 = 2;
+/// The memory budget that allows a decoder. Any node has one.
+const BUDGET_MIB_PER_DECODE: u64 = 1280;
 /// Requests that may wait for a decoder. The other downloads keep most of their places.
 const WAITING_MAX: usize = 256;
 const WAIT_MAX: Duration = Duration::from_secs(30);
@@ -55,17 +59,20 @@ fn busy() -> StorageError {
 }
 
 impl Thumbnails {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(budget_mib: Option<u64>) -> Self {
+        let budget_mib = budget_mib.unwrap_or(u64::MAX);
+        let cache_mib = (budget_mib / CACHE_BUDGET_DIVISOR).min(CACHE_BYTES_MAX >> 20);
+        let decoders = (budget_mib / BUDGET_MIB_PER_DECODE).clamp(1, DECODES_MAX);
         // The constant stands for the key and the cache's own memory.
         let weight = |_: &blake3::Hash, (_, bytes): &Thumbnail| {
             u32::try_from(bytes.len() + 256).unwrap_or(u32::MAX)
         };
         Self {
             cache: Cache::builder()
-                .max_capacity(CACHE_BYTES_MAX)
+                .max_capacity(cache_mib << 20)
                 .weigher(weight)
                 .build(),
-            decoders: Arc::new(Semaphore::new(DECODES_MAX)),
+            decoders: Arc::new(Semaphore::new(decoders as usize)),
             waiting: Semaphore::new(WAITING_MAX),
         }
     }
