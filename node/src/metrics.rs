@@ -127,6 +127,9 @@ impl Health for NodeHealth {
             }
         }
         self.was_ready.store(true, Ordering::Relaxed);
+        if self.functions.is_warming_up() {
+            return Err("the functions that were in use are still being loaded".to_owned());
+        }
         Ok(())
     }
 

@@ -22,6 +22,7 @@ use yunbase_api::rules::RulesService;
 use yunbase_api::storage::StorageService;
 use yunbase_api::traces::TraceService;
 use yunbase_api::transfers::Transfers;
+use yunbase_api::workers::WorkersService;
 use yunbase_auth::audit::service::AuditService;
 use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::operators::service::OperatorsService;
@@ -343,6 +344,10 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
         ),
         file_links: FileLinkService::new(files, authenticator()),
         functions: services.functions.service(authenticator()),
+        workers: WorkersService {
+            functions: services.functions.clone(),
+            authenticator: authenticator(),
+        },
         insight: InsightService::new(
             recorder.clone(),
             others,

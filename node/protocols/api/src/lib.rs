@@ -18,6 +18,7 @@ pub mod rules;
 pub mod storage;
 pub mod traces;
 pub mod transfers;
+pub mod workers;
 
 #[cfg(test)]
 mod role_matrix_test;

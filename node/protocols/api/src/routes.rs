@@ -17,6 +17,7 @@ use crate::file_links::FileLinkService;
 use crate::insight::service::InsightService;
 use crate::rules::RulesService;
 use crate::storage::StorageService;
+use crate::workers::WorkersService;
 
 /// The services of package `yunbase.v1`.
 #[allow(missing_docs, reason = "each field is the service of that name")]
@@ -32,6 +33,7 @@ pub struct GrpcServices {
     pub storage: StorageService,
     pub file_links: FileLinkService,
     pub functions: FunctionService,
+    pub workers: WorkersService,
     pub insight: InsightService,
     pub doctor: DoctorService,
     pub backups: BackupService,
@@ -53,6 +55,7 @@ impl GrpcServices {
             .add_service(self.storage.into_server())
             .add_service(self.file_links.into_server())
             .add_service(self.functions.into_server())
+            .add_service(self.workers.into_server())
             .add_service(self.insight.into_server())
             .add_service(self.doctor.into_server())
             .into_axum_router()

@@ -29,6 +29,7 @@ use crate::first_attempts::{FEATURE_LEVEL, FirstAttempts};
 use crate::handlers;
 use crate::hosts::Hosts;
 use crate::identity::Identities;
+use crate::in_use::InUse;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
@@ -36,6 +37,7 @@ use crate::peer_client::{PeerClient, Ran};
 use crate::record::LogRecord;
 use crate::registry::{Registry, Runnable, named_version, worker_prefix};
 use crate::runs::{self, Runs};
+use crate::sharing::Sharing;
 
 /// Longest that a call waits for a worker before it begins.
 const START_MAX: Duration = Duration::from_secs(10);
@@ -49,6 +51,8 @@ pub(crate) struct Parts {
     pub(crate) registry: Registry,
     pub(crate) packages: Packages,
     pub(crate) engine: Engine,
+    pub(crate) sharing: Sharing,
+    pub(crate) in_use: InUse,
     pub(crate) identities: Identities,
     pub(crate) hosts: Hosts,
     pub(crate) runs: Runs,
@@ -222,6 +226,8 @@ impl Calls {
             Ok(invocation) => invocation,
             Err(failure) => return Ran::Answered(Err(failure)),
         };
+        parts.in_use.count(&call.env, &runnable.worker);
+        let runner = parts.sharing.runner(&runner, &call.env, runnable).await;
         let started_at_ms = parts.clock.now_unix_ms();
         let begun = self.begun(call, runnable, started_at_ms);
         let environment = Incarnation::of(&parts.map, &call.env);

@@ -8,6 +8,7 @@ mod code;
 mod overlap;
 mod ready;
 mod source;
+mod warm_up;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -35,11 +36,13 @@ use crate::record::{
 };
 use crate::registry::{Registry, no_function, version_id};
 use crate::secrets::Secrets;
+use crate::sharing::Sharing;
 use crate::{changes, timers};
 pub(crate) use code::{Code, Package};
 use overlap::overlapped;
 use ready::Requirement;
 pub(crate) use source::SourceDeployment;
+pub(crate) use warm_up::WarmUp;
 use yunbase_base::error_code::ErrorCode;
 
 /// Records of one kind per function, with a margin.
@@ -61,6 +64,7 @@ pub(crate) struct Parts {
     pub(crate) registry: Registry,
     pub(crate) packages: Packages,
     pub(crate) engine: Engine,
+    pub(crate) sharing: Sharing,
     pub(crate) secrets: Secrets,
     pub(crate) others: Arc<PeerClient>,
     pub(crate) position: PositionOf,

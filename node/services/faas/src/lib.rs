@@ -22,6 +22,7 @@ mod first_attempts;
 mod handlers;
 mod hosts;
 mod identity;
+mod in_use;
 mod logs;
 mod metrics;
 mod packages;
@@ -33,6 +34,7 @@ mod runs;
 mod sandbox_self_test;
 mod secrets;
 mod service;
+mod sharing;
 mod start;
 mod store;
 #[cfg(any(test, feature = "testing"))]
@@ -48,6 +50,8 @@ pub use engine::{EngineConfig, EngineOptions};
 pub use handlers::{Exposure, Handler};
 pub use peer_client::PeerFunctions;
 pub use service::FunctionService;
+#[doc(hidden)]
+pub use sharing::Alone;
 pub use start::{FunctionDependencies, NodeFunctions};
 pub use timers::TimerAhead;
 

@@ -20,10 +20,12 @@ use tokio::sync::{Semaphore, watch};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_files::Files;
 use yunbase_files::record::Content;
-use yunbase_functions::package::{self, PackageError, PackageLimits, Summary};
+use yunbase_functions::package::{self, PackageError, PackageLimits, Rechecks, Summary};
 use yunbase_functions::sandbox::Isolation;
 
+use crate::engine::Engine;
 use crate::record::VersionRecord;
+use crate::sharing;
 use recent::{Recent, Unpacked};
 pub(crate) use source::NewCode;
 use yunbase_base::error_code::ErrorCode;
@@ -58,6 +60,8 @@ struct PackageCache {
     folder: PathBuf,
     /// By digest. Packages are added and removed under this lock, so the map matches the disk.
     kept: Mutex<HashMap<String, Kept>>,
+    /// For the packages of an earlier process.
+    rechecks: Rechecks,
 }
 
 /// A cached package.
@@ -93,13 +97,7 @@ impl Packages {
         if self.0.cache.touch(digest) {
             return Ok(());
         }
-        let turn = self
-            .0
-            .fetch_locks
-            .lock()
-            .entry(digest.clone())
-            .or_default()
-            .clone();
+        let turn = self.fetch_lock(digest);
         let _turn = turn.lock().await;
         let fetched = match self.is_kept(digest).await {
             true => Ok(()),
@@ -110,6 +108,24 @@ impl Packages {
         };
         self.0.fetch_locks.lock().remove(digest);
         fetched
+    }
+
+    /// Verifies a package that an earlier process has left, ahead of its first use.
+    pub(crate) async fn verify(&self, digest: &str) {
+        let turn = self.fetch_lock(digest);
+        let _turn = turn.lock().await;
+        self.is_kept(digest).await;
+        self.0.fetch_locks.lock().remove(digest);
+    }
+
+    /// Frees the memory that speeds up the verification of further packages.
+    pub(crate) fn forget_rechecks(&self) {
+        self.0.cache.rechecks.forget();
+    }
+
+    fn fetch_lock(&self, digest: &str) -> Arc<tokio::sync::Mutex<()>> {
+        let mut locks = self.0.fetch_locks.lock();
+        locks.entry(digest.to_owned()).or_default().clone()
     }
 
     /// Whether a package is cached and intact.
@@ -189,15 +205,27 @@ impl Packages {
         .await
     }
 
-    /// Refuses an unpacked package without the module that has the handler.
+    /// Refuses an unpacked package without the module that has the handler, or with an invalid setting.
     async fn check(&self, package: &Summary, module: &str) -> Result<(), Failure> {
         let (place, module) = (self.place(package), module.to_owned());
-        on_thread(move || package::check_function(&place, &module).map_err(refused)).await
+        on_thread(move || {
+            package::check_function(&place, &module).map_err(refused)?;
+            let setting = sharing::setting(&place).map_err(|error| failed(&error))?;
+            setting
+                .map(drop)
+                .map_err(|why| refused(PackageError::Refused(why)))
+        })
+        .await
     }
 
     /// Where an unpacked package is.
     fn place(&self, package: &Summary) -> PathBuf {
-        self.0.cache.folder.join(&package.digest)
+        self.folder_of(&package.digest)
+    }
+
+    /// Where the package with this digest is unpacked.
+    pub(crate) fn folder_of(&self, digest: &str) -> PathBuf {
+        self.0.cache.folder.join(digest)
     }
 
     /// An empty file for a package.
@@ -208,11 +236,17 @@ impl Packages {
     }
 
     /// Evicts unused packages until the node stops.
-    pub(crate) async fn run(self, mut stopping: watch::Receiver<bool>) {
+    pub(crate) async fn run(self, engine: Engine, mut stopping: watch::Receiver<bool>) {
         loop {
             tokio::select! {
                 () = tokio::time::sleep(SWEEP_INTERVAL) => {}
                 _ = stopping.wait_for(|stopping| *stopping) => return,
+            }
+            self.forget_rechecks();
+            // A shared worker keeps loading the SDK from the package that first brought it, also after that function is replaced.
+            let mounted = engine.started().map(|runner| runner.packages_in_use());
+            for digest in mounted.into_iter().flatten() {
+                self.0.cache.touch(&digest);
             }
             let packages = self.clone();
             let swept = tokio::task::spawn_blocking(move || packages.0.cache.sweep(UNUSED_MAX));
@@ -245,6 +279,7 @@ impl PackageCache {
         Ok(Self {
             folder,
             kept: Mutex::new(kept),
+            rechecks: Rechecks::default(),
         })
     }
 
@@ -270,7 +305,7 @@ impl PackageCache {
         if !self.kept.lock().contains_key(digest) {
             return false;
         }
-        let found = package::digest_of(&self.folder.join(digest), limits);
+        let found = self.rechecks.digest_of(&self.folder.join(digest), limits);
         let is_verified = found.as_ref().is_ok_and(|found| found == digest);
         if is_verified {
             if let Some(kept) = self.kept.lock().get_mut(digest) {

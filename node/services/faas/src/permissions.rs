@@ -49,7 +49,8 @@ impl Permissions {
     }
 }
 
-fn read(file: &Path) -> std::io::Result<String> {
+/// The text of a file of settings.
+pub(crate) fn read(file: &Path) -> std::io::Result<String> {
     let mut bytes = Vec::new();
     let mut file = std::fs::File::open(file)?.take(FILE_BYTES_MAX);
     file.read_to_end(&mut bytes)?;

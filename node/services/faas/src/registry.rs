@@ -4,6 +4,7 @@
 //! deployment or rollback therefore takes effect as soon as the replica has it, with no notification that could be
 //! delayed or lost. Version data is immutable and is cached, as is the result for an unchanged function document.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +20,7 @@ use yunbase_functions::Version;
 
 use crate::record::{FUNCTIONS, FunctionRecord, VersionRecord};
 use crate::secrets::Secrets;
+use crate::sharing;
 
 /// Version cache capacity.
 const KNOWN_MAX: u64 = 10_000;
@@ -31,6 +33,8 @@ pub(crate) struct Runnable {
     pub(crate) version: VersionRecord,
     /// As workers need it.
     pub(crate) worker: Arc<Version>,
+    /// Equal for versions that receive the same secrets.
+    pub(crate) secrets_digest: String,
 }
 
 /// A function document and its live version.
@@ -165,11 +169,14 @@ impl Registry {
         version: VersionRecord,
     ) -> Result<Runnable, Failure> {
         let config = &version.config;
-        let mut environment = function.variables.clone();
+        let mut secrets = BTreeMap::new();
         for (name, closed) in &function.secrets {
             let value = self.secrets.open(env, &function.name, name, closed)?;
-            environment.insert(name.clone(), value);
+            secrets.insert(name.clone(), value);
         }
+        let secrets_digest = sharing::digest_of(&secrets);
+        let mut environment = function.variables.clone();
+        environment.extend(secrets);
         // Set last, so they always win.
         for (name, value) in [
             ("TENCENTCLOUD_RUNENV", "SCF"),
@@ -194,6 +201,7 @@ impl Registry {
                 allowed_hosts: config.allowed_hosts.clone(),
             }),
             version,
+            secrets_digest,
         })
     }
 }
@@ -213,7 +221,7 @@ pub(crate) fn version_id(function: &str, number: i64) -> String {
 
 /// The id that distinguishes the workers of a function's versions. Only the generation distinguishes versions with the
 /// same number: a rejected deployment and the next one, or a deleted function and its successor.
-fn worker_id(env: &str, function: &str, number: i64, generation: i64) -> String {
+pub(crate) fn worker_id(env: &str, function: &str, number: i64, generation: i64) -> String {
     format!("{}{number}.{generation}", worker_prefix(env, function))
 }
 

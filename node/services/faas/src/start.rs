@@ -31,12 +31,13 @@ use crate::background::Background;
 use crate::calls::{self, Calls};
 use crate::clock_steps::{ClockSteps, Earliest, Latest};
 use crate::cluster_clock::ClusterClock;
-use crate::deploy::{self, Deployer};
+use crate::deploy::{self, Deployer, Live, WarmUp};
 use crate::engine::{Engine, EngineOptions};
 use crate::first_attempts::FirstAttempts;
 use crate::handlers::{self, Exposure};
 use crate::hosts::{self, Hosts};
 use crate::identity::Identities;
+use crate::in_use::InUse;
 use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
@@ -45,6 +46,7 @@ use crate::permissions::Permissions;
 use crate::registry::Registry;
 use crate::runs::Runs;
 use crate::secrets::Secrets;
+use crate::sharing::{Alone, Sharing};
 use crate::{FunctionService, PeerFunctions, TimerAhead, changes, store, timers};
 
 /// The components that [`NodeFunctions`] is built from.
@@ -87,6 +89,7 @@ pub struct NodeFunctions {
     paths: Paths,
     background: Arc<Background>,
     cluster_clock: Arc<ClusterClock>,
+    warm_up: Arc<WarmUp>,
 }
 
 type StartJob = fn(NodeFunctions, watch::Receiver<bool>) -> BoxFuture<'static, ()>;
@@ -97,7 +100,13 @@ impl NodeFunctions {
     pub const JOBS: &'static [(&'static str, StartJob)] = &[
         ("function-logs", |this, stop| Box::pin(this.log.run(stop))),
         ("function-packages", |this, stop| {
-            Box::pin(this.packages.run(stop))
+            Box::pin(this.packages.run(this.engine, stop))
+        }),
+        ("function-sharing", |this, stop| {
+            Box::pin(this.calls.parts().sharing.clone().run(stop))
+        }),
+        ("function-warm-up", |this, stop| {
+            Box::pin(this.keep_warm(stop))
         }),
         ("cluster-clock", |this, stop| {
             Box::pin(this.cluster_clock.run(stop))
@@ -143,7 +152,10 @@ impl NodeFunctions {
                 options.packages().display()
             )
         })?;
+        let in_use = InUse::open(options.folder.join("in-use"));
+        let warm_up = Arc::new(WarmUp::of(in_use.list()));
         let engine = Engine::new(options, map.clone(), gateway);
+        let sharing = Sharing::new(map.clone(), packages.clone(), engine.clone());
         let keys = FunctionKeys::of_cluster(map.clone());
         let steps = ClockSteps::of(clock.clone());
         let log = CallLog::new(store.clone(), clock.clone(), node);
@@ -162,6 +174,8 @@ impl NodeFunctions {
             registry: registry.clone(),
             packages: packages.clone(),
             engine: engine.clone(),
+            sharing: sharing.clone(),
+            in_use,
             identities: Identities::new(
                 keys.clone(),
                 permissions,
@@ -201,6 +215,7 @@ impl NodeFunctions {
             registry,
             packages: packages.clone(),
             engine: engine.clone(),
+            sharing,
             secrets,
             others,
             position,
@@ -216,6 +231,7 @@ impl NodeFunctions {
             paths,
             background,
             cluster_clock,
+            warm_up,
         })
     }
 
@@ -239,6 +255,45 @@ impl NodeFunctions {
             _ = stopping.wait_for(|stopping| *stopping) => return,
         }
         timers::run(self.background, stopping).await;
+    }
+
+    /// Loads the functions that the last process had in use, and lists those of this one for the next.
+    async fn keep_warm(self, mut stopping: watch::Receiver<bool>) {
+        let listing = self.calls.parts().in_use.clone().run(stopping.clone());
+        let loading = async {
+            tokio::select! {
+                () = self.warm_up.run(&self.deployer) => {}
+                _ = stopping.wait_for(|stopping| *stopping) => {}
+            }
+        };
+        tokio::join!(listing, loading);
+    }
+
+    /// Whether the node has just started, and is still loading the functions that were in use. This lasts a few seconds at most.
+    #[doc(hidden)]
+    pub fn is_warming_up(&self) -> bool {
+        self.warm_up.holds_readiness()
+    }
+
+    /// The functions of an environment, or `only` that one, each with the reason why it has its own processes on this node.
+    #[doc(hidden)]
+    pub async fn sharing(
+        &self,
+        scope: &Scope,
+        only: Option<&str>,
+    ) -> Result<Vec<(String, Option<Alone>)>, Failure> {
+        let lives = match only {
+            None => self.deployer.list(scope).await?,
+            Some(name) => {
+                let live = self.deployer.live(scope, name).await?;
+                let live = live.map(|(kept, version)| Live {
+                    function: kept.record,
+                    version,
+                });
+                live.into_iter().collect()
+            }
+        };
+        Ok(self.calls.parts().sharing.list(&scope.env, lives).await)
     }
 
     /// The backend through which endpoints call functions.

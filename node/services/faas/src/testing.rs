@@ -26,6 +26,7 @@ use crate::calls::{self, Calls};
 use crate::deploy::{self, Deployer};
 use crate::engine::{Engine, EngineOptions};
 use crate::identity::Identities;
+use crate::in_use::InUse;
 use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
@@ -34,6 +35,7 @@ use crate::permissions::Permissions;
 use crate::registry::Registry;
 use crate::runs::Runs;
 use crate::secrets::Secrets;
+use crate::sharing::Sharing;
 use crate::{FunctionService, store};
 
 #[derive(Debug)]
@@ -102,7 +104,10 @@ impl Kit {
             clock: documents.clone(),
             node: 1,
         }));
+        let sharing = Sharing::new(SharedMap::default(), packages.clone(), engine.clone());
         let calls = Calls::new(calls::Parts {
+            sharing: sharing.clone(),
+            in_use: InUse::open(folder.path().join("in-use")),
             hosts: hosts.clone(),
             registry: registry.clone(),
             packages: packages.clone(),
@@ -127,6 +132,7 @@ impl Kit {
             store: store.clone(),
             packages,
             engine,
+            sharing,
             secrets,
             others,
             position: Arc::new(start),

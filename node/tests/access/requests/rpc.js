@@ -181,6 +181,7 @@ const ofEnvironment = {
 
   'Functions/Deploy': { message: { functions: [{ name: 'absent', packagePath: 'absent.zip' }], dryRun: true }, fails: /package not found/ },
   'Functions/List': {},
+  'Workers/ListSharing': {},
   'Functions/Describe': { message: { name: 'coupon' } },
   'Functions/Source': { message: { name: 'coupon' }, shows },
   'Functions/DeploySource': { message: () => source('draft') },

@@ -50,6 +50,7 @@ impl Calls {
         let (method, uri) = (request.method().clone(), request.uri().clone());
         let outcome = async {
             parts.packages.ready(&call.env, &runnable.version).await?;
+            parts.in_use.count(&call.env, &runnable.worker);
             let host = parts.hosts.of(&call.env, &runnable.version).await;
             let lease = runner.lease(&runnable.worker, host, began + START_MAX);
             let lease = lease.await.map_err(|error| {

@@ -141,7 +141,7 @@ impl Deployer {
     }
 
     /// Fetches and loads one version, and returns the function's name with the outcome. The outer error is that of fetching.
-    async fn load<'p>(
+    pub(super) async fn load<'p>(
         &self,
         env: &str,
         runner: &Runner,
@@ -157,6 +157,7 @@ impl Deployer {
                 let lease = runner.lease(&runnable.worker, host, deadline);
                 return Ok(lease.await.map(drop));
             }
+            let runner = self.0.sharing.runner(runner, env, &runnable).await;
             Ok(runner.prepare(&runnable.worker, deadline).await)
         };
         (&function.name, loaded.await)
@@ -205,7 +206,7 @@ fn joined(reasons: &[String]) -> String {
     message
 }
 
-fn scope_of(env: &str) -> Scope {
+pub(super) fn scope_of(env: &str) -> Scope {
     Scope {
         env: env.to_owned(),
         request_id: "functions".to_owned(),

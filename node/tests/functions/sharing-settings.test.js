@@ -1,0 +1,110 @@
+'use strict';
+// What decides whether a function shares a worker, how that is reported, and what a restarted node loads.
+
+const assert = require('node:assert/strict');
+const { once } = require('node:events');
+const { readFileSync } = require('node:fs');
+const path = require('node:path');
+const { before, test } = require('node:test');
+const { Cluster } = require('../internet/cluster');
+const { scratch, write } = require('../internet/programs');
+const { until } = require('../mini-program/client-phone');
+
+const PORT = 23700;
+const cluster = new Cluster(PORT, `http://127.0.0.1:${PORT + 10}`);
+const project = path.join(scratch, 'project');
+const SOURCE = `const loadedAt = Date.now();
+let calls = 0;
+exports.main = async () => ({ process: performance.timeOrigin, loadedAt, calls: ++calls });`;
+const OPTED_OUT = 'its `sharedWorker` is false';
+
+async function post(route, body) {
+  const headers = { authorization: `Bearer ${cluster.secretId}.${cluster.secretKey}`, 'content-type': 'application/json', connection: 'close' };
+  return (await fetch(`${cluster.url}${route}`, { method: 'POST', headers, body: JSON.stringify(body) })).json();
+}
+const call = (name) => post(`/v1/functions/${name}`, {});
+const share = async (one, other) => (await call(one)).process === (await call(other)).process;
+const rpc = (method, message) => post(`/yunbase.v1.${method}`, { env: cluster.env, ...message });
+const setPolicy = (value) => cluster.cli('policy', 'set', `shared_workers=${value}`);
+const recommends = async () => /policy set shared_workers=true/.test((await cluster.attempt(['doctor'])).stderr);
+
+/** For each function, `true` or the reason why it does not share. */
+async function listed() {
+  const rows = JSON.parse(await cluster.cli('fn', 'list', '-o', 'json'));
+  return Object.fromEntries(rows.map((row) => [row.function, row.shared || row.why_not]));
+}
+
+function deploy(entries) {
+  write('project/cloudbaserc.json', JSON.stringify({ functionRoot: 'functions', functions: entries }));
+  return cluster.attempt(['deploy', project]);
+}
+
+before(() => cluster.bootstrap());
+
+test('functions have their own processes by default, and doctor recommends sharing once there are any', async () => {
+  assert.equal(await recommends(), false);
+  for (const [name, config] of Object.entries({ a: {}, b: {}, idle: {}, own: { sharedWorker: false }, listed: {}, overruled: { sharedWorker: false } })) {
+    write(`project/functions/${name}/index.js`, SOURCE);
+    write(`project/functions/${name}/config.json`, JSON.stringify(config));
+  }
+  write('project/functions/web/scf_bootstrap', '#!/bin/sh\nexec node -e "require(\'http\').createServer((_, response) => response.end()).listen(9000)"\n');
+  const invalid = await deploy([{ name: 'listed', sharedWorker: 'no' }]);
+  assert.match(invalid.stderr, /`sharedWorker` must be true or false/);
+  const { status, stderr } = await deploy([{ name: 'listed', sharedWorker: false }, { name: 'overruled', sharedWorker: true }]);
+  assert.equal(status, 0, stderr);
+  assert.equal((await listed()).a, '`shared_workers` is off');
+  assert.equal(await share('a', 'b'), false);
+  assert.equal(await recommends(), true);
+});
+
+test('the policy applies to the next calls, each time that it changes', async () => {
+  for (const value of [true, false, true]) {
+    const before = await call('a');
+    await setPolicy(value);
+    assert.notEqual((await call('a')).process, before.process);
+    await until(async () => assert.equal(await share('a', 'b'), value));
+    assert.equal(await recommends(), false);
+  }
+  assert.deepEqual(await listed(), { a: true, b: true, idle: true, overruled: true, own: OPTED_OUT, listed: OPTED_OUT, web: 'it is an HTTP function' });
+  assert.deepEqual([await share('a', 'own'), await share('a', 'listed'), await share('a', 'overruled')], [false, false, true]);
+});
+
+test('an opt-out belongs to the version: it survives an edit, and a rollback restores it', async () => {
+  const edit = (name, file, text) => rpc('Functions/DeploySource', { name, force: true, files: [{ path: file, text }] });
+  const reason = async (name) => (await rpc('Workers/ListSharing', { name })).functions[0].reason;
+  assert.equal((await edit('listed', 'index.js', `${SOURCE}\n`)).functions[0].name, 'listed');
+  assert.equal(await reason('listed'), 'setting');
+  assert.match((await edit('own', 'config.json', '{"sharedWorker": 1}')).message, /config\.json: `sharedWorker` must be true or false/);
+  await edit('own', 'config.json', '{}');
+  assert.deepEqual([await reason('own'), await share('a', 'own')], ['', true]);
+  await cluster.cli('fn', 'rollback', 'own');
+  assert.deepEqual([await reason('own'), await share('a', 'own')], ['setting', false]);
+});
+
+test('only functions with the same secrets share a worker', async () => {
+  const give = (name, value) => rpc('Functions/Configure', { name, secrets: { KEY: value } });
+  await give('a', 'one');
+  assert.equal(await share('a', 'b'), false);
+  await give('b', 'two');
+  assert.equal(await share('a', 'b'), false);
+  await give('b', 'one');
+  assert.equal(await share('a', 'b'), true);
+});
+
+test('a node that was killed loads the functions that were in use, and calls none', async () => {
+  const [node] = cluster.nodes;
+  const used = ['a', 'b', 'own', 'listed', 'overruled'];
+  await until(() => {
+    const file = readFileSync(path.join(node.data, 'functions/in-use'), 'utf8');
+    for (const name of used) assert.ok(file.includes(`"${name}"`), name);
+  });
+  node.server.child.kill('SIGKILL');
+  await once(node.server.child, 'exit');
+  await cluster.restart(node);
+  await until(() => assert.match(node.server.log, /loaded the functions that were in use/));
+  const warmAt = Date.now();
+  for (const name of [...used, 'idle']) {
+    const { loadedAt, calls } = await call(name);
+    assert.deepEqual([name, loadedAt < warmAt, calls], [name, name !== 'idle', 1]);
+  }
+});
