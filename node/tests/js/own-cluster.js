@@ -8,12 +8,12 @@ const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
 
-module.exports = ({ portOffset, env = {} }) => {
+module.exports = ({ portOffset, count = 3, env = {} }) => {
   const binary = process.env.YUNBASE_BIN || 'yunbase';
   const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + portOffset;
   const dir = mkdtempSync(path.join(os.tmpdir(), 'yunbase-own-'));
   const run = (...words) => execFileSync(binary, ['dev', ...words, '--dir', dir], { stdio: 'ignore', env: { ...process.env, ...env } });
-  run('--nodes', '3', '--port', String(port), '--ephemeral', '--detach');
+  run('--nodes', String(count), '--port', String(port), '--ephemeral', '--detach');
   process.env.YUNBASE_DEV_JSON = path.join(dir, 'dev.json');
   test.after(() => {
     run('stop');
