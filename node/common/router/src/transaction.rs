@@ -27,6 +27,9 @@ use crate::transactions::{CONFLICT, FAIL, Registry, conflict};
 use inside::InTransaction;
 pub(crate) use turns::TurnRequest;
 
+/// The REST protocol appends this to the ids of its transactions. Their writes report a conflict as soon as it is known.
+const EARLY_CONFLICTS: &str = "-e";
+
 impl Router {
     /// Opens a transaction of `caller` in `env`, on this node.
     pub fn begin_transaction(&self, env: &str, caller: &Caller) -> Result<String, Failure> {
@@ -110,7 +113,8 @@ impl Router {
     async fn take_step(&self, call: &TransactionCall) -> Result<OpReply, Failure> {
         // A transaction must not continue in a later environment of the same name.
         let env = &self.map.env_identity(&call.env);
-        let (id, caller) = (&call.id, &call.caller);
+        let early = call.id.strip_suffix(EARLY_CONFLICTS);
+        let (id, caller) = (early.unwrap_or(call.id.as_str()), &call.caller);
         // A client that has ignored the conflict of a step gets it again, where it retries.
         let missing = |unknown: Failure| match self.transactions.has_lost(id) {
             true => conflict(),
@@ -125,7 +129,10 @@ impl Router {
                 check_collection(&nobody, op)?;
                 let open = self.transactions.find(id, env, caller).map_err(missing)?;
                 let _turn = open.turn.lock().await;
-                let outcome = InTransaction::new(self, &open, call).run(op).await;
+                let mut outcome = InTransaction::new(self, &open, call).run(op).await;
+                if early.is_some() && !op.is_read() && open.set.lock().await.snapshot.is_pinned {
+                    outcome = outcome.and(Err(conflict()));
+                }
                 if is_conflict(&outcome) {
                     // It has lost; the clients begin another without ending this one.
                     self.transactions.lose(id);

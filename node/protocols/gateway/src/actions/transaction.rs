@@ -14,6 +14,10 @@ use super::{Action, CallContext, Family, insert, query, unexpected_reply, update
 use crate::envelope::Answer;
 use crate::params::{Params, wrong};
 
+/// Appended to a transaction's id, it makes the router report a conflict at the first write that knows of it. js-sdk 3 on Node.js
+/// needs that, because it ignores the response to a commit.
+const EARLY_CONFLICTS: &str = "-e";
+
 /// What a request is part of, if it is part of a transaction.
 pub(super) fn id_of(params: &Params<'_>) -> Result<Option<String>, Failure> {
     Ok(params.text("transactionId")?.filter(|id| !id.is_empty()))
@@ -38,7 +42,10 @@ pub(super) async fn step(
 
 pub(super) fn start(action: &Action<'_>) -> Result<Answer, Failure> {
     let context = action.context;
-    let id = context.transactions.begin(&context.env, &context.caller)?;
+    let mut id = context.transactions.begin(&context.env, &context.caller)?;
+    if matches!(action.family, Family::Rest) {
+        id.push_str(EARLY_CONFLICTS);
+    }
     Ok(named(action.family, &id))
 }
 
