@@ -166,6 +166,7 @@ function onAnswer(instance, call) {
   if (instance.isBroken) return abandon(instance);
   if (instance.served >= settings.callsMax || instance.usedMs - instance.sinceMs >= settings.ageMs) close(instance);
   const { version } = instance;
+  if (instance.served === 1 && resources.isPermanent(instance)) limit(version);
   if (version.whyAlone !== undefined || !versions.has(version.number)) close(instance);
   if (!instance.isClosed && instance.open.size === version.concurrency - 1) version.free.push(instance);
 }
@@ -173,7 +174,8 @@ function onAnswer(instance, call) {
 /** @param {Version} version @returns {Instance} */
 function newInstance(version) {
   const now = calls.uptimeMs();
-  const variables = { ...baseVariables, ...version.environment };
+  // `openid.js` watches reads of missing variables through the prototype.
+  const variables = Object.setPrototypeOf({ ...baseVariables, ...version.environment }, Object.getPrototypeOf(process.env));
   /** @type {Instance} */
   const instance = Object.assign(calls.newScope(version.concurrency, version.timeoutMs, variables), {
     version,

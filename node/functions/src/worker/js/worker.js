@@ -127,6 +127,7 @@ function invoke(id, payload, instance) {
       context.environment = environment;
       context.environ = environ(identity);
       const event = JSON.parse(payload.toString('utf8', contextEnd));
+      openid.watch(event?.userInfo);
       const { module, member } = instance?.target ?? target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value));
       const returned = module[member](event, context, answer);
