@@ -130,7 +130,7 @@ test('--all restores the environments that existed at the moment', async () => {
   assert.deepEqual(await restored('--at', at, '--yes'), ['_cluster', 'prod']);
   await site.cli('backup', 'schedule', 'remove');
 
-  await site.refuses(restore('--all'), 0, /skip environment copy: it is deleted[^]*skip environment paused: it was purged/);
+  await site.refuses(restore('--all'), 0, /skip environment copy: it is deleted[^]*skip environment paused: it was purged.*`yunbase backup restore --env NAME`/);
   assert.deepEqual((await site.rows('env', 'list')).map(({ environment }) => environment), ['later', 'prod']);
   await site.cli(...restore('--env', 'paused'));
   assert.doesNotMatch(await site.cli('key', 'list'), /paused/);

@@ -58,7 +58,7 @@ test('a repeated erasure takes the openids and the collections of the restored m
   await cli('db', 'collection', 'rename', 'notes', 'memos');
   await cli('user', 'erase', 'carol', '--keep', 'memos', '--yes');
   await cli('backup', 'restore', '--yes');
-  assert.deepEqual([await owners('orders'), await owners('notes')], [{ bella: 'o-bella', daisy: users.daisy.sub }, { carol: 'erased' }]);
+  assert.deepEqual([await owners('orders'), await owners('notes')], [{ bella: users.bella.sub, daisy: users.daisy.sub }, { carol: 'erased' }]);
 });
 
 test('a new cluster takes revocations from the newest backup, also for an earlier moment', async () => {
@@ -67,7 +67,7 @@ test('a new cluster takes revocations from the newest backup, also for an earlie
   await backUp();
   await shop.replace();
   await cli('backup', 'restore', '--at', at, '--cluster', cluster, '--yes');
-  assert.deepEqual(await owners('orders'), { bella: 'o-bella', daisy: users.daisy.sub });
+  assert.deepEqual(await owners('orders'), { bella: users.bella.sub, daisy: users.daisy.sub });
   await assert.rejects(shop.rpc('Data/Execute', { env, listCollections: {} }, `${key.secret_id}.${key.secret_key}`), { status: 401 });
   await assert.rejects(signIn('daisy'), /disabled|blocked/);
   await assert.rejects(shop.renew(users.daisy), /invalid_grant/);
