@@ -112,7 +112,7 @@ let collectGarbage;
 function exclude(version, why) {
   if (version.whyAlone !== undefined) return;
   version.whyAlone = why;
-  frames.send(frames.ALONE, version.number, why.slice(0, 300).toWellFormed());
+  frames.send(frames.ALONE, version.number, why);
   for (const instance of [...version.free]) close(instance);
 }
 

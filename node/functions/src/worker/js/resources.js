@@ -165,7 +165,7 @@ function trackProcess() {
     Object.assign(process, { [name]: tracked });
   }
   const { exit } = process;
-  process.exit = (status) => calls.instance()?.exit(status) ?? exit(status);
+  process.exit = (status) => /** @type {Instance | undefined} */ (calls.instance())?.exit(status) ?? exit(status);
 }
 
 function start() {
