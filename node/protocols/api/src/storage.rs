@@ -501,7 +501,8 @@ impl Storage for StorageService {
     ) -> Result<Response<proto::CommitFileResponse>, Status> {
         // Authenticate before reading any message, and authorize once the first one names the environment.
         let method = "/yunbase.v1.Storage/Commit";
-        self.authenticator
+        let mut admitted = self
+            .authenticator
             .admit(&request, method)
             .await
             .map_err(with_retry_advice)?;
@@ -522,6 +523,10 @@ impl Storage for StorageService {
             let new = wire::new_file(first.file, self.files.limits().file_bytes_max)?;
             let pieces = self.take_pieces(&mut upload, &first.pieces, &mut messages);
             let _room = pieces.await?;
+            // The caller may have held the stream open beyond the end of its access.
+            self.authenticator
+                .still(&mut admitted, Action::DataWrite, &scope.env)
+                .await?;
             upload.commit(new).await
         };
         let committed = committed

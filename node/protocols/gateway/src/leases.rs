@@ -63,9 +63,11 @@ impl Issuers for FileLeases {
         Box::pin(async move {
             let (holder, action, token) = match issuer {
                 Issuer::Viewer(user) => (Ok(Holder::of_user(user)), Action::DataRead, "view token"),
-                Issuer::Uploader(holder) => {
-                    (Holder::deserialize(holder), Action::DataWrite, "upload URL")
-                }
+                Issuer::Uploader(holder) => (
+                    Holder::deserialize(holder),
+                    Action::DataWrite,
+                    "upload authorization",
+                ),
             };
             let denied =
                 |why: &str| StorageError::Denied(format!("the {token} is no longer valid: {why}"));

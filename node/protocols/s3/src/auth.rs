@@ -17,7 +17,9 @@ use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::collections::check_env_name;
+use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::system_store::Scope;
+use yunbase_files::error::{StorageError, StorageResult};
 
 use crate::limits::{CATCH_UP_TIMEOUT, PRESIGNED_LIFE_MAX};
 
@@ -30,6 +32,8 @@ pub(super) struct RequestId(pub(super) String);
 pub(super) struct RequestContext {
     /// The environment the key is limited to; `None` = all.
     pub(super) env: Option<String>,
+    /// The id of the key; `None` for a temporary key, which cannot be revoked.
+    pub(super) revocable_key: Option<String>,
     /// Included in logs and in every error.
     pub(super) request_id: String,
     /// The request headers, with the options from the query string or the form.
@@ -142,6 +146,16 @@ impl Keyring {
         ))
     }
 
+    /// Refuses a request whose key was revoked while its body arrived.
+    pub(super) fn confirm(&self, context: &RequestContext) -> StorageResult<()> {
+        match &context.revocable_key {
+            Some(id) if self.directory.find(id).is_none() => Err(StorageError::Denied(
+                "the access key was revoked during the request; use another key".to_owned(),
+            )),
+            _ => Ok(()),
+        }
+    }
+
     /// Runs the checks that follow signature verification.
     pub(super) async fn admit(&self, claim: &Claim) -> S3Result<RequestContext> {
         let key = self.find(&claim.key_id).await?;
@@ -149,6 +163,7 @@ impl Keyring {
         check_lifetime(claim.presigned_life.as_deref())?;
         let context = RequestContext {
             env: key.env,
+            revocable_key: (!FunctionKeys::is_id(&key.id)).then_some(key.id),
             request_id: claim.request_id.clone(),
             headers: Arc::default(),
         };

@@ -126,6 +126,7 @@ mod tests {
         }
         let context = RequestContext {
             env: env.map(str::to_owned),
+            revocable_key: None,
             request_id: "r".to_owned(),
             headers: Default::default(),
         };

@@ -13,6 +13,7 @@ use s3s::{Body, HttpRequest, HttpResponse, S3Request, S3Response, S3Result, s3_e
 use yunbase_base::identity::random_id;
 
 use crate::auth::{Claim, Keyring, RequestContext, RequestId};
+use crate::error;
 use crate::front::{call, refusal};
 use crate::headers::text;
 use crate::operations::{self, Operation, Target};
@@ -126,6 +127,7 @@ impl Gate {
                 .xml
                 .read(operation, &headers, body, body_context.clone());
             let (document, slot) = read.await?;
+            self.keyring.confirm(&context).map_err(error::to_s3_error)?;
             headers.insert(header::CONTENT_LENGTH, HeaderValue::from(document.len()));
             (body, _slot) = (Body::from(document), Some(slot));
         }

@@ -66,7 +66,10 @@ impl S3Service {
         let describe = |body: &&mut UploadBody, metadata: &mut Metadata| {
             metadata.extend(body.sum().map(|sum| (CHECKSUM.to_owned(), sum.to_string())));
         };
-        let stored = self.files.put_described(&scope, new, &mut body, describe);
+        let confirm = async { self.keyring.confirm(context) };
+        let stored = self
+            .files
+            .put_confirmed(&scope, new, &mut body, describe, confirm);
         let stored = stored.await;
         stored.map_err(|error| refused(&body, error))
     }

@@ -197,9 +197,25 @@ impl Files {
         body: B,
         describe: impl FnOnce(&B, &mut BTreeMap<String, String>) + Send,
     ) -> StorageResult<FileRecord> {
+        let confirm = std::future::ready(Ok(()));
+        self.put_confirmed(scope, new, body, describe, confirm)
+            .await
+    }
+
+    /// Like [`Self::put_described`]. `confirm` runs between the end of the body and the commit, and its error refuses the
+    /// file: the sender's access may have ended while the body arrived.
+    #[doc(hidden)]
+    pub async fn put_confirmed<B: AsyncRead + Send + Unpin>(
+        &self,
+        scope: &Scope,
+        new: NewFile,
+        body: B,
+        describe: impl FnOnce(&B, &mut BTreeMap<String, String>) + Send,
+        confirm: impl Future<Output = StorageResult<()>> + Send,
+    ) -> StorageResult<FileRecord> {
         let admission = self.inner.admission.get();
         let share = admission.map(|admission| admission.share(&scope.env, Work::Upload));
-        let upload = Box::pin(self.receive(scope, new, body, describe));
+        let upload = Box::pin(self.receive(scope, new, body, describe, confirm));
         let deadline = Instant::now() + TURN_WAIT_MAX;
         let stored = share.unwrap_or_default().run(deadline, upload).await;
         stored.map_err(Failure::from)?
@@ -211,6 +227,7 @@ impl Files {
         mut new: NewFile,
         mut body: B,
         describe: impl FnOnce(&B, &mut BTreeMap<String, String>) + Send,
+        confirm: impl Future<Output = StorageResult<()>> + Send,
     ) -> StorageResult<FileRecord> {
         check(&new)?;
         // Counted as they arrive: the chunks of an upload that never ends take space too.
@@ -235,6 +252,7 @@ impl Files {
             _ => written.digest,
         };
         let record = self.record(&new, written.bytes, etag, written.content)?;
+        confirm.await?;
         self.commit_admitted(scope, &record, &new.condition).await?;
         Ok(record)
     }

@@ -12,6 +12,7 @@ use tokio::sync::{Semaphore, oneshot, watch};
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::signed_token::TokenSigner;
 use yunbase_docdb_core::Position;
@@ -347,6 +348,11 @@ impl Hub {
     ) {
         let user = match opening.caller {
             Caller::User(user) => Some(user),
+            // A function's key cannot be revoked. The periodic check of the socket notices its expiry.
+            Caller::Administrator { key_id } if !FunctionKeys::is_id(&key_id) => {
+                watch.require_key(key_id, self.keys.clone());
+                None
+            }
             Caller::Administrator { .. } | Caller::System => None,
         };
         let subscriber = Subscriber::new(watch.clone(), opening.outbox, user);

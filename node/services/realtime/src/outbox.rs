@@ -5,16 +5,32 @@
 //! clients therefore use no extra memory and miss no events.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
-use yunbase_base::call::EndUser;
+use yunbase_base::call::{EndUser, KeyDirectory};
 
 use crate::limits::Limits;
 use crate::metrics::Counters;
 use crate::{event, message};
+
+/// Closes a socket whose session or key has ended. Clients do not reconnect after this code.
+pub(crate) const CLOSE_SIGNED_OUT: (u16, &str) = (3050, "signed out");
+
+/// The secret key that opened a watch. The end of a user's session is in the change log that the watch follows, but the
+/// revocation of a key is not, so the key is looked up before events are sent.
+struct WatchKey {
+    id: String,
+    directory: Arc<dyn KeyDirectory>,
+}
+
+impl std::fmt::Debug for WatchKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "key {}", self.id)
+    }
+}
 
 /// The state of a watch, shared by its socket and the task that feeds it.
 #[derive(Debug)]
@@ -29,6 +45,7 @@ pub(crate) struct Watch {
     waiting: AtomicUsize,
     /// The client closed it, or reopened it.
     closed: AtomicBool,
+    key: OnceLock<WatchKey>,
 }
 
 impl Watch {
@@ -39,7 +56,18 @@ impl Watch {
             last_event: AtomicU64::new(last_event),
             waiting: AtomicUsize::new(0),
             closed: AtomicBool::new(false),
+            key: OnceLock::new(),
         })
+    }
+
+    /// Sends events only while `directory` has the key `id`.
+    pub(crate) fn require_key(&self, id: String, directory: Arc<dyn KeyDirectory>) {
+        self.key.get_or_init(|| WatchKey { id, directory });
+    }
+
+    fn is_revoked(&self) -> bool {
+        let key = self.key.get();
+        key.is_some_and(|key| key.directory.find(&key.id).is_none())
     }
 
     /// Number of the last event that was queued.
@@ -212,6 +240,12 @@ impl Outbox {
         }
         match self.pop(&mut queue)? {
             Item::Text(text) => Some(Next::Send(text)),
+            Item::Events { watch, .. } if watch.is_revoked() => {
+                drop(queue);
+                let (code, reason) = CLOSE_SIGNED_OUT;
+                self.close(code, reason);
+                Some(Next::Close(code, reason))
+            }
             Item::Events {
                 watch,
                 first,

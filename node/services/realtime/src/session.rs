@@ -16,7 +16,7 @@ use crate::access::Standing;
 use crate::hub::{Hub, Opening};
 use crate::message::{self, Inbound, InitWatch, LoginProof, Resume};
 use crate::metrics::Counted;
-use crate::outbox::{Outbox, Watch};
+use crate::outbox::{CLOSE_SIGNED_OUT, Outbox, Watch};
 use crate::ticket;
 
 /// Longest name that a client may give to a watch or a request.
@@ -337,7 +337,9 @@ impl Session {
             let logins: Vec<_> = self.logins.lock().clone().into_iter().collect();
             for (env, (caller, _)) in &logins {
                 match self.hub.access.try_standing(caller, env).await {
-                    Ok(Standing::Ended) => return self.outbox.close(3050, "signed out"),
+                    Ok(Standing::Ended) => {
+                        return self.outbox.close(CLOSE_SIGNED_OUT.0, CLOSE_SIGNED_OUT.1);
+                    }
                     Err(failure) if failure.code == ErrorCode::AccessTokenExpired => {
                         return self.outbox.close(1013, "the user's openid has changed");
                     }

@@ -45,6 +45,7 @@ fn default_context() -> RequestContext {
 fn context_with(headers: &[(&str, &str)]) -> RequestContext {
     RequestContext {
         env: None,
+        revocable_key: None,
         request_id: "r".to_owned(),
         headers: Arc::new(header_map(headers)),
     }

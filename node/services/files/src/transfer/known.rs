@@ -12,6 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::Stream;
+use serde_json::Value;
 use yunbase_base::system_store::Scope;
 
 use super::arrival::Arrival;
@@ -20,6 +21,7 @@ use super::part_head::boundary_of;
 use super::upload::{self, Fields, Said, check_length, store, turn_away};
 use super::{Place, TransferState, download, permit, text};
 use crate::error::{StorageError, StorageResult};
+use crate::issuers::IssuedTicket;
 use crate::links::UploadTicket;
 use crate::path::FilePath;
 use crate::record::{CACHE_CONTROL, FileRecord};
@@ -36,10 +38,24 @@ impl TransferState {
         parts: &Parts,
         body: Body,
     ) -> StorageResult<FileRecord> {
+        self.receive_issued(scope, ticket, None, parts, body).await
+    }
+
+    /// Like [`Self::receive`], but stores nothing if the credential `issuer` has ended by the end of the content.
+    #[doc(hidden)]
+    pub async fn receive_issued(
+        &self,
+        scope: &Scope,
+        ticket: UploadTicket,
+        issuer: Option<Value>,
+        parts: &Parts,
+        body: Body,
+    ) -> StorageResult<FileRecord> {
+        let granted = IssuedTicket { ticket, issuer };
         let permit = permit(&self.uploads, "uploads")?;
         let mut arrival = Arrival::new(body.into_data_stream(), self.door.files.limits());
         // Boxed, since the future of a put is large.
-        let outcome = Box::pin(self.take(scope, ticket, parts, &mut arrival)).await;
+        let outcome = Box::pin(self.take(scope, granted, parts, &mut arrival)).await;
         if outcome.is_err() {
             turn_away(arrival, permit, &parts.headers);
         }
@@ -62,13 +78,24 @@ impl TransferState {
         text: &str,
         path: &FilePath,
     ) -> StorageResult<UploadTicket> {
-        let ticket = upload::open_ticket(self, scope, &[text]).await?;
+        Ok(self.ticket_with_issuer(scope, text, path).await?.0)
+    }
+
+    /// Like [`Self::ticket`], with the credential for [`Self::receive_issued`].
+    #[doc(hidden)]
+    pub async fn ticket_with_issuer(
+        &self,
+        scope: &Scope,
+        text: &str,
+        path: &FilePath,
+    ) -> StorageResult<(UploadTicket, Option<Value>)> {
+        let IssuedTicket { ticket, issuer } = upload::open_ticket(self, scope, &[text]).await?;
         if ticket.path != path.as_str() {
             return Err(StorageError::Denied(
                 "the `token` of the upload is for another path".to_owned(),
             ));
         }
-        Ok(ticket)
+        Ok((ticket, issuer))
     }
 
     /// Sends a file that the caller may read, as its headers and its query ask for.
@@ -95,18 +122,18 @@ impl TransferState {
     async fn take<S>(
         &self,
         scope: &Scope,
-        ticket: UploadTicket,
+        issued: IssuedTicket,
         parts: &Parts,
         body: S,
     ) -> StorageResult<FileRecord>
     where
         S: Stream<Item = StorageResult<Bytes>> + Send + Unpin,
     {
-        let path = FilePath::parse(&ticket.path)?;
+        let path = FilePath::parse(&issued.ticket.path)?;
         let header = |name: &str| text(&parts.headers, name);
         let content_type = header(header::CONTENT_TYPE.as_str());
         let Some(boundary) = content_type.and_then(boundary_of) else {
-            check_length(&parts.headers, ticket.bytes_max)?;
+            check_length(&parts.headers, issued.ticket.bytes_max)?;
             let said = Said {
                 content_type,
                 metadata: metadata_of(
@@ -118,7 +145,7 @@ impl TransferState {
                 )?,
                 ..Said::default()
             };
-            return store(self, scope, ticket, path, said, body).await;
+            return store(self, scope, issued, path, said, body).await;
         };
         let mut form = Form::new(body, &boundary);
         let (fields, part_type) = Fields::before(&mut form, FILE_PART).await?;
@@ -129,7 +156,7 @@ impl TransferState {
             metadata: metadata_of(fields.get("metadata"), cache_control.as_deref())?,
             ..Said::default()
         };
-        store(self, scope, ticket, path, said, form).await
+        store(self, scope, issued, path, said, form).await
     }
 }
 

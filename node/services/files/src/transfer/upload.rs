@@ -8,7 +8,8 @@
 //! | back ends on `/tcb` | `POST`, ticket in the URL | 204 |
 //!
 //! All of them treat a response without a body as success. The ticket specifies the path, the expiry, the uploader and
-//! the maximum size. The URL or the `key` field must name that path.
+//! the maximum size. The URL or the `key` field must name that path. The credential behind the ticket is checked before
+//! the content is read, and again before the file is committed.
 
 use std::collections::BTreeMap;
 
@@ -19,6 +20,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::Stream;
+use serde_json::Value;
 use tokio::sync::OwnedSemaphorePermit;
 use yunbase_base::system_store::Scope;
 
@@ -104,15 +106,15 @@ impl UploadRequest<'_> {
     where
         S: Stream<Item = StorageResult<Bytes>> + Send + Unpin,
     {
-        let ticket = self.ticket(&Fields::default()).await?;
-        let path = self.written(&ticket, None)?;
-        check_length(self.headers, ticket.bytes_max)?;
+        let issued = self.ticket(&Fields::default()).await?;
+        let path = self.written(&issued.ticket, None)?;
+        check_length(self.headers, issued.ticket.bytes_max)?;
         let said = Said {
             content_type: text(self.headers, header::CONTENT_TYPE.as_str()),
             md5: digest(text(self.headers, "content-md5"))?,
             metadata: BTreeMap::new(),
         };
-        let record = store(self.state, &self.place.scope, ticket, path, said, body).await?;
+        let record = store(self.state, &self.place.scope, issued, path, said, body).await?;
         Ok(stored(StatusCode::OK, &record))
     }
 
@@ -129,20 +131,20 @@ impl UploadRequest<'_> {
         })?;
         let mut form = Form::new(body, &boundary);
         let (fields, content_type) = Fields::before(&mut form, "file").await?;
-        let ticket = self.ticket(&fields).await?;
-        let path = self.written(&ticket, fields.get("key"))?;
+        let issued = self.ticket(&fields).await?;
+        let path = self.written(&issued.ticket, fields.get("key"))?;
         let said = Said {
             content_type: fields.get("content-type").or(content_type.as_deref()),
             md5: digest(fields.get("content-md5"))?,
             metadata: BTreeMap::new(),
         };
         let status = status_of(fields.get("success_action_status"));
-        let record = store(self.state, &self.place.scope, ticket, path, said, form).await?;
+        let record = store(self.state, &self.place.scope, issued, path, said, form).await?;
         Ok(stored(status, &record))
     }
 
     /// The ticket that comes with the upload, which must still be good.
-    async fn ticket(&self, fields: &Fields) -> StorageResult<UploadTicket> {
+    async fn ticket(&self, fields: &Fields) -> StorageResult<IssuedTicket> {
         let among_fields = TICKET_NAMES.iter().filter_map(|name| fields.get(name));
         let among_headers = TICKET_NAMES
             .iter()
@@ -179,7 +181,7 @@ pub(super) async fn open_ticket(
     state: &TransferState,
     scope: &Scope,
     offered: &[&str],
-) -> StorageResult<UploadTicket> {
+) -> StorageResult<IssuedTicket> {
     let IssuedTicket { ticket, issuer } = offered
         .iter()
         .find_map(|text| state.door.links.open_issued(&scope.env, text))
@@ -195,10 +197,20 @@ pub(super) async fn open_ticket(
         ));
     }
     state.check_env(scope, true).await?;
-    if let Some(issuer) = &issuer {
-        issuers::check(&state.door, &scope.env, Issuer::Uploader(issuer)).await?;
-    }
-    Ok(ticket)
+    check_issuer(state, scope, issuer.as_ref()).await?;
+    Ok(IssuedTicket { ticket, issuer })
+}
+
+/// Refuses an upload whose credential has ended.
+async fn check_issuer(
+    state: &TransferState,
+    scope: &Scope,
+    issuer: Option<&Value>,
+) -> StorageResult<()> {
+    let Some(issuer) = issuer else {
+        return Ok(());
+    };
+    issuers::check(&state.door, &scope.env, Issuer::Uploader(issuer)).await
 }
 
 /// Refuses a body that announces more than is allowed.
@@ -223,7 +235,7 @@ pub(super) struct Said<'a> {
 pub(super) async fn store<S>(
     state: &TransferState,
     scope: &Scope,
-    ticket: UploadTicket,
+    issued: IssuedTicket,
     path: FilePath,
     said: Said<'_>,
     content: S,
@@ -231,6 +243,7 @@ pub(super) async fn store<S>(
 where
     S: Stream<Item = StorageResult<Bytes>> + Send + Unpin,
 {
+    let IssuedTicket { ticket, issuer } = issued;
     let files = &state.door.files;
     let new = NewFile {
         path,
@@ -242,7 +255,10 @@ where
         md5: said.md5,
         bytes_max: ticket.bytes_max.min(files.limits().file_bytes_max),
     };
-    files.put(scope, new, PieceReader::new(content)).await
+    let confirm = Box::pin(check_issuer(state, scope, issuer.as_ref()));
+    files
+        .put_confirmed(scope, new, PieceReader::new(content), |_, _| {}, confirm)
+        .await
 }
 
 /// The fields of a form, their names in lower case.

@@ -9,7 +9,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, Response};
-use serde_json::json;
+use serde_json::{Value, json};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
@@ -34,8 +34,8 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// What a request may do with content.
 pub(crate) enum Passage {
-    /// Store it as the ticket allows.
-    In(Scope, UploadTicket),
+    /// Store it as the ticket allows, unless the credential has ended by then.
+    In(Scope, UploadTicket, Value),
     /// The same, with a token that stands for a ticket.
     InByToken(Scope, FilePath, String),
     /// Read a file.
@@ -127,7 +127,11 @@ pub(crate) async fn admit(
     if is_upload {
         let overwrite = parts.method == Method::PUT || may_replace(parts);
         let ticket = calls.ticket(&place.path, overwrite, None).await;
-        Ok(Passage::In(calls.scope, ticket.map_err(failure_of)?))
+        let ticket = ticket.map_err(failure_of)?;
+        let holder = state
+            .holder(&identity.env, calls.caller, calls.access)
+            .await?;
+        Ok(Passage::In(calls.scope, ticket, json!(holder)))
     } else {
         let record = calls.readable(&place.path).await.map_err(failure_of)?;
         Ok(Passage::Out(calls.scope, Box::new(record)))
@@ -144,10 +148,14 @@ impl Passage {
         request_id: &str,
     ) -> Result<Response<Body>, Failure> {
         let outcome = match self {
-            Self::In(scope, ticket) => receive(transfers, &scope, ticket, parts, body).await,
+            Self::In(scope, ticket, issuer) => {
+                receive(transfers, &scope, ticket, Some(issuer), parts, body).await
+            }
             Self::InByToken(scope, path, token) => {
-                match transfers.ticket(&scope, &token, &path).await {
-                    Ok(ticket) => receive(transfers, &scope, ticket, parts, body).await,
+                match transfers.ticket_with_issuer(&scope, &token, &path).await {
+                    Ok((ticket, issuer)) => {
+                        receive(transfers, &scope, ticket, issuer, parts, body).await
+                    }
                     Err(error) => {
                         transfers.refuse(parts, body);
                         Err(error)
@@ -169,10 +177,13 @@ async fn receive(
     transfers: &TransferState,
     scope: &Scope,
     ticket: UploadTicket,
+    issuer: Option<Value>,
     parts: &Parts,
     body: Body,
 ) -> StorageResult<Response<Body>> {
-    let record = transfers.receive(scope, ticket, parts, body).await?;
+    let record = transfers
+        .receive_issued(scope, ticket, issuer, parts, body)
+        .await?;
     let id = FileId::new(&scope.env, record.file_path()?).to_string();
     let key = format!("{}/{}", scope.env, record.path);
     let answer = Answer::of(json!({ "Id": id, "Key": key }).to_string());
