@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tonic::{Code, Request, Response, Status, Streaming};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::Origin;
-use yunbase_base::call::Failure;
+use yunbase_base::call::{Failure, Retry};
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
 use yunbase_files::blobs::SPLIT;
@@ -524,9 +524,13 @@ impl Storage for StorageService {
             let pieces = self.take_pieces(&mut upload, &first.pieces, &mut messages);
             let _room = pieces.await?;
             // The caller may have held the stream open beyond the end of its access.
-            self.authenticator
-                .still(&mut admitted, Action::DataWrite, &scope.env)
-                .await?;
+            let allowed = self
+                .authenticator
+                .still(&mut admitted, Action::DataWrite, &scope.env);
+            allowed.await.map_err(|failure| match failure.retry {
+                Retry::Never => StorageError::Denied(failure.message),
+                Retry::Safe | Retry::SameSequence => StorageError::Database(failure),
+            })?;
             upload.commit(new).await
         };
         let committed = committed
