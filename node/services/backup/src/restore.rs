@@ -12,6 +12,7 @@ mod load;
 mod losses;
 mod moment;
 mod notes;
+mod payments;
 mod revocations;
 mod unhandled;
 
@@ -42,6 +43,7 @@ pub use self::kept::{KEPT, KEPT_SECRETS};
 use self::load::Loader;
 use self::losses::Losses;
 use self::notes::{USERS, Users, documents_of};
+use self::payments::Payments;
 pub use self::revocations::GAVE_UP_OPENID;
 use self::unhandled::{Backlog, TRIGGERS};
 pub use self::unhandled::{UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, trigger_position};
@@ -85,6 +87,7 @@ pub struct Restore {
     settings: Bytes,
     /// The erasures of users that the repository has from after the moment.
     erasures: Erasures,
+    payments: Payments,
     unhandled: Vec<Unhandled>,
 }
 
@@ -106,6 +109,7 @@ impl Restore {
                 restore
                     .notes
                     .extend(notes::note("unread_erasures", text, damaged));
+                Box::pin(restore.read_later_payments()).await?;
             }
             let effects = restore.effects(users).await?;
             restore.notes.extend(effects);
@@ -218,6 +222,7 @@ impl Restore {
             owners,
             settings,
             erasures: Erasures::new(),
+            payments: Payments::new(),
             unhandled: if only.is_empty() {
                 backlog.into_changes()
             } else {
@@ -337,6 +342,7 @@ impl Restore {
             {
                 Box::pin(self.revoke_in_area()).await?;
             }
+            Box::pin(self.write_later_payments()).await?;
             self.write_marker().await?;
         }
         let request = ReconcileRestoreRequest {

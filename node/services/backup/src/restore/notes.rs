@@ -23,7 +23,7 @@ use crate::format::{Collection, Event, Item, Kind, object_path};
 pub(super) const OLD_CREDENTIALS: &str = "old_credentials";
 pub(super) const USERS: &str = "_sys.users";
 const TIMERS: &str = "_sys.function_timers";
-const PAYMENT_NOTICES: &str = "_sys.pay_notices";
+pub(super) const PAYMENT_NOTICES: &str = "_sys.pay_notices";
 const SUBJECTS_MAX: usize = 20;
 
 /// A note whose text ends with its subjects; `None` if there are none.
@@ -199,13 +199,14 @@ impl Restore {
                 ));
             }
         }
-        if !is_new
-            && self
-                .cluster
-                .documents(target, PAYMENT_NOTICES)
-                .try_next()
-                .await?
-                .is_some_and(|page| !page.is_empty())
+        if self.has_later_notices()
+            || (!is_new
+                && self
+                    .cluster
+                    .documents(target, PAYMENT_NOTICES)
+                    .try_next()
+                    .await?
+                    .is_some_and(|page| !page.is_empty()))
         {
             let text = "the writes of later payment callbacks are undone; repeat them with `yunbase auth wechat notices --finished` and `--redeliver ID` in";
             notes.extend(note("payments", text, vec![target.clone()]));
@@ -281,7 +282,7 @@ impl Restore {
         Ok(notes)
     }
 
-    fn has_documents(&self, collection: &str) -> bool {
+    pub(super) fn has_documents(&self, collection: &str) -> bool {
         (self.collections.get(collection)).is_some_and(|one| one.documents + one.changes > 0)
     }
 

@@ -63,7 +63,7 @@ fn parsed(bytes: &[u8]) -> Option<Document> {
         .ok()
 }
 
-fn put(document: Vec<u8>) -> Kind {
+pub(super) fn put(document: Vec<u8>) -> Kind {
     Kind::Put(Item {
         document: document.into(),
         contents: Vec::new(),
@@ -185,7 +185,7 @@ fn revoked_settings(settings: &[u8], later: &[u8]) -> Option<Bytes> {
 
 impl Restore {
     /// The backup that reaches furthest in the timeline.
-    async fn newest(&self) -> Result<Chain> {
+    pub(super) async fn newest(&self) -> Result<Chain> {
         let own = &self.chain;
         let chains = Inventory::read(&own.repository, &own.env).await?.chains;
         let end = timeline::ends(&chains)
