@@ -297,9 +297,10 @@ fn disk_read_error() -> HolderError {
 
 fn lost(count: usize, failures: &[(u64, HolderError)], is_damaged: bool) -> StorageError {
     if failures.is_empty() {
-        let what = if is_damaged { "intact " } else { "" };
+        let what = if is_damaged { "an intact" } else { "a" };
+        let chunks = if count == 1 { "chunk" } else { "chunks" };
         return StorageError::Damaged(format!(
-            "no node has an {what}copy of {count} chunks of the file"
+            "no node has {what} copy of {count} {chunks} of the file"
         ));
     }
     let reasons: Vec<String> = failures
