@@ -116,6 +116,9 @@ impl DoctorService {
                 issues.extend(
                     environment::of_browser_keys(&self.environments, &self.map, env).await?,
                 );
+                if access.allows(Action::UserView, Place::Environment(env)) {
+                    issues.extend(environment::of_erasures(&self.environments, env).await?);
+                }
                 issues.extend(functions::check(self, env, &policy).await);
                 findings.extend(issues.into_iter().map(|issue| finding(issue, 0, env)));
             }

@@ -73,7 +73,7 @@ const DETAILED = [
 
 /** The server's own words, where they have figures or reasons that the translation lacks. */
 export function detailsOf({ check, problem, fix }: Finding): string | undefined {
-  if (check === 'open_files_low') return `${problem}; ${fix}`;
+  if (check === 'open_files_low' || check === 'erasure_unfinished') return `${problem}; ${fix}`;
   return DETAILED.includes(check) ? problem : undefined;
 }
 

@@ -5,12 +5,14 @@ use yunbase_auth::publishable::BROWSER_KEYS;
 use yunbase_base::call::{Failure, KeyDirectory, is_system};
 use yunbase_base::collections::FILES;
 use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy, Preset, UNLIMITED, names};
+use yunbase_base::state::ERASURES;
 use yunbase_base::system_store::{Scope, SystemStore, unexpected};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_rules::access::Permission;
 use yunbase_rules::{Action, Rules};
 
 use yunbase_cluster::node_report::Issue;
+use yunbase_cluster::personal_data::Erasure;
 
 /// A setting, its unsafe value, the name of the check, and the problem.
 const UNSAFE_VALUES: [(&str, &str, &str, &str); 6] = [
@@ -89,6 +91,31 @@ pub(super) async fn of_browser_keys(
         let problem = format!("a page of {origin} has sent the secret key {id}, so its visitors may have administrator rights");
         let fix = format!("run `yunbase key delete {id}`, and give the page the key from `yunbase key create --publishable --env {env}`");
         Some(Issue::new("secret_key_in_browser", problem, fix).about(id))
+    });
+    Ok(issues.collect())
+}
+
+/// Reports the erasures of users that have begun and not ended.
+pub(super) async fn of_erasures(store: &SystemStore, env: &str) -> Result<Vec<Issue>, Failure> {
+    let scope = Scope {
+        env: env.to_owned(),
+        request_id: "doctor".to_owned(),
+    };
+    let filter = bson::doc! { "is_done": false };
+    let unfinished = store.page::<Erasure>(&scope, ERASURES, filter, &[], Vec::new(), 100);
+    let issues = unfinished.await?.records.into_iter().filter_map(|erasure| {
+        let subject = &erasure.subject;
+        let user = subject.uids.first().or(subject.owners.first())?;
+        let mut command = format!("yunbase user erase {user}");
+        for collection in &erasure.keep {
+            command.push_str(" --keep ");
+            command.push_str(collection);
+        }
+        let problem = format!(
+            "the erasure of user {user} has not finished, so some of the user's data remains"
+        );
+        let fix = format!("unless it is still running, run `{command} --env {env} --yes`");
+        Some(Issue::new("erasure_unfinished", problem, fix).about(user.clone()))
     });
     Ok(issues.collect())
 }

@@ -155,6 +155,13 @@ impl Reconciliation<'_> {
             .read::<Erasure>((&scope(env), ERASURES), filter, after)
             .await?;
         for erasure in page.records {
+            // The restore records an interrupted erasure as done, and the collections that it replaces remain as dropped ones.
+            if self.is_whole && !erasure.is_done && env == self.area.env {
+                let (store, present) = (self.cluster.documents(), scope(env));
+                for holding in erasure.holdings(&store, &present).await? {
+                    erasure.apply(&store, &holding).await?;
+                }
+            }
             self.cluster
                 .erase_again(self.area, erasure, self.is_whole)
                 .await?;
