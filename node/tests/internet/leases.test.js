@@ -2,11 +2,14 @@
 // Open work ends with its credential, its target and its environment, and outlasts a lost quorum.
 
 const assert = require('node:assert/strict');
+const { createHash, createHmac, randomBytes } = require('node:crypto');
 const { once } = require('node:events');
 const http = require('node:http');
+const http2 = require('node:http2');
 const path = require('node:path');
 const { before, describe, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
+const { field } = require('../access/client');
 const { cleanups, until } = require('../mini-program/client-phone');
 const { Site } = require('../recovery/operator');
 const { scratch, write } = require('./programs');
@@ -199,6 +202,130 @@ describe('open work ends', { concurrency: true }, () => {
   test('when its function is deleted', async () => {
     await assertEnds(() => site.cli('fn', 'delete', 'doomed', '--yes'), ['service', 'socket', 'function', 'route'], ROOT, 'doomed');
   });
+});
+
+/** Sends the first byte of `body` once the node has asked for it. Returns a function that sends the rest and gives the status. */
+async function hold(method, url, headers, body = 'xy') {
+  const request = http.request(url, { method, agent: false, headers: { ...headers, expect: '100-continue', 'content-length': body.length } });
+  cleanups.push(() => request.destroy());
+  const responded = once(request, 'response');
+  const [early] = await Promise.race([once(request, 'continue'), responded]);
+  assert.equal(early?.statusCode, undefined, `${method} ${url}`);
+  request.write(body[0]);
+  return async () => {
+    request.end(body.slice(1));
+    return (await responded)[0].resume().statusCode;
+  };
+}
+
+/** The URL and headers of an S3 request, whose query must be in canonical form. */
+function signS3(token, method, name, query = '') {
+  const [id, secret] = token.split('.');
+  const [host, time] = [`127.0.0.1:${site.nodes[0].s3}`, new Date().toISOString().replace(/[-:]|\.\d+/g, '')];
+  const headers = { host, 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD', 'x-amz-date': time };
+  const [signed, scope] = [Object.keys(headers).join(';'), `${time.slice(0, 8)}/local/s3/aws4_request`];
+  const canonical = [method, `/${env}/${name}`, query, ...Object.entries(headers).map((pair) => pair.join(':')), '', signed, 'UNSIGNED-PAYLOAD'];
+  const text = ['AWS4-HMAC-SHA256', time, scope, createHash('sha256').update(canonical.join('\n')).digest('hex')].join('\n');
+  const signature = [...scope.split('/'), text].reduce((key, part) => createHmac('sha256', key).update(part).digest(), `AWS4${secret}`).toString('hex');
+  const authorization = `AWS4-HMAC-SHA256 Credential=${id}/${scope}, SignedHeaders=${signed}, Signature=${signature}`;
+  return [`http://${host}/${env}/${name}?${query}`, { ...headers, authorization }];
+}
+
+/** Each begins an upload of the file `name`, and returns a function that ends it and gives the status. */
+const UPLOADS = {
+  async url(token, name) {
+    const [{ uploadUrl: url, authorization }] = await post(`/v1/storages/get-objects-upload-info?env=${env}`, [{ objectId: name }], token);
+    return hold('PUT', url, { authorization });
+  },
+  direct: (token, name) => hold('POST', `${site.url}/v1/storages/object/${env}/${name}`, { authorization: `Bearer ${token}` }),
+  async signed(token, name) {
+    const route = `/v1/storages/object/upload/sign/${env}/${name}`;
+    return hold('PUT', `${site.url}${route}?token=${(await post(route, {}, token)).token}`);
+  },
+  async grpc(token, name) {
+    const session = http2.connect(site.url);
+    cleanups.push(() => session.destroy());
+    const call = session.request({ ':method': 'POST', ':path': '/yunbase.v1.Storage/Commit', 'content-type': 'application/grpc', te: 'trailers', authorization: `Bearer ${token}` });
+    const metadata = {};
+    for (const event of ['response', 'trailers']) call.on(event, (received) => Object.assign(metadata, received));
+    const message = Buffer.concat([field(1, env), field(2, randomBytes(16)), field(3, field(1, name))]);
+    await new Promise((written) => { call.write(Buffer.concat([Buffer.from([0, 0, 0, 0, message.length]), message]), written); });
+    return async () => {
+      await call.end().toArray();
+      // The node does not signal that it has admitted the call, so the first check may be the one that refuses it.
+      return { 0: 200, 7: 403, 16: 403 }[metadata['grpc-status']];
+    };
+  },
+  s3: (token, name) => hold('PUT', ...signS3(token, 'PUT', name)),
+  async multipart(token, name) {
+    const send = (method, query, body) => {
+      const [url, headers] = signS3(token, method, name, query);
+      return fetch(url, { method, headers, body });
+    };
+    const upload = `uploadId=${/<UploadId>(.*)<\/UploadId>/.exec(await (await send('POST', 'uploads=')).text())[1]}`;
+    const etag = (await send('PUT', `partNumber=1&${upload}`, 'xy')).headers.get('etag');
+    const parts = `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>${etag}</ETag></Part></CompleteMultipartUpload>`;
+    return hold('POST', ...signS3(token, 'POST', name, upload), parts);
+  },
+};
+
+/** Asserts that uploads which end before `end` are stored, and that those which began before it and end after it are not. */
+async function assertNotStored(end, kinds, token) {
+  const begin = (kind) => {
+    const name = newName();
+    return UPLOADS[kind](token, name).then((finish) => async () => {
+      const status = await finish();
+      return [kind, status, (await fetch(`${site.url}/v1/storages/object/${env}/${name}`, { headers: { authorization: `Bearer ${ROOT}` } })).ok];
+    });
+  };
+  const finishAll = (uploads) => Promise.all(uploads.map((finish) => finish()));
+  const held = await Promise.all(kinds.map(begin));
+  assert.deepEqual(await finishAll(await Promise.all(kinds.map(begin))), kinds.map((kind) => [kind, 200, true]));
+  await end();
+  assert.deepEqual(await finishAll(held), kinds.map((kind) => [kind, 403, false]));
+}
+
+describe('an upload in flight is not stored', () => {
+  const OVER_HTTP = ['url', 'direct', 'signed'];
+
+  test('after a sign-out', async () => {
+    const { token } = await createUser();
+    await assertNotStored(() => post(`/auth/v1/user/signout?client_id=${env}`, {}, token), OVER_HTTP, token);
+  });
+
+  for (const [verb, ...flags] of [['disable'], ['erase', '--yes']]) {
+    test(`after user ${verb}`, async () => {
+      const { username, token } = await createUser();
+      await assertNotStored(() => site.cli('user', verb, username, ...flags), OVER_HTTP, token);
+    });
+  }
+
+  test('after key delete', async () => {
+    const { id, token } = await createKey();
+    await assertNotStored(() => site.cli('key', 'delete', id), Object.keys(UPLOADS), token);
+  });
+
+  test('after operator remove', async () => {
+    const [{ password }] = await site.rows('operator', 'add', 'uploader', '--role', `developer@${env}`);
+    const { access_token: token } = await post('/operators/v1/sign-in', { name: 'uploader', password });
+    await assertNotStored(() => site.cli('operator', 'remove', 'uploader'), [...OVER_HTTP, 'grpc'], token);
+  });
+});
+
+test('a watch delivers nothing that is written after its key is deleted', async () => {
+  await site.cli('db', 'collection', 'create', 'watched');
+  const { id, token } = await createKey();
+  const socket = await logIn(token);
+  await socket.ask('INIT_WATCH', { envId: env, collName: 'watched', query: '{}' });
+  let received = '';
+  socket.on('message', (message) => void (received += message));
+  const insert = (_id) => post('/yunbase.v1.Data/Execute', { env, insert: { collection: 'watched', documents: [{ _id }] } }, ROOT);
+  await insert('earlier');
+  await until(() => assert.match(received, /earlier/));
+  assert.deepEqual(await post('/yunbase.v1.Cluster/DeleteKey', { secretId: id }, ROOT), { deleted: true });
+  await insert('later');
+  await until(() => assert.equal(socket.closedWith, 3050));
+  assert.doesNotMatch(received, /later/);
 });
 
 test('open work does not pass to a later environment of the same name', async () => {
