@@ -7,6 +7,7 @@ const path = require('node:path');
 const { test } = require('node:test');
 const { scratch, write } = require('../internet/programs');
 const { until } = require('../mini-program/client-phone');
+const { startOutside } = require('./outside');
 const { PRELUDE, Shop, bearer } = require('./shop');
 const { BACKED_UP, read, stateOf } = require('./table');
 
@@ -58,6 +59,48 @@ test('a restore into a fresh environment that is in use adds what the lost one h
   for (const session of [clients.web, clients.anonymous]) await assert.rejects(shop.renew(session));
   await shop.renew(clients.customer.session);
   assert.deepEqual(access(again), access(revoked));
+});
+
+test('a restore to an earlier moment keeps the later payments, and a copy gets none of them', async (t) => {
+  const shop = new Shop(Shop.site(26380));
+  t.after(() => {
+    fs.rmSync(path.join(scratch, 'functions'), { recursive: true });
+    return shop.site.nodes[0].server.kill();
+  });
+  await shop.site.bootstrap();
+  shop.outside = await startOutside();
+  await Promise.all([shop.connectWechat(), shop.deploy('first'), shop.site.cli('db', 'collection', 'create', 'payments')]);
+  const ann = await shop.signIn('o-ann');
+  const early = await shop.order(ann, 'placed-before');
+  await shop.site.cli('backup', 'schedule', 'set', '--all');
+  await shop.archived();
+  const at = await shop.archived();
+  await shop.pay(early);
+  await shop.pay(await shop.order(ann, 'placed-after'));
+  const open = await shop.order(ann, 'still-open');
+  const finished = async () => (await read(shop, '_sys.pay_notices')).filter((notice) => notice.finished_at);
+  await until(async () => assert.equal((await finished()).length, 2));
+  const notices = await finished();
+  await shop.archived();
+
+  await shop.replace({ bootstrap_env: '' });
+  const { site } = shop;
+  const numbers = async (collection, env) => idsOf(await read(shop, collection, env)).map((id) => id.split('/').at(-1)).sort();
+  await site.refuses(['backup', 'restore', '--all', '--at', at, '--yes'], 0, /later payment callbacks are undone/);
+  assert.deepEqual(await numbers('_sys.pay_orders'), ['placed-after', 'placed-before', 'still-open']);
+  assert.deepEqual(await numbers('_sys.pay_lookups'), ['still-open']);
+  assert.deepEqual(await finished(), notices);
+  // The first notice is from after the moment, and so is its collection.
+  assert.match(await site.cli('db', 'index', 'list', '_sys.pay_notices'), /by_due/);
+
+  await site.cli('policy', 'set', 'triggers=true');
+  await shop.pay(open);
+  assert.deepEqual(await numbers('payments'), ['still-open']);
+  for (const { _id } of notices) await site.cli('auth', 'wechat', 'notices', '--redeliver', _id);
+  await until(async () => assert.deepEqual(await numbers('payments'), ['placed-after', 'placed-before', 'still-open']));
+
+  await site.cli('backup', 'restore', '--env', 'prod', '--as', 'copy', '--at', at, '--yes');
+  assert.deepEqual(await numbers('_sys.pay_orders', 'copy'), ['placed-before']);
 });
 
 test('unhandled changes are listed, and a revoked first key stays revoked', async () => {

@@ -181,6 +181,29 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn an_unfinished_erasure_is_reported_with_its_command() {
+        let layouts = Arc::new(|_: &str| Layout::default());
+        let store = SystemStore::new(Fixture::new(), Duration::from_secs(5), layouts);
+        let scope = Scope {
+            env: ENV.to_owned(),
+            request_id: String::new(),
+        };
+        for (uid, is_done) in [("ann", true), ("bea", false)] {
+            let mut erasure = Erasure::default();
+            (erasure.id, erasure.is_done) = (uid.to_owned(), is_done);
+            erasure.subject.uids.push(uid.to_owned());
+            erasure.keep.push("invoices".to_owned());
+            let filter = bson::doc! { "_id": uid };
+            let saved = store.replace(&scope, ERASURES, uid, filter, &erasure, true);
+            saved.await.unwrap();
+        }
+        let issues = of_erasures(&store, ENV).await.unwrap();
+        assert_eq!(issues.len(), 1);
+        let command = format!("`yunbase user erase bea --keep invoices --env {ENV} --yes`");
+        assert!(issues[0].fix.ends_with(&command), "{}", issues[0].fix);
+    }
+
+    #[tokio::test]
     async fn rules_that_let_everybody_write_are_reported() {
         let layouts = Arc::new(|_: &str| Layout::default());
         let store = SystemStore::new(Fixture::new(), Duration::from_secs(5), layouts);
