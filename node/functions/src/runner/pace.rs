@@ -1,13 +1,13 @@
 //! Estimates how long a call would wait in a queue, from how fast calls have recently left it.
 //!
-//! A burst is always admitted: the first seconds of a queue, with cold code and few workers, say little about the next ones.
+//! A burst is always admitted: the first seconds of a queue, with cold code, few workers and a node that is busy reading it, say little about the next ones.
 
 use std::time::{Duration, Instant};
 
 /// The longest expected wait that is admitted. A call has 10 s to start, and the estimate may be low.
 const WAIT_MAX: Duration = Duration::from_secs(8);
 /// A queue whose oldest call is younger than this is taken for a burst.
-const BURST: Duration = Duration::from_secs(2);
+const BURST: Duration = Duration::from_secs(3);
 /// A pace that was measured for a shorter time is not used.
 const MEASURED_MIN: Duration = Duration::from_secs(1);
 /// Once the measurement covers both this time and this many calls, its weight is halved.
@@ -109,7 +109,7 @@ mod tests {
     fn past_capacity_every_admitted_call_starts_in_time() {
         let (refused, longest) = simulate(60_000, 0, 3);
         assert!((36_000..40_000).contains(&refused), "{refused}");
-        assert!(longest < Duration::from_secs(9), "{longest:?}");
+        assert!(longest < Duration::from_secs(10), "{longest:?}");
     }
 
     #[test]

@@ -96,10 +96,11 @@ impl State {
             // A call that starts at its deadline has little time to run.
             _ => (&group.pace, group.outer_queue(), allowed.mul_f64(0.75)),
         };
-        if pace.admits(ahead, oldest, now) {
+        // A function with a long timeout may wait longer, so its queue is judged later too.
+        let is_young = |oldest: Instant| now.saturating_duration_since(oldest) < allowed / 3;
+        if pace.admits(ahead, oldest, now) || oldest.is_some_and(is_young) {
             return None;
         }
-        // A function with a long timeout may wait longer.
         Some(pace.expected(ahead, oldest, now)).filter(|expected| *expected > allowed)
     }
 }
