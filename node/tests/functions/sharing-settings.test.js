@@ -22,7 +22,12 @@ async function post(route, body) {
   const headers = { authorization: `Bearer ${cluster.secretId}.${cluster.secretKey}`, 'content-type': 'application/json', connection: 'close' };
   return (await fetch(`${cluster.url}${route}`, { method: 'POST', headers, body: JSON.stringify(body) })).json();
 }
-const call = (name) => post(`/v1/functions/${name}`, {});
+
+async function call(name) {
+  const result = await post(`/v1/functions/${name}`, {});
+  assert.ok(result.process, result.message);
+  return result;
+}
 const share = async (one, other) => (await call(one)).process === (await call(other)).process;
 const rpc = (method, message) => post(`/yunbase.v1.${method}`, { env: cluster.env, ...message });
 const setPolicy = (value) => cluster.cli('policy', 'set', `shared_workers=${value}`);
@@ -43,7 +48,7 @@ before(() => cluster.bootstrap());
 
 test('functions have their own processes by default, and doctor recommends sharing once there are any', async () => {
   assert.equal(await recommends(), false);
-  for (const [name, config] of Object.entries({ a: {}, b: {}, idle: {}, own: { sharedWorker: false }, listed: {}, overruled: { sharedWorker: false } })) {
+  for (const [name, config] of Object.entries({ cart: {}, shop: {}, idle: {}, own: { sharedWorker: false }, listed: {}, overruled: { sharedWorker: false } })) {
     write(`project/functions/${name}/index.js`, SOURCE);
     write(`project/functions/${name}/config.json`, JSON.stringify(config));
   }
@@ -52,21 +57,21 @@ test('functions have their own processes by default, and doctor recommends shari
   assert.match(invalid.stderr, /`sharedWorker` must be true or false/);
   const { status, stderr } = await deploy([{ name: 'listed', sharedWorker: false }, { name: 'overruled', sharedWorker: true }]);
   assert.equal(status, 0, stderr);
-  assert.equal((await listed()).a, '`shared_workers` is off');
-  assert.equal(await share('a', 'b'), false);
+  assert.equal((await listed()).cart, '`shared_workers` is off');
+  assert.equal(await share('cart', 'shop'), false);
   assert.equal(await recommends(), true);
 });
 
 test('the policy applies to the next calls, each time that it changes', async () => {
   for (const value of [true, false, true]) {
-    const before = await call('a');
+    const before = await call('cart');
     await setPolicy(value);
-    assert.notEqual((await call('a')).process, before.process);
-    await until(async () => assert.equal(await share('a', 'b'), value));
+    assert.notEqual((await call('cart')).process, before.process);
+    await until(async () => assert.equal(await share('cart', 'shop'), value));
     assert.equal(await recommends(), false);
   }
-  assert.deepEqual(await listed(), { a: true, b: true, idle: true, overruled: true, own: OPTED_OUT, listed: OPTED_OUT, web: 'it is an HTTP function' });
-  assert.deepEqual([await share('a', 'own'), await share('a', 'listed'), await share('a', 'overruled')], [false, false, true]);
+  assert.deepEqual(await listed(), { cart: true, shop: true, idle: true, overruled: true, own: OPTED_OUT, listed: OPTED_OUT, web: 'it is an HTTP function' });
+  assert.deepEqual([await share('cart', 'own'), await share('cart', 'listed'), await share('cart', 'overruled')], [false, false, true]);
 });
 
 test('an opt-out belongs to the version: it survives an edit, and a rollback restores it', async () => {
@@ -76,24 +81,24 @@ test('an opt-out belongs to the version: it survives an edit, and a rollback res
   assert.equal(await reason('listed'), 'setting');
   assert.match((await edit('own', 'config.json', '{"sharedWorker": 1}')).message, /config\.json: `sharedWorker` must be true or false/);
   await edit('own', 'config.json', '{}');
-  assert.deepEqual([await reason('own'), await share('a', 'own')], ['', true]);
+  assert.deepEqual([await reason('own'), await share('cart', 'own')], ['', true]);
   await cluster.cli('fn', 'rollback', 'own');
-  assert.deepEqual([await reason('own'), await share('a', 'own')], ['setting', false]);
+  assert.deepEqual([await reason('own'), await share('cart', 'own')], ['setting', false]);
 });
 
 test('only functions with the same secrets share a worker', async () => {
   const give = (name, value) => rpc('Functions/Configure', { name, secrets: { KEY: value } });
-  await give('a', 'one');
-  assert.equal(await share('a', 'b'), false);
-  await give('b', 'two');
-  assert.equal(await share('a', 'b'), false);
-  await give('b', 'one');
-  assert.equal(await share('a', 'b'), true);
+  await give('cart', 'one');
+  assert.equal(await share('cart', 'shop'), false);
+  await give('shop', 'two');
+  assert.equal(await share('cart', 'shop'), false);
+  await give('shop', 'one');
+  assert.equal(await share('cart', 'shop'), true);
 });
 
 test('a node that was killed loads the functions that were in use, and calls none', async () => {
   const [node] = cluster.nodes;
-  const used = ['a', 'b', 'own', 'listed', 'overruled'];
+  const used = ['cart', 'shop', 'own', 'listed', 'overruled'];
   await until(() => {
     const file = readFileSync(path.join(node.data, 'functions/in-use'), 'utf8');
     for (const name of used) assert.ok(file.includes(`"${name}"`), name);
