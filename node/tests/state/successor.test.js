@@ -85,13 +85,16 @@ test('a restore to an earlier moment keeps the later payments, and a copy gets n
 
   await shop.replace({ bootstrap_env: '' });
   const { site } = shop;
-  const numbers = async (collection, env) => idsOf(await read(shop, collection, env)).map((id) => id.split('/').at(-1)).sort();
+  // The orders also have a record of their callback function.
+  const numbers = async (collection, env) => idsOf(await read(shop, collection, env)).filter((id) => !id.startsWith('callback/')).map((id) => id.split('/').at(-1)).sort();
   await site.refuses(['backup', 'restore', '--all', '--at', at, '--yes'], 0, /later payment callbacks are undone/);
   assert.deepEqual(await numbers('_sys.pay_orders'), ['placed-after', 'placed-before', 'still-open']);
   assert.deepEqual(await numbers('_sys.pay_lookups'), ['still-open']);
   assert.deepEqual(await finished(), notices);
   // The first notice is from after the moment, and so is its collection.
-  assert.match(await site.cli('db', 'index', 'list', '_sys.pay_notices'), /by_due/);
+  const { collections } = await shop.rpc('BackupData/BeginBackup', { env: 'prod' });
+  const definitions = collections.map((one) => Buffer.from(one, 'base64').toString());
+  assert.match(definitions.find((one) => one.includes('_sys.pay_notices')), /by_due/);
 
   await site.cli('policy', 'set', 'triggers=true');
   await shop.pay(open);
