@@ -200,7 +200,8 @@ test('nested calls leave room on the channel for queries', async () => {
     if (isOpen) held.splice(0).forEach((one) => one.setHeader('connection', 'close').end());
   });
   const code = async ({ name, url }) => {
-    const waits = () => cloud.callFunction({ name: 'shared', data: { code: '({ url }) => fetch(url).then(() => 1)', url } });
+    const app = require('@cloudbase/node-sdk').init({ env: process.env.TCB_ENV, timeout: 50_000 });
+    const waits = () => app.callFunction({ name: 'shared', data: { code: '({ url }) => fetch(url).then(() => 1)', url } });
     const all = Promise.all(Array.from({ length: 70 }, waits));
     await new Promise(setImmediate);
     await db.collection(name).count();
