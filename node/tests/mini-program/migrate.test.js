@@ -203,7 +203,7 @@ test('the suggested rules show users their own documents and no others', async (
   });
   const report = json('migrate', project, '--url', url, '--env', 'rules');
   const declared = JSON.parse(contents(project)['yunbase.json']);
-  assert.deepEqual(declared.policy, { 'invoke.buy': "auth.loginType == 'WECHAT'", 'invoke.paid': false });
+  assert.deepEqual(declared.policy, { shared_workers: true, 'invoke.buy': "auth.loginType == 'WECHAT'", 'invoke.paid': false });
   assert.deepEqual(declared.collections.sessions, { rules: 'ADMINONLY' });
   Object.assign(declared.collections, JSON.parse(`{${report.without_rules.map(({ add }) => add)}}`));
   writeFileSync(path.join(project, 'yunbase.json'), JSON.stringify({ ...declared, aliases: [] }));
