@@ -142,13 +142,6 @@ impl Runner {
         tracing::info!(total_mib, workers_mib, "memory budget for function workers");
     }
 
-    /// The same runner, for calls that a running function makes, or for others.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn nested(&self, is_nested: bool) -> Self {
-        self.at_depth(u32::from(is_nested))
-    }
-
     /// The same runner, for calls that have `depth` running calls above them.
     #[doc(hidden)]
     #[must_use]

@@ -18,7 +18,7 @@ const ASSIGNMENT = new RegExp(`(?<![\\w$.])(${BUILTIN}|global|globalThis)(\\.pro
 const PATTERNS = [
   [new RegExp(`\\brequire\\(\\s*['"\`](?:node:)?(${PROCESS_MODULES.join('|')})['"\`]`), (match) => `uses the module ${match[1]}`],
   // Type annotations have it after a brace or an angle bracket.
-  [/(?<![{<.\w] ?|typeof )import\s*\(/, () => 'uses import()'],
+  [/(?<![{<.\w$]|typeof )import\s*\(/, () => 'uses import()'],
   [/\benv\W{1,2}(TZ|NODE_TLS_REJECT_UNAUTHORIZED)\W{0,2}\s*=(?!=)/, (match) => `sets the variable ${match[1]}`],
   [/\bglobalAgent\b[\w.]*\s*=(?!=)/, () => 'changes the global HTTP agent'],
   [new RegExp(`\\b(?:definePropert(?:y|ies)|assign)\\(\\s*((?:${BUILTIN})\\.prototype)\\s*,`), (match) => `defines members of ${match[1]}`],

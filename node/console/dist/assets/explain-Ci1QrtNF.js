@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-sX9nex4T.js";
