@@ -81,7 +81,10 @@ const reading = (text) => define('', `
 
 /** Reports the packages that its worker can read, and its own secret. @param {string} [label] */
 const listing = (label) => define('', `
-  const labels = fs.readdirSync('/packages').map((place) => '/packages/' + place + '/label.txt').filter((file) => fs.existsSync(file));
+  // The working directory of the sandbox's init process is the folder of all packages.
+  const ofInit = fs.existsSync('/proc/1/task') ? fs.readdirSync('/proc/1/task').map((task) => '/proc/1/task/' + task + '/cwd') : [];
+  const roots = ['/packages', '/proc/1/cwd', ...ofInit].filter((root) => fs.existsSync(root + '/'));
+  const labels = roots.flatMap((root) => fs.readdirSync(root).map((place) => root + '/' + place + '/label.txt')).filter((file) => fs.existsSync(file));
   return { labels: labels.map((file) => fs.readFileSync(file, 'utf8')).sort(), secret: process.env.KEY ?? null };`, { files: label ? { 'label.txt': label } : {} });
 
 /** Calls back from an interval that no call has started, as connection pools do. */
