@@ -63,12 +63,14 @@ const assertOrder = (calls, ...parts) => {
   assert.ok(places.every((place, at) => place > (places[at - 1] ?? -1)), `${parts.join(', ')} are at ${places} in:\n${calls}`);
 };
 
-test('--full runs every test file once, with and without namespaces', (t) => {
+test('--full runs every test file, and only those of functions twice, with and without namespaces', (t) => {
   const { install, run } = project(t);
   const assertAll = ({ last, files, stdout, stderr }) => {
     assert.match(last, /^\d+ passed, 0 failed$/, stdout + stderr);
     // deploy/install/test runs the tests of the packages.
-    assert.deepEqual(files, TESTS.filter((file) => !file.startsWith('deploy/install/')).sort());
+    assert.deepEqual([...new Set(files)], TESTS.filter((file) => !file.startsWith('deploy/install/')).sort());
+    const repeated = files.filter((file, at) => files.indexOf(file) < at);
+    assert.deepEqual([...new Set(repeated.map((file) => path.dirname(file)))], ['node/tests/functions']);
   };
   assertAll(run('--full'));
   install('bin/unshare');
