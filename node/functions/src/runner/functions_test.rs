@@ -209,7 +209,8 @@ async fn a_late_call_is_killed_with_its_children() {
 
 #[tokio::test]
 async fn whatever_a_function_does_to_its_process_harms_only_its_own_call() {
-    let kit = Kit::new(|_| {}).await;
+    // A process that exits by itself must not be killed first on a busy machine.
+    let kit = Kit::new(|options| options.limits.kill_grace = Duration::from_secs(1)).await;
     let mut version = kit.package(
         "rude",
         &[(

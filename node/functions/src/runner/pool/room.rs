@@ -274,7 +274,9 @@ impl State {
             (group.workers() == 0 || group.workers() + 1 < workers)
                 && group.in_line_since.is_some_and(has_waited)
         };
-        if !self.groups.values().any(is_poorer) || self.least_used(None).is_some() {
+        // This worker is idle too at the moment, but it was used last.
+        let has_other_idle = || self.least_used(None).is_some_and(|idle| idle.slot != slot);
+        if !self.groups.values().any(is_poorer) || has_other_idle() {
             return false;
         }
         self.end(id, slot);
