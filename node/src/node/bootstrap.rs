@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use yunbase_base::cluster::lifecycle::supported_level;
+use yunbase_base::retention;
 use yunbase_docdb::rocks_options::RocksShared;
 
 use anyhow::Context as _;
@@ -90,7 +91,9 @@ pub(crate) async fn open_database(
     let opened = tokio::task::spawn_blocking(move || {
         let store = RocksStore::open(&folder, shared)
             .with_context(|| format!("failed to open {}", folder.display()))?;
-        let database = Database::open(Box::new(store), DatabaseOptions::default())?;
+        let mut options = DatabaseOptions::default();
+        options.retention.age_ms_max = retention::limited_ms(options.retention.age_ms_max);
+        let database = Database::open(Box::new(store), options)?;
         database.support_level(supported_level())?;
         Ok(Arc::new(database))
     });

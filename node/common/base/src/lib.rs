@@ -26,6 +26,8 @@ pub mod master_key;
 pub mod mutant;
 pub mod policy;
 pub mod priority;
+#[doc(hidden)]
+pub mod retention;
 pub mod roles;
 pub mod scan_threads;
 pub mod secret_box;

@@ -18,6 +18,7 @@ use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::policy::names;
+use yunbase_base::retention;
 pub use yunbase_proto::Span;
 use yunbase_proto::Trace;
 
@@ -150,7 +151,9 @@ impl Traces {
     /// Frees the memory of the spans that are too old to be returned.
     pub fn expire(&self, now_ms: i64) {
         for rings in [&self.failures, &self.others] {
-            rings.lock().drop_before(|_| now_ms - LIFE_MS);
+            rings
+                .lock()
+                .drop_before(|_| now_ms - retention::limited_ms(LIFE_MS));
         }
     }
 
@@ -165,7 +168,7 @@ impl Traces {
                 self.others.lock().copy_to(env, &mut all);
             }
         }
-        all.retain(|span| span.started_at_ms >= now_ms - LIFE_MS);
+        all.retain(|span| span.started_at_ms >= now_ms - retention::limited_ms(LIFE_MS));
         let mut found = if request.ids.is_empty() {
             all.retain(|span| has_failed(span));
             all.sort_by_key(|span| std::cmp::Reverse(span.started_at_ms));

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use yunbase_base::retention;
 
 use crate::condition::{Condition, Kind};
 use crate::receivers::Receiver;
@@ -90,7 +91,7 @@ impl Ledger {
     }
 
     pub(crate) fn prune(&mut self, now_ms: i64) {
-        let oldest_ms = now_ms - RETENTION_MS;
+        let oldest_ms = now_ms - retention::limited_ms(RETENTION_MS);
         self.attempts.retain(|_, attempt| attempt.at_ms > oldest_ms);
         self.entries
             .retain(|_, entry| entry.updated_ms > oldest_ms && entry.condition.kind != Kind::Other);

@@ -18,6 +18,7 @@ use futures::StreamExt as _;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::retention;
 use yunbase_files::Files;
 use yunbase_files::record::Content;
 use yunbase_functions::package::{self, PackageError, PackageLimits, Summary};
@@ -235,7 +236,7 @@ impl Packages {
             if is_last {
                 return;
             }
-            if swept.elapsed() >= SWEEP_INTERVAL {
+            if swept.elapsed() >= retention::limited(SWEEP_INTERVAL) {
                 swept = Instant::now();
                 self.sweep(&engine).await;
             }
@@ -250,7 +251,7 @@ impl Packages {
         }
         let inner = self.0.clone();
         let swept = tokio::task::spawn_blocking(move || {
-            inner.cache.sweep(UNUSED_MAX);
+            inner.cache.sweep(retention::limited(UNUSED_MAX));
             inner.cache.check_synced(&inner.limits);
         });
         if let Err(error) = swept.await {

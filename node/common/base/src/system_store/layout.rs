@@ -15,7 +15,7 @@ use yunbase_docdb_core::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
 use super::{Scope, SystemStore, record, unexpected};
 use crate::call::{Failure, Retry};
 use crate::error_code::ErrorCode;
-use crate::state;
+use crate::{retention, state};
 
 /// How a collection's records end by themselves.
 const EXPIRY_INDEX: &str = "expiry";
@@ -59,6 +59,7 @@ impl Index {
 
     /// Has records end some time after the date in `path`.
     pub fn expiry(path: &'static str, life: Duration) -> Self {
+        let life = retention::limited(life);
         Self {
             options: IndexOptions {
                 expire_after_seconds: Some(u32::try_from(life.as_secs()).unwrap_or(u32::MAX)),

@@ -12,6 +12,7 @@ use yunbase_base::call::{Call, Caller, Failure, ReadLevel};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::leadership::Lead;
+use yunbase_base::retention;
 use yunbase_consensus_types::GroupId;
 use yunbase_docdb_core::op::{Op, OpReply};
 
@@ -28,7 +29,7 @@ pub fn run(
     Box::pin(async move {
         loop {
             tokio::select! {
-                () = tokio::time::sleep(SWEEP_INTERVAL) => {}
+                () = tokio::time::sleep(retention::limited(SWEEP_INTERVAL)) => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
             let environments = map.get().environments.clone();
@@ -65,7 +66,7 @@ impl Audit {
             Err(failure) if is_missing(&failure) => return Ok(0),
             outcome => outcome?,
         }
-        let before = self.clock.now_unix_ms() - days_ms(days);
+        let before = self.clock.now_unix_ms() - retention::limited_ms(days_ms(days));
         let call = Call {
             caller: Caller::System,
             env: env.to_owned(),

@@ -12,6 +12,7 @@ use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use yunbase_base::retention;
 
 use super::thumbnails::Thumbnail;
 
@@ -23,8 +24,7 @@ const BLOCK_BYTES: u64 = 4096;
 const THUMBNAIL_BYTES_MAX: usize = 4 << 20;
 const UNUSED_LIFE: Duration = Duration::from_secs(24 * 3600);
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// A sweep an hour.
-const CHECKS_PER_SWEEP: u64 = 360;
+const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 
 type HasRoom = Box<dyn Fn() -> bool + Send + Sync>;
 
@@ -59,9 +59,10 @@ impl Folder {
     pub(super) fn sweep_regularly(self: &Arc<Self>) {
         let weak = Arc::downgrade(self);
         tokio::spawn(async move {
+            let per_sweep = retention::limited(SWEEP_INTERVAL).as_secs() / CHECK_INTERVAL.as_secs();
             let mut checks: u64 = 0;
             while let Some(folder) = weak.upgrade() {
-                if checks.is_multiple_of(CHECKS_PER_SWEEP) || !(folder.has_room)() {
+                if checks.is_multiple_of(per_sweep) || !(folder.has_room)() {
                     // It fails only when the runtime stops.
                     let _ = tokio::task::spawn_blocking(move || folder.sweep()).await;
                 }
@@ -154,7 +155,7 @@ impl Folder {
         files.sort_unstable();
         let mut used = 0;
         for (age, size, name) in files {
-            if age < UNUSED_LIFE && used + size <= limit {
+            if age < retention::limited(UNUSED_LIFE) && used + size <= limit {
                 used += size;
             } else if let Err(error) = fs::remove_file(self.path.join(name))
                 && error.kind() != io::ErrorKind::NotFound
