@@ -97,7 +97,7 @@ test('从客户端错误的请求 ID 找到拒绝查询的规则', async ({ page
   await prefer(page, { language: 'zh' });
   await signIn(page);
   await openTrace(page, requestId);
-  await expect(page.getByRole('alert')).toContainText('权限规则不允许此数据库操作');
+  await expect(page.getByRole('alert')).toContainText('安全规则不允许此数据库操作');
   await expect(page.getByRole('figure').filter({ hasText: '拒绝该请求的安全规则' })).toContainText(RULE);
   await page.getByRole('link', { name: '修改安全规则' }).click();
   await expect(page).toHaveURL(new RegExp(`/data/${collection}/rules$`));

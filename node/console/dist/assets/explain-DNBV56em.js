@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-D3B5zr9Q.js";
