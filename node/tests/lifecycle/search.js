@@ -1,5 +1,10 @@
 'use strict';
-// Runs fresh seeds, given seeds or a printed sequence. docs/testing.md describes the options.
+// Runs fresh seeds, given seeds or a printed sequence.
+//   --minutes N               starts fresh seeds for N minutes
+//   --seed S[,S...]           replays seeds; a change to the generator or the steps changes their sequences
+//   --steps FILE              replays the JSON lines that a failure printed
+//   --without KIND[,KIND...]  omits these steps, to search past a known fault
+//   --shrink-seconds N        time for shortening each failing sequence (180)
 
 const assert = require('node:assert/strict');
 const { randomInt } = require('node:crypto');
