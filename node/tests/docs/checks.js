@@ -160,4 +160,20 @@ function linkProblems(file) {
   });
 }
 
-module.exports = { TRANSLATION, linkProblems, translationProblems };
+/**
+ * Lists the blocks for benchmark results that are empty or not closed.
+ * @param {string} file
+ * @returns {string[]}
+ */
+function resultProblems(file) {
+  const { prose } = readBlocks(file);
+  return prose.flatMap((text, index) => {
+    const [open, name] = /^<!-- benchmark:(\S+) -->/.exec(text) ?? [];
+    if (!open) return [];
+    const [results, after] = prose.slice(index).join('\n').slice(open.length).split(`<!-- /benchmark:${name} -->`);
+    if (after === undefined) return [`line ${index + 1}: the block ${name} is not closed`];
+    return results.trim() ? [] : [`line ${index + 1}: the block ${name} is empty; publish its results or delete it`];
+  });
+}
+
+module.exports = { TRANSLATION, linkProblems, resultProblems, translationProblems };

@@ -6,7 +6,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
-const { linkProblems, translationProblems } = require('./checks');
+const { linkProblems, resultProblems, translationProblems } = require('./checks');
 
 const FENCE = '```';
 const ENGLISH = `# Title
@@ -129,3 +129,14 @@ for (const [defect, text, expected] of [
     assert.deepEqual(linkProblems(write(t, 'docs/b.md', text)), [expected]);
   });
 }
+
+test('a block of benchmark results fails if it is empty or not closed', (t) => {
+  const block = (name, text) => `<!-- benchmark:${name} -->${text}<!-- /benchmark:${name} -->\n`;
+  const problems = (text) => resultProblems(write(t, 'b.md', text));
+  const filled = block('a', '\n5/s\n');
+  assert.deepEqual(problems(`${filled}${FENCE}\n${block('example', '')}${FENCE}\n`), []);
+  for (const empty of ['', '\n', '\n \n\n']) {
+    assert.deepEqual(problems(filled + block('a-b', empty)), ['line 4: the block a-b is empty; publish its results or delete it']);
+  }
+  assert.deepEqual(problems(`<!-- benchmark:b -->\n${filled}`), ['line 1: the block b is not closed']);
+});

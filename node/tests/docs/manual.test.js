@@ -1,11 +1,12 @@
 'use strict';
-// The links of the READMEs and of docs/ lead somewhere, and each translation has the structure of its English page.
+// The links of the READMEs and of docs/ lead somewhere, each translation has the structure of its English page, and no block
+// of benchmark results is empty.
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
-const { TRANSLATION, linkProblems, translationProblems } = require('./checks');
+const { TRANSLATION, linkProblems, resultProblems, translationProblems } = require('./checks');
 
 const ROOT = path.join(__dirname, '../../..');
 const docs = fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'));
@@ -15,3 +16,5 @@ for (const page of ['README.md', 'README.zh-CN.md', ...docs.map((name) => `docs/
   test(`${page} has no broken links`, () => assert.deepEqual(linkProblems(file), []));
   if (page.endsWith(TRANSLATION)) test(`${page} matches its English page`, () => assert.deepEqual(translationProblems(file), []));
 }
+
+test('each block of docs/benchmarks.md has results', () => assert.deepEqual(resultProblems(path.join(ROOT, 'docs/benchmarks.md')), []));
