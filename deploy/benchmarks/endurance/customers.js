@@ -9,7 +9,7 @@ const { PAGE, random } = require('../load/shop');
 const { Yunbase } = require('../query-benchmark/yunbase');
 const { Device } = require('./device');
 const { CANCEL_AFTER_MS } = require('./project');
-const { APP, ORDER_PREFIX, STOCK, hash } = require('./shop');
+const { ORDER_PREFIX, STOCK, hash, signIn } = require('./shop');
 
 /**
  * @typedef {Awaited<ReturnType<typeof import('../../../node/tests/wechat/stand-in').startStandIn>>} WeChat
@@ -25,6 +25,8 @@ const SESSIONS_PER_RATE = 4;
 const RATE_PER_DEVICE = 5;
 const [UNPAID_EVERY, NOTICE_LOST_EVERY, NOTICE_REPEATED_EVERY, UPLOAD_KEPT_EVERY] = [5, 7, 3, 10];
 const UPLOAD_BYTES = 100_000;
+/** One pixel. Decoders ignore the random bytes that an upload has after it. */
+const PNG = Buffer.from('iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==', 'base64');
 
 /** @type {(isCorrect: boolean, answer: unknown) => void} */
 const check = (isCorrect, answer) => {
@@ -65,15 +67,8 @@ class Customers {
   /** @param {number} n */
   async signIn(n) {
     const openid = this.shop.owner(random(this.shop.users));
-    // New users are limited by address, so they arrive from many, as through a proxy.
-    const headers = { 'x-forwarded-for': `192.0.2.${1 + n % 254}` };
     /** @param {number} at */
-    const attempt = async (at) => {
-      /** @type {(route: string, body: object) => Promise<any>} */
-      const post = (route, body) => this.nodes[at % this.nodes.length].request(`/auth/v1/${route}?client_id=${this.shop.dev.env}`, '', body, headers);
-      const { provider_token } = await post('provider/token', { provider_id: APP.appid, provider_code: openid, provider_params: { provider_code_type: 'open_id', appid: APP.appid } });
-      return (await post('signin/with/provider', { provider_token })).access_token;
-    };
+    const attempt = (at) => signIn(this.nodes[at % this.nodes.length], openid, n);
     this.users[n % (SESSIONS_PER_RATE * this.rate)] = { openid, token: await attempt(n).catch(() => attempt(n + 1)) };
   }
 
@@ -127,11 +122,11 @@ class Customers {
         return check(documents.length === 1 && documents[0]._id === item, documents);
       }
       case 'upload': {
-        const [name, content, isKept] = [`${n}.bin`, randomBytes(UPLOAD_BYTES), n % UPLOAD_KEPT_EVERY === 0];
+        const [name, content, isKept] = [`${n}.png`, Buffer.concat([PNG, randomBytes(UPLOAD_BYTES)]), n % UPLOAD_KEPT_EVERY === 0];
         const id = await device.upload(`${isKept ? 'kept' : 'temporary'}/${name}`, content);
-        if (isKept) this.ledger.files[name] = hash(content);
-        else check(content.equals(await device.take(id)), `${id} has other content`);
-        return;
+        if (!isKept) return check(content.equals(await device.take(id)), `${id} has other content`);
+        this.ledger.files[name] = hash(content);
+        return check((await device.thumbnail(id)).includes('WEBP'), `the thumbnail of ${id} is not WebP`);
       }
       default: return this.invoke(kind, user);
     }

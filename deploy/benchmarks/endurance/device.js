@@ -58,6 +58,14 @@ class Device {
     return (await cloud.uploadFile({ cloudPath, filePath }).finally(() => fs.rmSync(filePath))).fileID;
   }
 
+  /** @param {string} fileID */
+  async thumbnail(fileID) {
+    const [{ tempFileURL }] = (await this.wx.cloud.getTempFileURL({ fileList: [fileID] })).fileList;
+    const response = await fetch(`${tempFileURL}${tempFileURL.includes('?') ? '&' : '?'}imageView2/1/w/200/h/200/format/webp`);
+    if (!response.ok) throw new Error(await response.text());
+    return Buffer.from(await response.arrayBuffer());
+  }
+
   /**
    * Downloads a file and deletes it.
    * @param {string} fileID

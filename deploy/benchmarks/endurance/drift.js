@@ -2,7 +2,7 @@
 'use strict';
 
 /**
- * @typedef {{memory_mib: number, descriptors: number, cpu_us: number, disk_mib: number, chunks_mib: number, raft_mib: number}} Usage A node with its workers.
+ * @typedef {{memory_mib: number, descriptors: number, cpu_us: number, disk_mib?: number, chunks_mib?: number, raft_mib?: number}} Usage A node with its workers.
  *   `cpu_us` counts from the previous sample, and `disk_mib` excludes the Raft log.
  * @typedef {{second: number, nodes: (Usage | null)[], live_mib?: number, files_mib?: number, calls: number, errors: number, p50_us: number | null, p99_us: number | null}} Sample
  *   The interval that ends at `second`. A node that was down is null.

@@ -3,6 +3,7 @@
 
 const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
+const path = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { startStandIn } = require('../../../node/tests/wechat/stand-in');
 const { Cluster } = require('../busy-day/sides');
@@ -19,12 +20,12 @@ const { APP, OpenShop, waitFor } = require('./shop');
 /** @typedef {{now: () => number, reach: (second: number) => Promise<void>}} Clock Seconds since the load began. */
 
 const [SAMPLES_MAX, SAMPLE_SECONDS_MIN] = [720, 5];
-/** Adding up the files takes the cluster's CPU time, so live data is measured less often. */
+/** Adding up the files takes CPU time, so the disks and live data are measured less often. */
 const LIVE_SAMPLES = 40;
 /** Covers an outage and the takeover of the run that it interrupted. */
 const TIMER_GAP_MS_MAX = 120_000;
 
-const options = parseOptions(['yunbase', 'dev', 'work', 'out', 'port', 'rate', 'orders', 'functions']);
+const options = parseOptions(['yunbase', 'dev', 'work', 'out', 'port', 'rate', 'orders', 'functions', 'kept', 'prepare']);
 const seconds = Number(options.seconds);
 /** @type {(name: string, content: string) => void} */
 const save = (name, content) => fs.writeFileSync(`${options.out}/${name}`, content);
@@ -35,6 +36,25 @@ async function startShop(changes) {
   await cluster.start();
   await cluster.pids;
   return new OpenShop({ ...options, ...changes });
+}
+
+/**
+ * Leaves a stopped cluster with the shop's data in its folder.
+ * @param {import('./customers').WeChat} wechat
+ */
+async function prepare(wechat) {
+  const { yunbase, dev, kept } = options;
+  /** @type {(from: string, to: string) => void} */
+  const copy = (from, to) => {
+    fs.mkdirSync(path.dirname(to), { recursive: true });
+    fs.rmSync(`${to}.partial`, { recursive: true, force: true });
+    execFileSync('cp', ['--archive', from, `${to}.partial`]);
+    fs.renameSync(`${to}.partial`, to);
+  };
+  if (fs.existsSync(kept)) return copy(kept, dev);
+  await (await startShop({ nodes: '3' })).fill(wechat);
+  execFileSync(yunbase, ['dev', 'stop', '--dir', dev]);
+  if (kept) copy(dev, kept);
 }
 
 /**
@@ -100,9 +120,11 @@ async function main() {
   fs.mkdirSync(options.out, { recursive: true });
   for (const name of ['samples.jsonl', 'backups.jsonl', 'plot.svg', 'run.json', 'report.md']) fs.rmSync(`${options.out}/${name}`, { force: true });
   const wechat = await startStandIn({ apps: { [APP.appid]: APP.secret } });
+  await prepare(wechat);
+  if (options.prepare) return true;
   const shop = await startShop({ nodes: '3' });
   process.on('exit', () => shop.nodes().forEach(({ dir }, at) => fs.copyFileSync(`${dir}/node.log`, `${options.out}/node${at + 1}.log`)));
-  console.error('loading the data and deploying the functions');
+  console.error('deploying the functions');
   await shop.open(wechat);
   console.error('taking the first backup');
   const every = `${Math.max(60, Math.round(seconds / cyclesOf(seconds)))}s`;

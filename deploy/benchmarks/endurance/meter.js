@@ -1,23 +1,29 @@
-// Samples what the nodes use. /proc and the folders are read on another thread, because reading them would delay calls.
+// Samples what the nodes use. /proc is read on another thread, because reading it would delay calls.
 'use strict';
 
-const { spawnSync } = require('node:child_process');
+const { execFile } = require('node:child_process');
 const { once } = require('node:events');
 const fs = require('node:fs');
+const { promisify } = require('node:util');
 const { Worker, parentPort, workerData } = require('node:worker_threads');
 const { cpuUs, memoryMib, treeOf } = require('../load/cpu');
 const { sum } = require('./drift');
 
-/** @param {string[]} words `du` fails if a file vanishes meanwhile, but still prints the total. */
-const duMib = (...words) => parseInt(String(spawnSync('du', ['--summarize', '--block-size=1K', ...words]).stdout), 10) / 1024;
+/**
+ * `du` counts a file only for the first folder that contains it. It fails if a file vanishes meanwhile, but still prints the totals.
+ * @param {{dir: string}} node
+ */
+async function diskOf({ dir }) {
+  const { stdout } = await promisify(execFile)('du', ['--summarize', '--block-size=1K', 'consensus', 'chunks', '.'], { cwd: `${dir}/data` }).catch((error) => error);
+  const [raft_mib, chunks_mib, rest] = String(stdout).split('\n').map((line) => parseInt(line, 10) / 1024);
+  return { disk_mib: chunks_mib + rest, chunks_mib, raft_mib };
+}
 
-/** @param {{pid: number, dir: string}} node */
-function usageOf({ pid, dir }) {
+/** @param {{pid: number}} node */
+function usageOf({ pid }) {
   try {
     const descriptors = sum(treeOf([pid]).map((one) => fs.readdirSync(`/proc/${one.pid}/fd`).length));
-    const raft = `${dir}/data/consensus`;
-    const disk = { disk_mib: duMib(`--exclude=${raft}`, `${dir}/data`), chunks_mib: duMib(`${dir}/data/chunks`), raft_mib: duMib(raft) };
-    return { pid, descriptors, cpu_us: cpuUs([pid]), memory_mib: memoryMib([pid]), ...disk };
+    return { pid, descriptors, cpu_us: cpuUs([pid]), memory_mib: memoryMib([pid]) };
   } catch {
     // The node is down, or one of its workers has just exited.
     return null;
@@ -49,8 +55,13 @@ function meter(shop) {
     return { live_bytes, deleted_files: files.deleted_files, files_mib: files.bytes / 2 ** 20, live_mib: sum(Object.values(live_bytes)) / 2 ** 20 };
   }
 
-  /** @param {boolean} withLiveData */
-  return async (withLiveData) => ({ nodes: await nodes(), ...(withLiveData && await liveData().catch(() => ({}))) });
+  /** @param {boolean} withSizes */
+  return async (withSizes) => {
+    const all = await nodes();
+    if (!withSizes) return { nodes: all };
+    for (const [at, node] of shop.nodes().entries()) Object.assign(all[at] ?? {}, await diskOf(node));
+    return { nodes: all, ...await liveData().catch(() => ({})) };
+  };
 }
 
 parentPort?.postMessage(workerData.map(usageOf));

@@ -12,6 +12,8 @@ const APP = { appid: 'wx0000000000000001', secret: 'benchmark' };
 const STOCK = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`item${n}`, 1_000_000]));
 /** Sorts after the hexadecimal ids of the imported orders. */
 const ORDER_PREFIX = 'order-';
+const ACCOUNTS_PER_BUYER = 5;
+const SIGN_INS_AT_ONCE = 64;
 const PATIENCE_MS = 180_000;
 /** The lock of a killed node expires after ten minutes. */
 const LOCK_WAIT_MS = 660_000;
@@ -31,6 +33,19 @@ async function waitFor(what, check, patienceMs = PATIENCE_MS) {
     if (result) return result;
   }
   throw new Error(`waited ${patienceMs / 1000} s for ${what}${reason}`);
+}
+
+/**
+ * @param {import('../query-benchmark/yunbase').Yunbase} node
+ * @param {string} openid
+ * @param {number} n Chooses the address. New users are limited by address, so they arrive from many, as through a proxy.
+ * @returns {Promise<string>} The access token.
+ */
+async function signIn(node, openid, n) {
+  /** @type {(route: string, body: object) => Promise<any>} */
+  const post = (route, body) => node.request(`/auth/v1/${route}?client_id=${node.dev.env}`, '', body, { 'x-forwarded-for': `198.18.${n % 16}.${1 + n % 251}` });
+  const { provider_token } = await post('provider/token', { provider_id: APP.appid, provider_code: openid, provider_params: { provider_code_type: 'open_id', appid: APP.appid } });
+  return (await post('signin/with/provider', { provider_token })).access_token;
 }
 
 class OpenShop extends Shop {
@@ -63,21 +78,44 @@ class OpenShop extends Shop {
     return this.nodes().findIndex((node) => node.peer === peer);
   }
 
+  /** @type {(name: string, content: string) => string[]} Passes a secret in a file. */
+  #file = (name, content) => {
+    fs.writeFileSync(`${this.options.work}/${name}`, content);
+    return [`--${name}-file`, `${this.options.work}/${name}`];
+  };
+
+  /** @param {string} url */
+  #useWeChat(url) {
+    return this.cli('auth', 'wechat', 'set', APP.appid, ...this.#file('secret', APP.secret), '--base-url', url);
+  }
+
+  /** @param {import('./customers').WeChat} wechat */
+  async fill({ url, requests }) {
+    console.error(`loading ${this.orders} orders`);
+    await this.withOrders();
+    console.error(`loading ${this.pictures} pictures`);
+    await this.withPictures();
+    const accounts = ACCOUNTS_PER_BUYER * this.users;
+    console.error(`signing ${accounts} users in`);
+    await this.#useWeChat(url);
+    let next = 0;
+    await Promise.all(Array.from({ length: SIGN_INS_AT_ONCE }, async () => {
+      for (let n = next++; n < accounts; n = next++) {
+        await waitFor('a sign-in', () => signIn(this, n < this.users ? this.owner(n) : `o-visitor-${n}`, n));
+        requests.length = 0;
+      }
+    }));
+  }
+
   /** @param {import('./customers').WeChat} wechat */
   async open({ url, pay: { credentials } }) {
-    const { work } = this.options;
-    /** @type {(name: string, content: string) => string[]} */
-    const file = (name, content) => {
-      fs.writeFileSync(`${work}/${name}`, content);
-      return [`--${name}-file`, `${work}/${name}`];
-    };
+    const [{ work }, file] = [this.options, this.#file];
+    // As `yunbase setup` does.
     await this.cli('policy', 'preset', 'production');
     await this.cli('policy', 'set', 'shared_workers=true', 'trace_payloads=false');
-    await this.cli('auth', 'wechat', 'set', APP.appid, ...file('secret', APP.secret), '--base-url', url);
+    await this.#useWeChat(url);
     await this.cli('auth', 'wechat', 'pay', 'set', credentials.mchId, '--certificate-serial', credentials.certificateSerial, '--public-key-id', credentials.publicKeyId,
       ...file('private-key', credentials.privateKey), ...file('api-v3-key', credentials.apiV3Key), ...file('public-key', credentials.publicKey));
-    await this.withOrders();
-    await this.withPictures();
     for (const collection of ['items', 'receipts', 'ticks', 'payments']) await this.cli('db', 'collection', 'create', collection);
     // The function `wait` fills this collection, which is not part of the books.
     await this.cli('db', 'index', 'create', 'payments', 'at', '--ttl', '30');
@@ -126,4 +164,4 @@ class OpenShop extends Shop {
   }
 }
 
-module.exports = { APP, ORDER_PREFIX, OpenShop, STOCK, hash, waitFor };
+module.exports = { APP, ORDER_PREFIX, OpenShop, STOCK, hash, signIn, waitFor };

@@ -12,6 +12,8 @@ isolated=(unshare --net --pid --fork --mount-proc --kill-child)
 export YUNBASE_TOTAL_MEMORY_MIB=1536 YUNBASE_BACKUP_REPO=$work/repository YUNBASE_BACKUP_PASSWORD=benchmark
 export YUNBASE_FILE_RETENTION_S=30 YUNBASE_CHUNK_GRACE_S=90 YUNBASE_CHUNK_PIN_LEASE_S=60 YUNBASE_CHUNK_COLLECT_INTERVAL_S=60
 export YUNBASE_CHUNK_AUDIT_INTERVAL_S=60 YUNBASE_REPLICA_CHECK_INTERVAL_S=$((seconds / 4))
+# For what has no setting. It must outlast an order, and end within the first quarter.
+export YUNBASE_TEST_RETENTION_S=$((seconds > 1440 ? seconds / 8 : 180))
 ensure_packages iproute2 ip
 ensure_functions_runtime
 NODE_PATH=$(npm_packages "$root/deploy/benchmarks/query-benchmark")/node_modules
@@ -23,5 +25,6 @@ node "$benchmarks/endurance/project.js" "$work/functions" "$functions"
 # The shell stays as process 1, to reap killed nodes.
 TMPDIR=$work npm_config_offline=true "${isolated[@]}" bash -c '"$@"; exit $?' bash node "$benchmarks/endurance/main.js" \
   --yunbase "$yunbase" --dev "$work/cluster" --work "$work" --out "${BENCH_ENDURANCE_OUT:-$work/out}" --port "$port" \
-  --seconds "$seconds" --rate "${BENCH_RATE:-100}" --orders "$orders" --functions "$functions" &
+  --seconds "$seconds" --rate "${BENCH_RATE:-100}" --orders "$orders" --functions "$functions" \
+  --kept "${YUNBASE_BENCH_DATA:+$YUNBASE_BENCH_DATA/endurance-$orders-$port}" --prepare "${BENCH_PREPARE:-}" &
 wait $!
