@@ -31,7 +31,7 @@ pub(super) async fn answer(
     let form = match form::boundary(&parts.headers) {
         Some(boundary) => {
             head::check_header_bytes(&parts.headers, state.limits.header_bytes_max)?;
-            Some(Form::parse(body, boundary, &state.limits)?)
+            Some(Form::parse(body, &boundary, &state.limits)?)
         }
         None => {
             head::check_headers(&parts.headers, state.limits.header_bytes_max)?;

@@ -10,6 +10,7 @@ use memchr::memmem;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::write_json_string;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_files::transfer::part_head::{PartHead, boundary_of_any_length};
 use yunbase_net::body::Members;
 use yunbase_net::head;
 use yunbase_net::limits::Limits;
@@ -26,25 +27,14 @@ const TEXT_BYTES_MAX: usize = 16 << 10;
 #[derive(Debug, Default)]
 pub(crate) struct Form<'a> {
     /// Each text part as a JSON string.
-    texts: Vec<(&'a str, String)>,
+    texts: Vec<(String, String)>,
     /// The parts [`REQUEST_DATA`] and [`API_OPTIONS`].
     pub(crate) binary: Vec<(&'a str, &'a [u8])>,
 }
 
 /// The boundary of a request's form; `None` if the body is not a form.
-pub(crate) fn boundary(headers: &HeaderMap) -> Option<&str> {
-    let content_type = head::text(headers, header::CONTENT_TYPE.as_str())?;
-    parameter(
-        content_type.strip_prefix("multipart/form-data")?,
-        "boundary",
-    )
-}
-
-/// A parameter of a header. No client puts a semicolon or an escape into the values that are read here.
-fn parameter<'a>(header: &'a str, name: &str) -> Option<&'a str> {
-    let mut parameters = header.split(';').skip(1).map(str::trim);
-    let value = parameters.find_map(|one| one.strip_prefix(name)?.strip_prefix('='))?;
-    Some(value.trim_matches('"'))
+pub(crate) fn boundary(headers: &HeaderMap) -> Option<String> {
+    boundary_of_any_length(head::text(headers, header::CONTENT_TYPE.as_str())?)
 }
 
 fn invalid(why: &str) -> Failure {
@@ -74,7 +64,8 @@ impl<'a> Form<'a> {
                 let most = limits.body_members_max;
                 return Err(invalid(&format!("it has more than {most} parts")));
             }
-            if [REQUEST_DATA, API_OPTIONS].contains(&name) {
+            let binary = [REQUEST_DATA, API_OPTIONS];
+            if let Some(name) = binary.into_iter().find(|known| *known == name) {
                 form.binary.push((name, content));
             } else {
                 let mut json = String::new();
@@ -87,7 +78,7 @@ impl<'a> Form<'a> {
 
     /// The text parts.
     pub(crate) fn members(&self) -> Members<'_> {
-        let entries = (self.texts.iter()).map(|(name, json)| (Cow::Borrowed(*name), json.as_str()));
+        let entries = (self.texts.iter()).map(|(name, json)| (Cow::from(name), json.as_str()));
         Members::from_entries(entries.collect())
     }
 
@@ -99,13 +90,17 @@ impl<'a> Form<'a> {
 }
 
 /// The name and the content of a part.
-fn part(bytes: &[u8]) -> Result<(&str, &[u8]), Failure> {
+fn part(bytes: &[u8]) -> Result<(String, &[u8]), Failure> {
     let end = memmem::find(bytes, b"\r\n\r\n").ok_or_else(|| invalid("a part has no headers"))?;
-    let name = text(&bytes[..end])?.split("\r\n").find_map(|line| {
-        let (header, value) = line.split_once(':')?;
-        parameter(value, "name").filter(|_| header.eq_ignore_ascii_case("content-disposition"))
-    });
-    let name = name.ok_or_else(|| invalid("a part has no name"))?;
+    if end > TEXT_BYTES_MAX {
+        return Err(invalid(&format!(
+            "the headers of a part exceed {TEXT_BYTES_MAX} bytes"
+        )));
+    }
+    let name = PartHead::parse(&bytes[..end])?.name;
+    if name.is_empty() {
+        return Err(invalid("a part has no name"));
+    }
     Ok((name, &bytes[end + 4..]))
 }
 
@@ -114,7 +109,7 @@ fn text(bytes: &[u8]) -> Result<&str, Failure> {
     text.filter(|text| text.len() <= TEXT_BYTES_MAX)
         .ok_or_else(|| {
             invalid(&format!(
-                "a text part or a header is not UTF-8 of at most {TEXT_BYTES_MAX} bytes"
+                "a text part is not UTF-8 of at most {TEXT_BYTES_MAX} bytes"
             ))
         })
 }

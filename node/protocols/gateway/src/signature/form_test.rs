@@ -37,7 +37,7 @@ impl Recorded {
         let headers: HeaderMap = headers.collect();
         let body = String::from_utf8(STANDARD.decode(&self.body).unwrap()).unwrap();
         let (body, limits) = (body.replace(from, to), Limits::default());
-        let form = Form::parse(body.as_bytes(), form::boundary(&headers).unwrap(), &limits)?;
+        let form = Form::parse(body.as_bytes(), &form::boundary(&headers).unwrap(), &limits)?;
         let (path, raw_query) = self.target.split_once('?').unwrap();
         let request = SignedRequest {
             method: "POST",

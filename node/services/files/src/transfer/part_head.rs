@@ -1,6 +1,6 @@
-//! Parses the headers of a form part to get its name.
+//! Parses the headers of `multipart/form-data` bodies, for uploads and for the gateway.
 
-use crate::error::{StorageError, StorageResult};
+use crate::error::StorageResult;
 
 /// What the head of a part says.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -14,20 +14,20 @@ pub struct PartHead {
 }
 
 impl PartHead {
-    /// Reads the lines of a head.
+    /// Parses the headers of a part, skipping lines that are not headers. It does not fail.
     pub fn parse(head: &[u8]) -> StorageResult<Self> {
         // Browsers write names of files in UTF-8; others' bytes do no harm.
         let head = String::from_utf8_lossy(head);
         let mut read = Self::default();
-        for line in head.split("\r\n").filter(|line| !line.is_empty()) {
-            let Some((name, value)) = line.split_once(':') else {
-                return Err(StorageError::Invalid(
-                    "a form part has a malformed header line".to_owned(),
-                ));
-            };
+        let mut lines = head.split("\r\n").peekable();
+        let is_folded = |line: &&str| line.starts_with([' ', '\t']) && !line.contains(':');
+        while let Some(line) = lines.next() {
+            let mut line = line.to_owned();
+            line.extend(std::iter::from_fn(|| lines.next_if(is_folded)));
+            let (name, value) = line.split_once(':').unwrap_or_default();
             match name.trim().to_ascii_lowercase().as_str() {
                 "content-disposition" => {
-                    read.name = parameter(value, "name").unwrap_or_default();
+                    read.name = parameter(value, "name").unwrap_or(read.name);
                     read.file_name = parameter(value, "filename");
                 }
                 "content-type" => read.content_type = Some(value.trim().to_owned()),
@@ -42,24 +42,36 @@ impl PartHead {
 pub fn boundary_of(content_type: &str) -> Option<String> {
     /// Longest boundary that is looked at; the standard allows 70 characters.
     const BOUNDARY_BYTES_MAX: usize = 200;
-    let kind = content_type.split(';').next().unwrap_or_default().trim();
-    if !kind.eq_ignore_ascii_case("multipart/form-data") {
-        return None;
-    }
-    parameter(content_type, "boundary")
-        .filter(|boundary| !boundary.is_empty() && boundary.len() <= BOUNDARY_BYTES_MAX)
+    boundary_of_any_length(content_type)
+        .filter(|boundary| (1..=BOUNDARY_BYTES_MAX).contains(&boundary.len()))
+}
+
+/// Like [`boundary_of`], for a body that is searched once in memory and not as a stream.
+#[doc(hidden)]
+pub fn boundary_of_any_length(content_type: &str) -> Option<String> {
+    const FORM: &str = "multipart/form-data";
+    let (kind, rest) = content_type.trim_start().split_at_checked(FORM.len())?;
+    kind.eq_ignore_ascii_case(FORM)
+        .then(|| parameter(rest, "boundary"))?
 }
 
 /// A parameter of a header, as in `form-data; name="a b"; filename=c`.
 fn parameter(header: &str, wanted: &str) -> Option<String> {
     let mut rest = header.split_once(';')?.1;
     loop {
-        let (name, behind) = rest.split_once('=')?;
-        let (value, behind) = value_of(behind.trim_start());
+        let (names, text) = rest.split_once('=')?;
+        // Skips parameters without a value.
+        let name = names.rsplit(';').next()?;
+        let (value, behind) = value_of(text.trim_start());
         if name.trim().eq_ignore_ascii_case(wanted) {
             return Some(value);
         }
-        rest = behind.split_once(';')?.1;
+        rest = match behind.trim_start().strip_prefix(';') {
+            Some(next) => next,
+            None if behind.trim().is_empty() && text.trim_end().ends_with('"') => return None,
+            // The quotes are unbalanced, so they do not protect a semicolon.
+            None => text.split_once(';')?.1,
+        };
     }
 }
 
@@ -106,7 +118,26 @@ mod tests {
             PartHead::parse(b"\xff: \xff\r\n").unwrap(),
             PartHead::default()
         );
-        assert!(PartHead::parse(b"no header").is_err());
+    }
+
+    #[test]
+    fn irregular_headers_keep_their_name() {
+        for (rest, name) in [
+            ("name=a\r\nno header", "a"),
+            ("name=a\r\nContent-Disposition: form-data", "a"),
+            ("\r\n name=a", "a"),
+            ("flag;; NAME = a", "a"),
+            (r#"filename="C:\"; name="a""#, "a"),
+            (r#"filename="b; name=a"#, "a"),
+            (r#"filename="b; name=a""#, ""),
+        ] {
+            let head = format!("Content-Disposition: form-data; {rest}");
+            assert_eq!(
+                PartHead::parse(head.as_bytes()).unwrap().name,
+                name,
+                "{rest}"
+            );
+        }
     }
 
     #[test]
