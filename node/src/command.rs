@@ -2,6 +2,7 @@
 
 pub mod config;
 mod examples;
+mod groups;
 mod local;
 #[cfg(target_os = "linux")]
 mod recover;
@@ -47,6 +48,7 @@ fn command() -> Command {
         .subcommand(users::UserCommand::augment_args(Command::new("user").about("Manage the end users of an environment")))
         .subcommand(yunbase_cli::form::FormCommand::augment_args(Command::new("form").about("Let operators edit a collection in a form, without any other permission")))
         .subcommand(users::AuthCommand::augment_args(Command::new("auth").about("Configure sign-in for end users")))
+        .subcommand(users::WechatCommand::augment_args(Command::new("wechat")))
         .subcommand(rules::RulesCommand::augment_args(Command::new("rules").about("Manage security rules for end-user access")))
         .subcommand(policy::PolicyCommand::augment_args(Command::new("policy").about("Manage sign-in methods, invoke rules and quotas")))
         .subcommand(cluster::ClusterCommand::augment_args(Command::new("cluster").about("Manage cluster membership and leadership")))
@@ -69,7 +71,7 @@ fn command() -> Command {
         .required(true)
         .value_parser(value_parser!(Shell));
     let completion = Command::new("completion").about("Print a shell completion script");
-    examples::add(all.subcommand(completion.arg(shell)))
+    groups::add(examples::add(all.subcommand(completion.arg(shell))))
 }
 
 fn print_completion(matches: &ArgMatches) -> Exit {

@@ -3,13 +3,13 @@
 use clap::Command;
 use yunbase_cli::output::shell;
 
-/// The top-level help shows only these.
+/// The commands that open the README. The top-level help shows only these.
 const FIRST_STEPS: [&str; 5] = [
-    "dev --detach",
-    "init my-app",
-    "deploy my-app",
-    "db import members members.xlsx",
-    "completion bash",
+    "yunbase init my-app",
+    "cd my-app",
+    "yunbase fn setup",
+    "yunbase dev --detach",
+    "yunbase deploy",
 ];
 
 const EXAMPLES: &[&str] = &[
@@ -83,6 +83,8 @@ const EXAMPLES: &[&str] = &[
     "storage url :photos/tea.jpg --life 1h",
     "user activity --days 7",
     "user list",
+    "wechat list",
+    "wechat set wx0123456789abcdef --secret-file secret.txt",
     "mcp --target https://api.example.com --env prod",
     "trace",
     "trace 4ac090c2f02346cf3d67c209",
@@ -91,7 +93,7 @@ const EXAMPLES: &[&str] = &[
 /// Adds the examples to `program` and to all its subcommands.
 pub(super) fn add(program: Command) -> Command {
     program
-        .after_help(section("First steps", FIRST_STEPS.iter()))
+        .after_help(format!("First steps:\n  {}", FIRST_STEPS.join("\n  ")))
         .mut_subcommands(|command| add_to(command, ""))
 }
 
@@ -104,12 +106,12 @@ fn add_to(command: Command, parents: &str) -> Command {
         return command;
     }
     command
-        .after_help(section("Examples", examples))
+        .after_help(section(examples))
         .mut_subcommands(|command| add_to(command, &prefix))
 }
 
-fn section<'a>(title: &str, examples: impl Iterator<Item = &'a &'static str>) -> String {
-    examples.fold(format!("{title}:"), |text, example| {
+fn section<'a>(examples: impl Iterator<Item = &'a &'static str>) -> String {
+    examples.fold("Examples:".to_owned(), |text, example| {
         format!("{text}\n  yunbase {}", shell::example(example))
     })
 }
@@ -120,7 +122,10 @@ mod tests {
 
     #[test]
     fn every_example_is_a_valid_command() {
-        let invalid = EXAMPLES.iter().chain(&FIRST_STEPS).filter_map(|example| {
+        let steps = FIRST_STEPS
+            .iter()
+            .filter_map(|step| step.strip_prefix("yunbase "));
+        let invalid = EXAMPLES.iter().copied().chain(steps).filter_map(|example| {
             let words = example.split(' ').take_while(|word| *word != ">");
             let words = words.map(|word| word.trim_matches('\''));
             let parsed =
@@ -128,6 +133,15 @@ mod tests {
             parsed.err().map(|error| format!("{example}: {error}"))
         });
         assert_eq!(invalid.collect::<Vec<_>>(), [""; 0]);
+    }
+
+    #[test]
+    fn the_first_steps_open_the_readme() {
+        let lines = include_str!("../../../README.md").lines();
+        let block = lines.skip_while(|line| *line != "```sh").skip(1);
+        let block = block.take_while(|line| *line != "```");
+        let commands = block.map(|line| line.split('#').next().unwrap().trim());
+        assert_eq!(commands.collect::<Vec<_>>(), FIRST_STEPS);
     }
 
     #[test]

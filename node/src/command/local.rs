@@ -18,7 +18,6 @@ pub(super) fn add(client: Command) -> Command {
             Command::new("bench").about("Benchmark a cluster"),
         ))
         .subcommand(config::command())
-        .mut_subcommand("dev", |command| command.display_order(0))
 }
 
 /// Runs the command if it is one of them. `dev` itself is run with the other project commands.

@@ -12,7 +12,6 @@ pub(super) fn add(client: Command) -> Command {
         .subcommand(setup::command())
         .subcommand(recovery::command())
         .mut_subcommand("cluster", |cluster| cluster.subcommand(recover::command()))
-        .mut_subcommand("serve", |command| command.display_order(0))
 }
 
 /// Runs the command if it is one of them.

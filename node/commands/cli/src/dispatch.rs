@@ -16,6 +16,7 @@ pub fn run(name: &str, matches: &ArgMatches) -> Exit {
         "storage" => parsed(matches, storage::StorageCommand::run),
         "user" => parsed(matches, users::UserCommand::run),
         "auth" => parsed(matches, users::AuthCommand::run),
+        "wechat" => parsed(matches, users::WechatCommand::run),
         "rules" => parsed(matches, rules::RulesCommand::run),
         "status" => parsed(matches, status::StatusCommand::run),
         "trace" => parsed(matches, crate::trace::TraceCommand::run),

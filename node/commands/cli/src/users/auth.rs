@@ -1,4 +1,4 @@
-//! `yunbase auth`: the sign-in settings for the users of an environment.
+//! `yunbase auth` and `yunbase wechat`: the sign-in settings for the users of an environment.
 
 mod sender;
 mod wechat;
@@ -26,12 +26,29 @@ pub struct AuthCommand {
     verb: Verb,
 }
 
+/// Manage Mini Programs: sign-in, server APIs, payments and message push.
+#[derive(Debug, Args)]
+#[non_exhaustive]
+pub struct WechatCommand {
+    #[command(flatten)]
+    shared: Shared,
+    #[command(subcommand)]
+    verb: wechat::Verb,
+}
+
+impl WechatCommand {
+    pub(crate) async fn run(self) -> Exit {
+        let (shared, verb) = (self.shared, Verb::Wechat(self.verb));
+        Box::pin(AuthCommand { shared, verb }.run()).await
+    }
+}
+
 #[derive(Debug, Subcommand)]
 enum Verb {
     /// Manage the keys that your own server uses to sign login tickets
     #[command(subcommand)]
     TicketKey(TicketKeyVerb),
-    /// Manage Mini Programs: sign-in, server APIs and payments
+    /// Manage Mini Programs; the same as `yunbase wechat`
     #[command(subcommand)]
     Wechat(wechat::Verb),
     /// Manage the senders of verification codes, by e-mail and SMS
