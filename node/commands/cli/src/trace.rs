@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use clap::Args;
 use serde_json::{Value, json};
+use yunbase_base::call::LoginType;
 use yunbase_client::proto::FunctionLogEntry;
 use yunbase_proto::traces_client::TracesClient;
 use yunbase_proto::{GetTraceRequest, ListFailedRequestsRequest, Span, Trace};
@@ -113,7 +114,10 @@ fn caller(span: &Span) -> String {
         .trim()
         .to_owned();
     if !span.login_type.is_empty() {
-        text.push_str(&format!(" ({}, openid {})", span.login_type, span.openid));
+        // Rules see this value for every user, but functions get it as `OPENID` only after a WeChat sign-in.
+        let is_wechat = span.login_type == LoginType::Wechat.as_str();
+        let label = if is_wechat { "openid" } else { "auth.openid" };
+        text.push_str(&format!(" ({}, {label} {})", span.login_type, span.openid));
     }
     text
 }
@@ -258,6 +262,20 @@ fn trace_json(trace: &Trace, env: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_wechat_sign_in_is_shown_with_an_openid() {
+        let shown = |login_type: &str| {
+            caller(&Span {
+                caller: "u1".into(),
+                openid: "o1".into(),
+                login_type: login_type.into(),
+                ..Span::default()
+            })
+        };
+        assert_eq!(shown("WECHAT"), "u1 (WECHAT, openid o1)");
+        assert_eq!(shown("USERNAME"), "u1 (USERNAME, auth.openid o1)");
+    }
 
     #[test]
     fn a_name_from_an_app_reaches_neither_a_command_nor_the_terminal() {

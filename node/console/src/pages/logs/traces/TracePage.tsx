@@ -68,6 +68,8 @@ function Content({ trace, requestId }: { trace: Trace; requestId: string }) {
   }
   const startedAtMs = first?.startedAtMs ?? orphans[0]?.startedAtMs ?? 0;
   const endedAtMs = Math.max(...trace.spans.map((span) => span.startedAtMs + span.tookUs / 1000));
+  // Rules see this value for every user, but functions get it as OPENID only after a WeChat sign-in.
+  const idLabel = first?.openid && first.loginType !== 'WECHAT' ? 'auth.openid' : 'OpenID';
   return (
     <>
       <Facts
@@ -75,7 +77,7 @@ function Content({ trace, requestId }: { trace: Trace; requestId: string }) {
           { label: t('requestId'), value: <Text code>{requestId}</Text>, copy: requestId },
           { label: t('time'), value: <DateTime ms={startedAtMs} /> },
           { label: t('caller'), value: first && <Caller span={first} /> },
-          { label: 'OpenID', value: first?.openid && <Text code>{first.openid}</Text>, copy: first?.openid },
+          { label: idLabel, value: first?.openid && <Text code>{first.openid}</Text>, copy: first?.openid },
           { label: t('loginType'), value: first?.loginType && <OriginName from={first.loginType} /> },
           { label: t('node'), value: first?.node },
         ]}
