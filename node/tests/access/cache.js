@@ -2,9 +2,7 @@
 // An nginx in front of the HTTP and S3 ports that stores every response that it is allowed to. Like some hosting panels and
 // CDNs, it gives a lifetime to responses that state none, and does not look at the credentials of a request.
 
-const assert = require('node:assert/strict');
 const { scratch, start, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
 const { PORTS, get } = require('./client');
 
 async function startCache() {
@@ -29,8 +27,7 @@ async function startCache() {
     }`;
   const nginx = start('nginx', ['-e', 'stderr', '-c', write('nginx.conf', config)]);
   const isStored = async () => (await get({ cache: 'control' }, '/', { host: 'control', authorization: 'Bearer any' })).headers?.['x-cache'] === 'HIT';
-  await until(async () => nginx.child.exitCode !== null || isStored());
-  assert.equal(nginx.child.exitCode, null, nginx.log);
+  await nginx.ready(isStored);
 }
 
 module.exports = { startCache };

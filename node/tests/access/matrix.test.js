@@ -3,7 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { before, describe, test } = require('node:test');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { startCache } = require('./cache');
 const { NOBODY, get } = require('./client');
 const { entries } = require('./entries');
@@ -74,7 +74,7 @@ async function check(row, cache) {
   if (request.control) await prove(requests[request.control], as('nobody'));
   if (request.revoke) {
     // On a busy machine, a grant that expires can do so before its first use.
-    await until(async () => void (prepared = await prove(request, as('nobody'))));
+    await retry(async () => void (prepared = await prove(request, as('nobody'))));
     await request.revoke(prepared);
   } else {
     prepared = await request.prepare?.();

@@ -2,12 +2,13 @@
 // An editor changes the fields of a form, and can do nothing else.
 
 const assert = require('node:assert/strict');
-const { spawnSync } = require('node:child_process');
 const { randomBytes } = require('node:crypto');
 const { dirname } = require('node:path');
 const { before, test } = require('node:test');
 const { deflateSync, gzipSync } = require('node:zlib');
-const { cli, createCollection, createEnv, deploy, env, launch, newName, until, urls } = require('../mini-program/client-harness');
+const { BINARY, runSync } = require('../lib/processes');
+const { retry } = require('../lib/wait');
+const { cli, createCollection, createEnv, deploy, env, launch, newName, urls } = require('../mini-program/client-harness');
 const { addOperator, nextUrl, post } = require('./operators');
 
 const PNG = 'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==';
@@ -123,7 +124,7 @@ test('writes obey the schema and fire triggers, whatever the rules', async () =>
   await deploy({ changed: '(event) => console.log(JSON.stringify(event))' }, { triggers: [{ name: 'goods', type: 'change', collection }] });
   await assert.rejects(save(undefined, { name: 'Pot', price: -1 }), /price/);
   await save(undefined, { name: 'Kettle', price: 1 });
-  await until(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'changed')), /Kettle/));
+  await retry(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'changed')), /Kettle/));
 });
 
 test('a search takes all punctuation literally', async () => {
@@ -136,7 +137,7 @@ test('a search takes all punctuation literally', async () => {
 test('a refused write is the fault of the request, and reveals no other field', async () => {
   const { collection, save } = await createForm();
   await cli('db', 'index', 'create', collection, 'name', '--unique');
-  await until(() => assert.rejects(save({ _id: 'b', name: 'Cups (.*)' }, { name: 'Green tea' }), { code: 'already_exists', message: /the same `name`/ }));
+  await retry(() => assert.rejects(save({ _id: 'b', name: 'Cups (.*)' }, { name: 'Green tea' }), { code: 'already_exists', message: /the same `name`/ }));
   await cli('db', 'insert', collection, '{"_id": "c", "name": "Pot", "margin": 98765}');
   await cli('db', 'collection', 'validator', collection, '{"properties": {"margin": {"maximum": 5}, "price": {"minimum": 0}}}');
   await assert.rejects(save({ _id: 'b' }, { price: -1 }), INVALID);
@@ -190,10 +191,10 @@ test('edited and new rows have the types of migrated data, and a field that cann
   const row = { _id: 'f3a1', name: '龙井 250g 礼盒', code: 6901234567892, at: 1772325000000, day: '2026-03-01', state: 1, on: 1, photo, tags: ['a'] };
   await cli('db', 'insert', collection, JSON.stringify(row));
   const fields = ['name:text', 'code:number', 'at:date', 'day:date', 'state:choice', 'on:boolean', 'photo:image', 'tags:text'];
-  const { stderr } = spawnSync(process.env.YUNBASE_BIN || 'yunbase', [
+  const { stderr } = runSync(BINARY, [
     'form', 'set', collection, ...fields.flatMap((field) => ['--field', field]), '--choice', 'state=0', '--choice', 'state=1',
     '--choice-label', 'state=1=在售', '--editor', editor.name, '--can-add', '--env', env, '--target', dirname(process.env.YUNBASE_DEV_JSON),
-  ], { encoding: 'utf8' });
+  ]);
   assert.deepEqual(stderr.match(/field `.*"/g), ['field `tags` of kind text cannot hold its value in 1 of 1 checked documents, such as "f3a1"']);
   const use = (method, request) => editor.call(`Forms/${method}`, { env, collection, ...request });
   for (const [search, total] of [['6901234567892', 1], ['龙井 礼盒', 1], ['礼盒　６９０１２３４５６７８９２', 1], ['在售', 1], ['龙井 散装', 0], ['a '.repeat(50), 0]]) {
@@ -243,7 +244,7 @@ test('a field of links gets a link to the configured host', async () => {
   await assert.rejects(replace(), { code: 'failed_precondition', message: /public_url/ });
   await cli('policy', 'set', 'files_url=https://img.example', '--env', inEnv);
   let row;
-  await until(async () => { row = await replace(); });
+  await retry(async () => { row = await replace(); });
   const { origin, pathname, search } = new URL(row.photo);
   assert.equal(origin, 'https://img.example');
   assert.equal((await fetch(nextUrl() + pathname + search)).status, 200);
@@ -294,7 +295,7 @@ test('access ends with the place in the form, and does not pass to a later opera
   await isRefused(first);
   await set('--editor', first.name);
   await cli('operator', 'remove', first.name);
-  await until(() => assert.rejects(ids(), { code: 'unauthenticated' }));
+  await retry(() => assert.rejects(ids(), { code: 'unauthenticated' }));
   await isRefused(await addOperator('editor', first.name));
 
   const viewer = await addOperator(`viewer@${env}`);
@@ -315,13 +316,13 @@ test("a form follows its collection's name, but not its environment's", async ()
   assert.deepEqual(await ids(), []);
 
   await cli('env', 'delete', inEnv, '--yes');
-  await until(() => assert.rejects(ids(), DENIED));
+  await retry(() => assert.rejects(ids(), DENIED));
   assert.deepEqual((await editor.call('Forms/ListForms', { env: inEnv })).forms, []);
   await cli('env', 'restore', inEnv);
-  await until(async () => assert.deepEqual(await ids(), []));
+  await retry(async () => assert.deepEqual(await ids(), []));
   await cli('env', 'delete', inEnv, '--yes');
   await cli('env', 'purge', inEnv, '--yes');
-  await until(() => createEnv(inEnv));
+  await retry(() => createEnv(inEnv));
   await create();
   for (const url of urls) await assert.rejects(ids(), DENIED, url);
 });

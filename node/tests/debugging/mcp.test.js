@@ -2,12 +2,12 @@
 // `yunbase mcp` with the official client.
 
 const assert = require('node:assert/strict');
-const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');
 const { createRequire } = require('node:module');
 const path = require('node:path');
 const { before, test } = require('node:test');
+const { BINARY, succeedSync } = require('../lib/processes');
 const { cli, createEnv, deploy, env, newName } = require('../mini-program/client-harness');
 
 const packages = createRequire(path.resolve(process.env.YUNBASE_DEBUGGING_DIR || __dirname, 'package.json'));
@@ -26,7 +26,7 @@ async function connect(t, ...flags) {
   const variables = typeof flags[0] === 'object' ? flags.shift() : {};
   const args = ['mcp', '--target', path.dirname(path.resolve(process.env.YUNBASE_DEV_JSON)), '--env', env, ...flags];
   const client = new Client({ name: 'test', version: '1' });
-  await client.connect(new StdioClientTransport({ command: process.env.YUNBASE_BIN || 'yunbase', args, env: variables }));
+  await client.connect(new StdioClientTransport({ command: BINARY, args, env: variables }));
   t.after(() => client.close());
   const called = new Set();
   const call = async (name, members, pattern, isError = false) => {
@@ -116,9 +116,7 @@ test('a server that began as an operator does not fall back to the key after a l
   t.after(() => fs.rmSync(folder, { recursive: true }));
   const variables = { YUNBASE_CREDENTIALS: path.join(folder, 'credentials') };
   const target = ['--target', path.dirname(path.resolve(process.env.YUNBASE_DEV_JSON))];
-  const run = (...args) => execFileSync(process.env.YUNBASE_BIN || 'yunbase', [...args, ...target], {
-    env: { ...process.env, ...variables }, input: password, stdio: 'pipe',
-  });
+  const run = (...args) => succeedSync(BINARY, [...args, ...target], { env: { ...process.env, ...variables }, input: password });
   run('login', '--operator', name, '--password-file', '-');
   const { call } = await connect(t, variables);
   const query = { script: 'db.collection("notes").count()' };

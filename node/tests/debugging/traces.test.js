@@ -3,7 +3,8 @@
 
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
-const { cli, createCollection, createEnv, deploy, env, launch, newName, until, urls } = require('../mini-program/client-harness');
+const { retry } = require('../lib/wait');
+const { cli, createCollection, createEnv, deploy, env, launch, newName, urls } = require('../mini-program/client-harness');
 
 const trace = async (id, ...flags) => (await cli('trace', id, ...flags))[0];
 const outline = ({ spans }) => spans.map(({ action, target, code }) => [action, target, code].filter(Boolean).join(' '));
@@ -103,7 +104,7 @@ test('a trace stays in its environment, and the policy decides what it keeps', a
 
   await cli('policy', 'set', 'traces=false');
   const third = await call();
-  await until(async () => {
+  await retry(async () => {
     const { spans, calls } = await trace(third);
     assert.deepEqual([spans, calls.map((entry) => entry.function)], [[], ['who']]);
   });

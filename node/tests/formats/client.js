@@ -5,13 +5,12 @@
 // Without this, the official SDK queries the vendor's metadata service.
 process.env.TENCENTCLOUD = 'true';
 
-const { execFile } = require('node:child_process');
 const { createHash, createHmac } = require('node:crypto');
 const { once } = require('node:events');
 const http = require('node:http');
 const { createRequire } = require('node:module');
 const path = require('node:path');
-const { promisify } = require('node:util');
+const { succeed } = require('../lib/processes');
 const { HTTP_ADDRESS, S3_ADDRESS, WECHAT_PORT, cleanEnvironment, requiredVariable } = require('./server');
 
 const cloudbase = createRequire(path.resolve(requiredVariable('YUNBASE_NPM_DIR'), 'package.json'))('@cloudbase/node-sdk');
@@ -206,8 +205,7 @@ async function s3(key, method, resource, { headers, body } = {}) {
 async function cli(key, env, ...args) {
   const variables = { YUNBASE_TARGET: BASE_URL, YUNBASE_ENV: env, YUNBASE_SECRET_ID: key.secretId, YUNBASE_SECRET_KEY: key.secretKey };
   const options = { env: { ...cleanEnvironment(), ...variables } };
-  const { stdout } = await promisify(execFile)(requiredVariable('YUNBASE_BIN'), [...args, '-o', 'json'], options);
-  return JSON.parse(stdout);
+  return JSON.parse(await succeed(requiredVariable('YUNBASE_BIN'), [...args, '-o', 'json'], options));
 }
 
 module.exports = {

@@ -11,11 +11,12 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
+const { retry } = require('../lib/wait');
 const client = require('./client');
 const content = require('./format-1/content');
 const expected = require('./format-1/expected.json');
 const { readListings } = require('./listings');
-const { HTTP_ADDRESS, eventually, startServer } = require('./server');
+const { HTTP_ADDRESS, startServer } = require('./server');
 
 const { ENV, FUTURE_ENV, ROOT_KEY, STAGES, int } = content;
 const DUPLICATE = { code: 'DATABASE_DUPLICATE_WRITE' };
@@ -173,7 +174,7 @@ for (const stage of STAGES) {
     await insert(items, { _id: 'new', sku: 'new', code: 'code-9', active: false });
 
     await insert(items, content.EXPIRED_ITEM);
-    await eventually(async () => assert.deepEqual(ids(await find(items)), [...ids(content.ITEMS), 'new']));
+    await retry(async () => assert.deepEqual(ids(await find(items)), [...ids(content.ITEMS), 'new']));
   });
 
   test(`${stage}: validators are enforced`, async () => {
@@ -276,7 +277,7 @@ for (const stage of STAGES) {
 
   test(`${stage}: the timer and the database trigger fire`, async () => {
     await insert(`${stage}_orders`, { _id: 'unpaid', paid: false }, { _id: 'paid', paid: true });
-    await eventually(async () => {
+    await retry(async () => {
       const events = await listenerEvents(stage);
       assertFields(events.find((event) => event.Type === 'Timer'), { TriggerName: 'tick', Message: `tick ${stage}` });
       assertFields(events.filter((event) => event.Type === 'Database'), [{ TriggerName: 'paid', Operation: 'insert', DocumentId: 'paid' }]);
@@ -311,7 +312,7 @@ test('collections gain their _openid index', async () => {
   for (const stage of STAGES) {
     const filter = { _openid: expected[stage].uids.user };
     const collection = `${stage}_custom`;
-    await eventually(async () => {
+    await retry(async () => {
       const [plan] = await describe({ explain: { count: { collection, filter } } });
       assert.equal(plan.index, '_openid_1');
     });
@@ -339,6 +340,6 @@ for (const [ending, description] of [['kill', 'a crash'], ['stop', 'a graceful r
       const filePath = `${stage}/chunks.txt`;
       assert.equal(client.sha256(await download(filePath)), client.sha256(content.files(stage)[filePath]));
     }
-    await eventually(async () => assert.equal((await rpc('Cluster/Status')).healthy, true));
+    await retry(async () => assert.equal((await rpc('Cluster/Status')).healthy, true));
   });
 }

@@ -10,11 +10,12 @@ const http = require('node:http');
 const path = require('node:path');
 const { text } = require('node:stream/consumers');
 const { after, before, describe, test } = require('node:test');
+const { retry } = require('../lib/wait');
 const client = require('./client');
 const content = require('./release-0.2.0/content');
 const { archived, backup, backupCommand, bootstrap, cli, enterScratch, execute, rpc, start } = require('./release-0.2.0/operator');
 const checks030 = require('./release-0.3.0/checks');
-const { HTTP_ADDRESS, eventually } = require('./server');
+const { HTTP_ADDRESS } = require('./server');
 
 const { COPY_ENV, DELETED_ENV, ENV, FUTURE_ENV, KEY, PURGED_ENV, STAGES } = content;
 /** The checks of what each release adds to the contents of 0.2.0. */
@@ -97,7 +98,7 @@ async function assertSessions() {
 async function assertTriggers() {
   const began = Date.now();
   await insert(ENV, 'inbox', { _id: 'from-change' });
-  await eventually(async () => {
+  await retry(async () => {
     const logs = JSON.stringify(await cli('fn', 'logs', 'listener', '--since', `${Math.ceil((Date.now() - began) / 1000)}s`));
     for (const source of [/from-timer/, /from-change/]) assert.match(logs, source);
   });

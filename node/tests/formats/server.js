@@ -1,16 +1,13 @@
 'use strict';
 // Starts and stops the single node that write.js and formats.test.js talk to.
 
-const { spawn } = require('node:child_process');
-const { setTimeout: sleep } = require('node:timers/promises');
+const { start } = require('../lib/processes');
 
 // The data folder records these addresses, so they are fixed.
 const HTTP_ADDRESS = '127.0.0.1:17900';
 const PEER_ADDRESS = '127.0.0.1:17901';
 const S3_ADDRESS = '127.0.0.1:17902';
 const WECHAT_PORT = 17903;
-
-const PATIENCE_MS = 60_000;
 
 /**
  * Returns an environment variable that must be set.
@@ -33,27 +30,9 @@ function cleanEnvironment() {
 }
 
 /**
- * Repeats `check` until it no longer throws, and returns its result.
- * @template T
- * @param {() => Promise<T>} check
- * @returns {Promise<T>}
- */
-async function eventually(check) {
-  const deadline = Date.now() + PATIENCE_MS;
-  for (;;) {
-    try {
-      return await check();
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-      await sleep(100);
-    }
-  }
-}
-
-/**
  * @typedef {object} Server
  * @property {() => Promise<void>} stop Shuts down gracefully, which flushes all tables.
- * @property {() => Promise<void>} kill Sends SIGKILL.
+ * @property {() => Promise<unknown>} kill Sends SIGKILL.
  */
 
 /**
@@ -73,42 +52,21 @@ async function startServer(dataDir, variables = {}) {
     YUNBASE_AUDIT_RETENTION_DAYS: '36500',
     ...variables,
   };
-  const child = spawn(requiredVariable('YUNBASE_BIN'), ['serve'], { env, stdio: ['ignore', 'ignore', 'pipe'] });
-  let log = '';
-  child.stderr.on('data', (text) => (log += text));
-  child.on('error', (error) => (log += error.message));
-
-  const killOnExit = () => child.kill('SIGKILL');
-  process.on('exit', killOnExit);
-  let running = true;
-  const closed = new Promise((resolve) => child.on('close', resolve)).then(() => {
-    running = false;
-    process.off('exit', killOnExit);
+  const server = start(requiredVariable('YUNBASE_BIN'), ['serve'], { env });
+  process.on('exit', server.kill);
+  server.child.on('exit', () => process.off('exit', server.kill));
+  await server.ready(`http://${HTTP_ADDRESS}`).catch(async (error) => {
+    await server.kill();
+    throw error;
   });
-
-  /** @param {NodeJS.Signals} signal */
-  const end = (signal) => {
-    child.kill(signal);
-    return closed;
-  };
-
-  const isReady = () => fetch(`http://${HTTP_ADDRESS}/readyz`).then((response) => response.ok, () => false);
-  const deadline = Date.now() + PATIENCE_MS;
-  while (!(await isReady()) || !running) {
-    if (!running || Date.now() > deadline) {
-      await end('SIGKILL');
-      throw new Error(`the node did not become ready:\n${log}`);
-    }
-    await sleep(50);
-  }
 
   return {
     async stop() {
-      await end('SIGTERM');
-      if (child.exitCode !== 0) throw new Error(`the node did not stop cleanly:\n${log}`);
+      const [code] = await server.stop('SIGTERM');
+      if (code !== 0) throw new Error(`the node did not stop cleanly:\n${server.log}`);
     },
-    kill: () => end('SIGKILL'),
+    kill: server.kill,
   };
 }
 
-module.exports = { HTTP_ADDRESS, S3_ADDRESS, WECHAT_PORT, cleanEnvironment, eventually, requiredVariable, startServer };
+module.exports = { HTTP_ADDRESS, S3_ADDRESS, WECHAT_PORT, cleanEnvironment, requiredVariable, startServer };

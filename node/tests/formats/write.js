@@ -11,11 +11,12 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
+const { retry } = require('../lib/wait');
 const client = require('./client');
 const { futureClock, pack } = require('./fixture');
 const content = require('./format-1/content');
 const { readListings } = require('./listings');
-const { eventually, startServer } = require('./server');
+const { startServer } = require('./server');
 
 const { ENV, FUTURE_ENV, FUTURE_OPERATOR, ROOT_KEY, ROOT_OPERATOR } = content;
 /** @typedef {import('./format-1/content').Stage} Stage */
@@ -47,7 +48,7 @@ async function createCollection(collection, documents = [], env = ENV) {
  */
 async function createIndex(collection, index) {
   await execute({ createIndex: { collection, ...index } });
-  await eventually(async () => {
+  await retry(async () => {
     const { described } = await execute({ listIndexes: { collection } });
     for (const { state } of described.documents) assert.equal(state, 'ready');
   });
@@ -94,7 +95,7 @@ async function writeDocuments(stage) {
   await createCollection(items, content.ITEMS.slice(0, 30));
   for (const { index } of content.INDEXES) await createIndex(items, index);
   await execute({ insert: { collection: items, documents: [...content.ITEMS.slice(30), content.EXPIRED_ITEM] } });
-  await eventually(async () => assert.equal((await execute({ count: { collection: items } })).counted.count, content.ITEMS.length));
+  await retry(async () => assert.equal((await execute({ count: { collection: items } })).counted.count, content.ITEMS.length));
   await createIndex(items, { name: 'dropped', fields: [{ path: 'year' }] });
   await execute({ dropIndex: { collection: items, name: 'dropped' } });
   await assert.rejects(execute({ insert: { collection: items, documents: [{ _id: 'refused', sku: 'sku-7' }] } }), { code: 'DATABASE_DUPLICATE_WRITE' });

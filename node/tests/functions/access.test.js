@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const { after, before, test } = require('node:test');
 const { Cluster } = require('../internet/cluster');
 const { write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { startStandIn } = require('../wechat/stand-in');
 
 const PORT = 23500;
@@ -162,7 +162,7 @@ test('code senders, push handlers and payment callbacks are closed to users', as
     assert.equal((await call('checkout', ann, { order })).body, 'SUCCESS');
   }
   // A function that takes the notices of its own orders must stay open.
-  await until(async () => assert.deepEqual(await statuses(ann), [403, 403, 403, 200]));
+  await retry(async () => assert.deepEqual(await statuses(ann), [403, 403, 403, 200]));
   assert.deepEqual(await statuses(KEY), [200, 200, 200, 200]);
   assert.deepEqual(await openFunctions(), ['pay_callback_open checkout']);
 
@@ -179,7 +179,7 @@ test('the error of a code sender shows no code in its trace or its log', async (
   await cluster.cli('policy', 'set', 'sign_up_by_code=true');
   await post('/auth/v1/verification?client_id=prod', undefined, { phone_number: '13800000000' }, { 'x-request-id': 'sends-a-code' });
   for (const words of [['fn', 'logs', 'sender', '--errors'], ['trace', 'sends-a-code']]) {
-    await until(async () => assert.match(await cluster.cli(...words), /code[\\":]+\*{6}/));
+    await retry(async () => assert.match(await cluster.cli(...words), /code[\\":]+\*{6}/));
     assert.doesNotMatch(await cluster.cli(...words, '-o', 'json'), /code[\\":]+\d{6}/);
   }
 });

@@ -6,7 +6,7 @@ const { once } = require('node:events');
 const { before, test } = require('node:test');
 const { Cluster } = require('../internet/cluster');
 const { succeed, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 
 const PORT = 23600;
 const DAY_MS = 86_400_000;
@@ -41,7 +41,7 @@ before(async () => {
   cluster.variables = ahead;
   // Purges are tried every second, so several runs of the timer are time enough.
   const month = Date.now() + 30 * DAY_MS;
-  await until(async () => {
+  await retry(async () => {
     const times = (await cluster.cli('fn', 'logs', 'tick', '--limit', '5')).match(/\d{4}-\d\d-\d\dT[\d:]+Z/g) ?? [];
     assert.ok(times.some((time) => Date.parse(time) > month + 3000));
   });
@@ -59,12 +59,12 @@ test('a dropped collection, a deleted file and a deleted environment are still t
 test('the stopped timer is shown, raises an alert, and runs again after a deploy', async () => {
   assert.equal(await daysToNextRun(), 30);
   assert.match(await doctor(), /timer `often` of function `tick` does not run before/);
-  await until(async () => assert.match(await cluster.cli('alert', 'firing'), /timer_ahead/));
+  await retry(async () => assert.match(await cluster.cli('alert', 'firing'), /timer_ahead/));
 
   await cluster.deploy({ tick });
   assert.equal(await daysToNextRun(), 0);
-  await until(async () => assert.ok((await json('fn', 'logs', 'tick', '--limit', '1000')).some(({ version }) => version === 2)));
-  await until(async () => assert.doesNotMatch(await cluster.cli('alert', 'firing'), /timer_ahead/));
+  await retry(async () => assert.ok((await json('fn', 'logs', 'tick', '--limit', '1000')).some(({ version }) => version === 2)));
+  await retry(async () => assert.doesNotMatch(await cluster.cli('alert', 'firing'), /timer_ahead/));
   assert.doesNotMatch(await doctor(), /does not run before/);
   await cluster.deploy({ tick });
   assert.equal((await json('fn', 'list'))[0].version, 2);

@@ -6,6 +6,7 @@ const assert = require('node:assert/strict');
 const { spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
+const { BINARY } = require('../lib/processes');
 require('../js/own-cluster')({ portOffset: 4900 });
 const { newEnvironment, write } = require('./deploy-kit');
 
@@ -34,7 +35,7 @@ test('a deploy from a read-only directory succeeds with a warning', async (t) =>
   t.after(() => chmod(0o755));
   const [program, ...words] = [
     ...(process.getuid() === 0 ? ['setpriv', '--bounding-set=-dac_override', '--inh-caps=-dac_override'] : []),
-    process.env.YUNBASE_BIN || 'yunbase', 'fn', 'deploy', folder, '--env', yunbase.env, '--target', path.dirname(process.env.YUNBASE_DEV_JSON),
+    BINARY, 'fn', 'deploy', folder, '--env', yunbase.env, '--target', path.dirname(process.env.YUNBASE_DEV_JSON),
   ];
   const { status, stderr } = spawnSync(program, words, { cwd: folder, encoding: 'utf8' });
   assert.equal(status, 0, stderr);

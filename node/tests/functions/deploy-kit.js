@@ -1,13 +1,14 @@
 'use strict';
 // Projects written from lists of files, a command line that reports instead of throwing, and a tiny npm registry.
 
-const { execFile, execFileSync } = require('node:child_process');
+const { execFileSync } = require('node:child_process');
 const { createHash } = require('node:crypto');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const http = require('node:http');
 const os = require('node:os');
 const path = require('node:path');
+const { BINARY, assertSuccess, run } = require('../lib/processes');
 
 const scratch = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'yunbase-deploy-')));
 process.on('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
@@ -33,21 +34,17 @@ async function newEnvironment(variables = {}) {
   const env = `d${process.pid.toString(36)}${Date.now().toString(36)}`;
   const target = path.dirname(path.resolve(process.env.YUNBASE_DEV_JSON ?? ''));
   const options = { env: { ...process.env, YUNBASE_ENV: env, ...variables } };
-  /** @type {(...words: string[]) => Promise<{status: unknown, stdout: string, stderr: string}>} */
-  const run = (...words) => new Promise((resolve) => {
-    execFile(process.env.YUNBASE_BIN || 'yunbase', [...words, '--target', target, '-o', 'json'], options,
-      (error, stdout, stderr) => resolve({ status: error ? error.code : 0, stdout, stderr }));
-  });
+  /** @param {string[]} words */
+  const attempt = (...words) => run(BINARY, [...words, '--target', target, '-o', 'json'], options);
   /** @param {string[]} words A command that must succeed. */
   const ok = async (...words) => {
-    const { status, stdout, stderr } = await run(...words);
-    if (status !== 0) throw new Error(`yunbase ${words.join(' ')} ended with ${String(status)}:\n${stderr}`);
+    const { stdout, stderr } = assertSuccess(await attempt(...words), words);
     return { value: /** @type {unknown} */ (JSON.parse(stdout)), stderr };
   };
   /** @param {string} name */
   const invoke = async (name) => (await ok('fn', 'invoke', name)).value;
   await ok('env', 'create', env);
-  return { env, run, ok, invoke };
+  return { env, run: attempt, ok, invoke };
 }
 
 /** Starts a registry whose packages export their version and those of their dependencies. */

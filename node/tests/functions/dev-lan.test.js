@@ -6,7 +6,8 @@ const assert = require('node:assert/strict');
 const { execFileSync, spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
-const { setTimeout: pause } = require('node:timers/promises');
+const { BINARY, assertSuccess, runSync } = require('../lib/processes');
+const { until } = require('../lib/wait');
 const { write } = require('./deploy-kit');
 
 const ADDRESS = '192.168.77.5';
@@ -35,12 +36,8 @@ async function check() {
     'link/config.json': { timeout: 60 },
   });
   const dir = path.join(folder, 'cluster');
-  const run = (...words) => spawnSync(process.env.YUNBASE_BIN || 'yunbase', words, { encoding: 'utf8' });
-  const ok = (...words) => {
-    const result = run(...words);
-    assert.equal(result.status, 0, result.stderr);
-    return result;
-  };
+  const run = (...words) => runSync(BINARY, words);
+  const ok = (...words) => assertSuccess(run(...words), words);
   const devJson = () => JSON.parse(fs.readFileSync(path.join(dir, 'dev.json'), 'utf8'));
 
   const offline = run('dev', '--lan', '--detach', '--dir', dir);
@@ -68,7 +65,7 @@ async function check() {
     }
 
     process.kill(withLan.nodes[0].pid, 'SIGKILL');
-    while (listeners().length > 0) await pause(20);
+    await until(() => listeners().length === 0);
     ok('dev', 'restart-node', '1', '--dir', dir);
     assert.equal(await signIn(LAN), 200);
 

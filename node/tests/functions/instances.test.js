@@ -6,7 +6,7 @@ const path = require('node:path');
 const { after, before, describe, test } = require('node:test');
 const { Cluster } = require('../internet/cluster');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { startStandIn } = require('../wechat/stand-in');
 const { FUNCTIONS, listing } = require('./instances-functions');
 
@@ -208,7 +208,7 @@ test('a function that keeps an interval gets few instances, and its other calls 
 
 /** Asserts that a function has been moved out of its peer's worker, and that both work. */
 async function assertSeparated(name, reason) {
-  await until(async () => assert.match(String(await sharing(name)), reason));
+  await retry(async () => assert.match(String(await sharing(name)), reason));
   assert.notEqual((await call(name)).worker, (await call(`${name}-peer`)).worker);
   assert.equal(await sharing(`${name}-peer`), true);
 }
@@ -240,7 +240,7 @@ describe('harmful functions', { concurrency: true }, () => {
       const finish = await waitingPeer(name);
       await assert.rejects(call(name, { harm: `${name}-1` }));
       assert.equal(await finish(), 'failed');
-      await until(async () => assert.notEqual((await call(name)).worker, (await call(`${name}-peer`)).worker));
+      await retry(async () => assert.notEqual((await call(name)).worker, (await call(`${name}-peer`)).worker));
       await assert.rejects(call(name, { harm: `${name}-2` }));
       assert.deepEqual([await marks(`${name}-1`), await marks(`${name}-2`)], [1, 1]);
       await assertSeparated(name, reason);

@@ -3,8 +3,8 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { execFileSync } = require('node:child_process');
 const path = require('node:path');
+const { BINARY, succeedSync } = require('../lib/processes');
 // These tests create environments, and the others rely on a cluster with only one.
 require('../js/own-cluster')({ portOffset: 960 });
 const { newEnvironment, write } = require('./deploy-kit');
@@ -121,7 +121,7 @@ test('a mistake in the file is named with its member', async () => {
 test('`dev --functions` applies the file of the project that the functions are in', () => {
   const folder = write({ 'yunbase.json': { collections: { todos: { rules: 'READONLY' } } }, 'server/fns/hello/index.js': 'exports.main = async () => 1' });
   const dir = path.join(folder, '.yunbase');
-  const run = (...words) => execFileSync(process.env.YUNBASE_BIN || 'yunbase', words, { encoding: 'utf8', stdio: 'pipe' });
+  const run = (...words) => succeedSync(BINARY, words);
   const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 870;
   try {
     run('dev', '--dir', dir, '--port', String(port), '--ephemeral', '--detach', '--functions', path.join(folder, 'server/fns'));

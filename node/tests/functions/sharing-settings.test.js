@@ -8,7 +8,7 @@ const path = require('node:path');
 const { before, test } = require('node:test');
 const { Cluster } = require('../internet/cluster');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 
 const PORT = 23700;
 const cluster = new Cluster(PORT, `http://127.0.0.1:${PORT + 10}`);
@@ -67,7 +67,7 @@ test('the policy applies to the next calls, each time that it changes', async ()
     const before = await call('cart');
     await setPolicy(value);
     assert.notEqual((await call('cart')).process, before.process);
-    await until(async () => assert.equal(await share('cart', 'shop'), value));
+    await retry(async () => assert.equal(await share('cart', 'shop'), value));
     assert.equal(await recommends(), false);
   }
   assert.deepEqual(await listed(), { cart: true, shop: true, idle: true, overruled: true, own: OPTED_OUT, listed: OPTED_OUT, web: 'it is an HTTP function' });
@@ -99,14 +99,14 @@ test('only functions with the same secrets share a worker', async () => {
 test('a node that was killed loads the functions that were in use, and calls none', async () => {
   const [node] = cluster.nodes;
   const used = ['cart', 'shop', 'own', 'listed', 'overruled'];
-  await until(() => {
+  await retry(() => {
     const file = readFileSync(path.join(node.data, 'functions/in-use'), 'utf8');
     for (const name of used) assert.ok(file.includes(`"${name}"`), name);
   });
   node.server.child.kill('SIGKILL');
   await once(node.server.child, 'exit');
   await cluster.restart(node);
-  await until(() => assert.match(node.server.log, /loaded the functions that were in use/));
+  await retry(() => assert.match(node.server.log, /loaded the functions that were in use/));
   const warmAt = Date.now();
   for (const name of [...used, 'idle']) {
     const { loadedAt, calls } = await call(name);

@@ -7,9 +7,10 @@ const path = require('node:path');
 const test = require('node:test');
 
 const { checks } = require('../../console/src/i18n/zh/doctor.json');
-const { BINARY, Cluster } = require('../internet/cluster');
+const { Cluster } = require('../internet/cluster');
 const { scratch, succeed, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { BINARY } = require('../lib/processes');
+const { retry } = require('../lib/wait');
 
 const NODE = path.join(__dirname, '../..');
 const PORT = 28940;
@@ -42,7 +43,7 @@ test('every check in the code and in the manual has a Chinese text', () => {
 test('doctor speaks Chinese and keeps every command and number, and its JSON stays as it is', async () => {
   const cluster = new Cluster(PORT, `http://127.0.0.1:${PORT + 10}`);
   await cluster.bootstrap({ bootstrap_preset: 'open' });
-  await until(async () => assert.match((await cluster.attempt(['doctor'])).stdout, /no_https/));
+  await retry(async () => assert.match((await cluster.attempt(['doctor'])).stdout, /no_https/));
 
   const json = await cluster.attempt(['doctor', '-o', 'json'], CHINESE);
   assert.doesNotMatch(json.stdout + json.stderr, HAN);

@@ -2,13 +2,12 @@
 // The node that `yunbase dev` starts on every system.
 
 const assert = require('node:assert/strict');
-const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const { test } = require('node:test');
-const { BINARY, Cluster } = require('../internet/cluster');
+const { Cluster } = require('../internet/cluster');
 const { write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { BINARY, start } = require('../lib/processes');
 
 const PORT = 28460;
 
@@ -21,20 +20,17 @@ test('a node recovers from a kill, and stops cleanly when its input closes', { t
   await cluster.cli('storage', 'cp', write('upload', 'content'), ':file');
   await node.server.kill();
 
-  const child = spawn(BINARY, ['dev-node', '--config', node.config, '--stop-on-eof'], { env: { PATH: process.env.PATH } });
-  t.after(() => child.kill('SIGKILL'));
-  const closed = once(child, 'close');
-  let log = '';
-  child.stderr.on('data', (text) => void (log += text));
-  child.stdin.write('input is no request to stop\n');
-  await until(async () => child.exitCode !== null || (await fetch(`${cluster.url}/readyz`)).ok);
-  assert.equal(child.exitCode, null, log);
+  const server = start(BINARY, ['dev-node', '--config', node.config, '--stop-on-eof'], { env: { PATH: process.env.PATH }, stdio: ['pipe', 'ignore', 'pipe'] });
+  t.after(server.kill);
+  const closed = once(server.child, 'close');
+  server.child.stdin.write('input is no request to stop\n');
+  await server.ready(cluster.url);
   assert.match(await cluster.cli('db', 'find', 'notes'), /"kept"/);
   const copy = `${node.config}.download`;
   await cluster.cli('storage', 'cp', ':file', copy);
   assert.equal(fs.readFileSync(copy, 'utf8'), 'content');
 
-  child.stdin.end();
-  assert.deepEqual(await closed, [0, null], log);
-  assert.match(log, /stopping reason="end of input"[^]*stopped/);
+  server.child.stdin.end();
+  assert.deepEqual(await closed, [0, null], server.log);
+  assert.match(server.log, /stopping reason="end of input"[^]*stopped/);
 });

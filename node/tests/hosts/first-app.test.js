@@ -10,8 +10,8 @@ const net = require('node:net');
 const path = require('node:path');
 const { test } = require('node:test');
 const { stripVTControlCharacters } = require('node:util');
-const { BINARY } = require('../internet/cluster');
 const { scratch, write } = require('../internet/programs');
+const { BINARY } = require('../lib/processes');
 
 const ROOT = path.join(__dirname, '../../..');
 const PAGE = fs.readFileSync(path.join(ROOT, 'docs/first-app.md'), 'utf8');

@@ -2,16 +2,14 @@
 // Workers without a sandbox, which start in the same way on Linux, Windows and macOS. The tests run in order on one node.
 
 const assert = require('node:assert/strict');
-const { execFile, spawn } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
-const { promisify } = require('node:util');
 const { commandWithoutShell } = require('../../functions/src/worker/js/windows');
 const { write } = require('../functions/deploy-kit');
-const { until } = require('../mini-program/client-phone');
+const { BINARY, start, succeed } = require('../lib/processes');
+const { retry, until } = require('../lib/wait');
 
-const BINARY = process.env.YUNBASE_BIN || 'yunbase';
 const PORT = 28520;
 /** Runs its arguments under a filter that kills on `landlock_create_ruleset`, so that no level of the sandbox starts. */
 const WITHOUT_SANDBOX = `
@@ -51,9 +49,8 @@ const functions = write({
 }, path.join(root, '我的 函数'));
 const dir = path.join(root, '开发 数据');
 let dev, settings;
-let log = '';
 
-const cli = async (...words) => (await promisify(execFile)(BINARY, [...words, '--target', dir])).stdout;
+const cli = (...words) => succeed(BINARY, [...words, '--target', dir]);
 
 async function call(name, event) {
   const response = await fetch(`http://127.0.0.1:${PORT}/v1/functions/${name}`, {
@@ -81,26 +78,25 @@ async function assertEnded(file) {
 
 before(async () => {
   const command = [BINARY, 'dev', '--dir', dir, '--port', String(PORT), '--functions', functions];
-  dev = spawn('python3', ['-c', WITHOUT_SANDBOX, ...command], { env: { ...process.env, YUNBASE_FUNCTIONS_ISOLATION: 'none' } });
-  for (const stream of [dev.stdout, dev.stderr]) stream.setEncoding('utf8').on('data', (text) => void (log += text));
-  await until(() => assert.ok(fs.existsSync(path.join(dir, 'dev.json')), log));
-  await until(async () => assert.match(await cli('fn', 'list'), /long[^]*notes[^]*short[^]*web/, log));
+  dev = start('python3', ['-c', WITHOUT_SANDBOX, ...command], { env: { ...process.env, YUNBASE_FUNCTIONS_ISOLATION: 'none' } });
+  await dev.ready(() => fs.existsSync(path.join(dir, 'dev.json')));
+  await retry(async () => assert.match(await cli('fn', 'list'), /long[^]*notes[^]*short[^]*web/, dev.log));
   settings = JSON.parse(fs.readFileSync(path.join(dir, 'dev.json'), 'utf8'));
   await cli('db', 'collection', 'create', 'notes');
 });
 
 after(async () => {
-  dev.kill();
-  await until(() => dev.exitCode !== null || dev.signalCode !== null);
+  dev.child.kill();
+  await until(() => dev.child.exitCode !== null || dev.child.signalCode !== null);
 });
 
 test('an event function uses the database, prints, and is reloaded on save', async () => {
   assert.match(await cli('status', '-o', 'json'), /"isolation": ?"none"/);
   const padding = '云'.repeat(300_000);
   assert.deepEqual(await call('notes', { text: '你好', padding }), { version: 1, text: '你好', padding, secret: null });
-  await until(() => assert.match(log, /stored 你好/));
+  await retry(() => assert.match(dev.log, /stored 你好/));
   write({ 'notes/index.js': notes(2) }, functions);
-  await until(async () => assert.equal((await call('notes', { text: 'again' })).version, 2));
+  await retry(async () => assert.equal((await call('notes', { text: 'again' })).version, 2));
 });
 
 test('an HTTP function serves requests', async () => {
@@ -112,7 +108,7 @@ for (const [act, message] of [['loop', /time limit/], ['exit', /exit status: 7/]
     const file = path.join(root, act);
     assert.match((await call(act === 'loop' ? 'short' : 'long', { act, file })).message, message);
     await assertEnded(file);
-    await until(() => assert.ok(log.includes(`before ${act}`), log));
+    await retry(() => assert.ok(dev.log.includes(`before ${act}`), dev.log));
   });
 }
 

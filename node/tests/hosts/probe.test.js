@@ -5,9 +5,9 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { BINARY } = require('../internet/cluster');
 const { scratch, start, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { BINARY } = require('../lib/processes');
+const { retry } = require('../lib/wait');
 const { Site } = require('../recovery/operator');
 
 const site = new Site(24100);
@@ -33,14 +33,13 @@ async function restart(wrapper, variables) {
   await node.server.kill();
   const [first, ...words] = [...wrapper, BINARY, 'serve', '--config', node.config];
   node.server = start(first, words, variables);
-  await until(async () => node.server.child.exitCode !== null || (await fetch(`${site.url}/readyz`)).ok);
-  assert.equal(node.server.child.exitCode, null, node.server.log);
+  await node.server.ready(site.url);
 }
 
 /** Asserts that the node logs `check` without being asked, and that doctor finds just the `expected` checks of the host. */
 async function reports(check, remedy, expected = [check, 'functions_unavailable']) {
   const { server } = site.nodes[0];
-  await until(async () => assert.match(server.log.split('\n').find((line) => line.includes(check)) ?? server.log, remedy));
+  await retry(async () => assert.match(server.log.split('\n').find((line) => line.includes(check)) ?? server.log, remedy));
   const { status, stdout } = await site.attempt(['doctor', '-o', 'json']);
   const findings = JSON.parse(stdout).filter((finding) => /^host_|^functions_/.test(finding.check));
   assert.deepEqual(findings.map((finding) => finding.check).sort(), expected.sort());
@@ -54,7 +53,7 @@ test('a host that lacks nothing gets no finding, and keeps no process of the pro
   assert.deepEqual(await site.findings(/^host_|^functions_/), []);
   const tasks = `/proc/${site.nodes[0].server.child.pid}/task`;
   const children = () => fs.readdirSync(tasks).map((task) => fs.readFileSync(`${tasks}/${task}/children`, 'utf8')).join('');
-  await until(async () => assert.equal(children(), ''));
+  await retry(async () => assert.equal(children(), ''));
 });
 
 for (const call of ['pidfd_open', 'pidfd_send_signal']) {

@@ -12,9 +12,10 @@ const path = require('node:path');
 const { Duplex } = require('node:stream');
 const { buffer } = require('node:stream/consumers');
 const { after, before, test } = require('node:test');
-const { BINARY, Cluster } = require('../internet/cluster');
+const { Cluster } = require('../internet/cluster');
 const { createCertificate, scratch, start, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { BINARY, jsonLines } = require('../lib/processes');
+const { retry } = require('../lib/wait');
 
 const PORT = 24800;
 const NODE = `http://127.0.0.1:${PORT + 10}`;
@@ -32,13 +33,12 @@ async function nginx(name, port, servers) {
   const config = `daemon off; master_process off; pid ${folder}/nginx.pid; error_log stderr warn; events {}
     http { access_log off; ${folders.join(' ')} proxy_cache_path ${folder}/cache keys_zone=all:1m; proxy_cache all;\n${servers}\n}`;
   const server = start('nginx', ['-e', 'stderr', '-c', write(`${name}/nginx.conf`, config)]);
-  await until(async () => {
-    if (server.child.exitCode !== null) return;
+  await server.ready(async () => {
     const socket = net.connect(port, '127.0.0.1');
     await once(socket, 'connect');
     socket.destroy();
+    return true;
   });
-  assert.equal(server.child.exitCode, null, server.log);
   return server;
 }
 
@@ -70,7 +70,6 @@ before(async () => {
 
 const attempt = (name, words, env) => cluster.attempt([...words, '--target', urlOf(name)], env);
 const through = (name) => (...words) => cluster.cli(...words, '--target', urlOf(name));
-const rows = (text) => text.trim().split('\n').map((line) => JSON.parse(line));
 
 async function copies(cli, name, bytes) {
   const content = randomBytes(bytes);
@@ -85,7 +84,7 @@ test('every kind of RPC passes an nginx that has only proxy_pass, with messages 
 
   const documents = [{ _id: 'large', text: 'x'.repeat(1_200_000) }, { _id: 'small', text: '你好' }];
   await cli('db', 'import', 'notes', write('notes.jsonl', documents.map((document) => JSON.stringify(document)).join('\n')));
-  assert.deepEqual(rows(await cli('db', 'export', 'notes')), documents);
+  assert.deepEqual(jsonLines(await cli('db', 'export', 'notes')), documents);
 
   await copies(cli, 'large.bin', 2_500_000);
   await cli('storage', 'verify');
@@ -99,7 +98,7 @@ test('every kind of RPC passes an nginx that has only proxy_pass, with messages 
   const repository = ['--repo', 'repository', '--password-file', write('password', 'long enough')];
   await cli('backup', 'create', ...repository);
   await cli('backup', 'restore', ...repository, '--as', 'copy', '--yes');
-  assert.deepEqual(rows(await cli('db', 'find', 'notes', '{"_id":"small"}', '--env', 'copy')), [documents[1]]);
+  assert.deepEqual(jsonLines(await cli('db', 'find', 'notes', '{"_id":"small"}', '--env', 'copy')), [documents[1]]);
   assert.doesNotMatch(cluster.nginx.log, /too large body/);
 });
 
@@ -107,7 +106,7 @@ test('with TLS, HTTP/2 for clients and another Host, keys are checked and the au
   const cli = through('tls');
   await cli('db', 'collection', 'create', 'audited');
   await copies(cli, 'tls.bin', 1000);
-  await until(async () => assert.match(rows(await cli('audit', '--env', 'prod')).map(JSON.stringify).find((row) => row.includes('audited')), /"192\.0\.2\.7"/));
+  await retry(async () => assert.match(jsonLines(await cli('audit', '--env', 'prod')).map(JSON.stringify).find((row) => row.includes('audited')), /"192\.0\.2\.7"/));
   for (const words of [['status'], ['db', 'count', 'notes'], ['storage', 'ls']]) {
     const { status, stderr } = await attempt('tls', words, { YUNBASE_SECRET_KEY: 'wrong' });
     assert.equal(status, 3, stderr);
@@ -120,7 +119,7 @@ test("a call outlasts the proxy's read timeout, and logs are followed", async (t
   const follower = start(BINARY, ['fn', 'logs', 'slow', '--follow', '--target', urlOf('hasty')], variables);
   t.after(() => follower.kill());
   assert.match(await through('hasty')('fn', 'invoke', 'slow'), /rested/);
-  await until(() => assert.match(follower.log, /woke/));
+  await retry(() => assert.match(follower.log, /woke/));
   assert.match(cluster.nginx.log, /upstream timed out/);
 });
 
@@ -142,7 +141,7 @@ test('a write happens once although responses are lost', async (t) => {
     }
   }).listen(ports.lossy, '127.0.0.1');
   t.after(() => lossy.close().closeAllConnections());
-  const keys = async () => rows(await cluster.cli('key', 'list')).length;
+  const keys = async () => jsonLines(await cluster.cli('key', 'list')).length;
   const before = await keys();
   await through('lossy')('key', 'create');
   await through('lossy')('db', 'update', 'notes', '{"_id":"small"}', '{"$inc":{"n":1}}');
@@ -159,7 +158,7 @@ test("a proxy's refusal names its cause and the remedy", async () => {
     ['password', 3, /HTTP 401.*login or firewall/],
   ];
   for (const [name, code, message] of cases) {
-    await Promise.all([['status'], ['db', 'count', 'notes'], ['storage', 'ls']].map((words) => until(async () => {
+    await Promise.all([['status'], ['db', 'count', 'notes'], ['storage', 'ls']].map((words) => retry(async () => {
       const { status, stderr } = await attempt(name, code === 8 ? [...words, '--timeout', '1'] : words);
       assert.match(stderr, message);
       assert.equal(status, code, stderr);
@@ -226,7 +225,7 @@ for (const [index, [setting, locations, expected]] of [
   test(`doctor judges a proxy with ${setting}`, async (t) => {
     const server = await nginx(`doctor${index}`, PORT, `server { listen 127.0.0.1:${PORT} ${TLS};\n${locations}\n}`);
     t.after(() => server.kill());
-    await until(async () => assert.deepEqual((await findings()).map(({ check, subject }) => (subject ? `${check} ${subject}` : check)), expected));
+    await retry(async () => assert.deepEqual((await findings()).map(({ check, subject }) => (subject ? `${check} ${subject}` : check)), expected));
   });
 }
 

@@ -8,9 +8,9 @@ const fs = require('node:fs');
 const http = require('node:http');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
-const { BINARY } = require('../internet/cluster');
 const { run, scratch, start, succeed, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { BINARY } = require('../lib/processes');
+const { retry, until } = require('../lib/wait');
 
 const PORT = 28720;
 const SLOW = { timeout: 300_000 };
@@ -142,7 +142,7 @@ test('the owner can sign in, and a second run keeps the keys and all changes', S
   fs.appendFileSync(shop.config, '# Mine.\nzone = "shanghai"');
   const node = start(BINARY, ['serve', '--config', shop.config], { YUNBASE_FUNCTIONS_RUNTIME: undefined });
   t.after(node.kill);
-  await until(async () => (await fetch(`${shop.url}/readyz`)).ok);
+  await node.ready(shop.url);
   await succeed(BINARY, ['login', '--target', shop.url, '--username', 'admin', '--password-file', path.join(shop.etc, 'first.password')]);
   const cli = (...words) => succeed('sh', ['-c', `. ${shop.etc}/admin.env && exec "$@"`, 'sh', BINARY, ...words]);
   assert.match(await cli('policy', 'set', 'shared_workers=false'), /"from":"true"/);
@@ -268,7 +268,7 @@ test('at a terminal it asks, repeats a question after a bad answer, and shows no
     ['Webhook', WEBHOOK, true],
     ['是否继续', ''],
   ]) {
-    await until(() => assert.ok(screen.includes(question, read) && /: $/.test(screen) && isHidden() === hidden, `${question}\n${screen}`));
+    await retry(() => assert.ok(screen.includes(question, read) && /: $/.test(screen) && isHidden() === hidden, `${question}\n${screen}`));
     assert.equal(fs.existsSync(trial.root), false);
     read = screen.length;
     child.stdin.write(`${answer}\n`);

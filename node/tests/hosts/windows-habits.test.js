@@ -2,13 +2,12 @@
 // What users of Windows and of the npm launcher rely on, as far as Linux shows it. deploy/install/test-windows has the rest.
 
 const assert = require('node:assert/strict');
-const { spawn, spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
-const { BINARY } = require('../internet/cluster');
-const { until } = require('../mini-program/client-phone');
+const { BINARY, runSync, start, succeedSync } = require('../lib/processes');
+const { until } = require('../lib/wait');
 
 const PORT = 28700;
 const cwd = fs.mkdtempSync(path.join(os.tmpdir(), 'yunbase 目录-'));
@@ -23,11 +22,7 @@ function write(name, content) {
   return name;
 }
 
-function yunbase(words, { env, ...options } = {}) {
-  const { status, stdout, stderr } = spawnSync(BINARY, words, { cwd, encoding: 'utf8', env: { ...process.env, ...env }, ...options });
-  assert.equal(status, 0, `${words.join(' ')}: ${stderr}`);
-  return stdout;
-}
+const yunbase = (words, { env, ...options } = {}) => succeedSync(BINARY, words, { cwd, env: { ...process.env, ...env }, ...options });
 
 let launcher, dev;
 let hasEnded = false;
@@ -39,19 +34,16 @@ before(async () => {
   write(`node_modules/${platform}/package.json`, '{"version": "1.0.0"}');
   fs.mkdirSync(path.join(modules, platform, 'bin'));
   fs.symlinkSync(path.resolve(BINARY), path.join(modules, platform, 'bin/yunbase'));
-  launcher = spawn(process.execPath, [path.join(modules, 'yunbase/launcher.js'), 'dev', '--port', String(PORT)], { cwd });
+  launcher = start(process.execPath, [path.join(modules, 'yunbase/launcher.js'), 'dev', '--port', String(PORT)], { cwd });
   // `dev` shares these pipes, so they close only when it has ended too.
-  launcher.on('close', () => (hasEnded = true)).stdout.resume();
-  let log = '';
-  launcher.stderr.on('data', (text) => (log += text));
-  await until(() => hasEnded || log.includes('is ready'));
-  assert.ok(!hasEnded, log);
+  launcher.child.on('close', () => (hasEnded = true));
+  await launcher.ready(() => launcher.log.includes('is ready'));
   dev = JSON.parse(fs.readFileSync(path.join(cwd, '.yunbase/dev.json'), 'utf8'));
   yunbase(['db', 'collection', 'create', 'notes']);
 });
 after(() => {
-  launcher.kill();
-  spawnSync(BINARY, ['dev', 'stop'], { cwd });
+  launcher.child.kill();
+  runSync(BINARY, ['dev', 'stop'], { cwd });
   fs.rmSync(cwd, { recursive: true });
 });
 
@@ -98,7 +90,7 @@ test('in a new project, the runtime goes where dev looks, unless the machine is 
 });
 
 test('killing the launcher ends dev and its node', async () => {
-  launcher.kill('SIGKILL');
+  launcher.child.kill('SIGKILL');
   await until(() => hasEnded);
   await assert.rejects(fetch(`${dev.http[0]}/readyz`));
 });

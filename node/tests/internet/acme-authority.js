@@ -9,7 +9,8 @@ const https = require('node:https');
 const net = require('node:net');
 const { pipeline } = require('node:stream');
 const { text } = require('node:stream/consumers');
-const { cleanups, until } = require('../mini-program/client-phone');
+const { until } = require('../lib/wait');
+const { cleanups } = require('../mini-program/client-phone');
 const { createCertificate, start, write } = require('./programs');
 
 /** @typedef {{status: number, headers?: import('node:http').OutgoingHttpHeaders, body: string}} Reply */

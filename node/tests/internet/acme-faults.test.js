@@ -8,7 +8,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { describe, test } = require('node:test');
 const tls = require('node:tls');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { Authority, problem } = require('./acme-authority');
 const { Cluster } = require('./cluster');
 const { createCertificate, write } = require('./programs');
@@ -44,7 +44,7 @@ async function setUp(context, { pebble, settings, ...behavior } = {}) {
     },
     async statusWhen(isReached) {
       let status;
-      await until(async () => {
+      await retry(async () => {
         status = await call('Certificates/GetCertificateStatus');
         assert.ok(isReached(status), `${JSON.stringify(status)}\n${node.server.log}`);
       });
@@ -77,8 +77,8 @@ describe('ACME', { concurrency: 4 }, () => {
     const status = await statusWhen(({ leftOut }) => leftOut.length);
     assert.deepEqual([status.names, status.leftOut], [[API], [WWW]]);
     assert.match(status.lastError, /^www.example.test failed validation .*port 443/);
-    await until(async () => assert.equal((await served(node)).subjectaltname, `DNS:${API}`));
-    await until(async () => assert.deepEqual(await findings(), [['certificate_incomplete', WWW]]));
+    await retry(async () => assert.equal((await served(node)).subjectaltname, `DNS:${API}`));
+    await retry(async () => assert.deepEqual(await findings(), [['certificate_incomplete', WWW]]));
 
     authority.deadNames = [];
     await cluster.cli('cert', 'renew', '--wait', '0');
@@ -98,10 +98,10 @@ describe('ACME', { concurrency: 4 }, () => {
     authority.faults[NEW_ORDER] = (forward, { identifiers }) => (identifiers.length > 1 ? { status: 403, body } : forward());
     for (let attempt = 0; attempt < 4; attempt++) await failToRenew(1, /not renewed: www.example.test was refused/);
     assert.equal((await statusWhen(hasFailed)).serial, serial);
-    await until(async () => assert.deepEqual(await findings(), [['certificate_renewal_failing', '']]));
+    await retry(async () => assert.deepEqual(await findings(), [['certificate_renewal_failing', '']]));
     authority.faults = {};
     await renew();
-    await until(async () => assert.deepEqual(await findings(), []));
+    await retry(async () => assert.deepEqual(await findings(), []));
   });
 
   test('an issued certificate survives failed requests and a crash', async (context) => {
@@ -123,7 +123,7 @@ describe('ACME', { concurrency: 4 }, () => {
     await restart();
     const { serial } = await renew('--force');
     assert.deepEqual(counts(), [2, 2]);
-    await until(async () => assert.equal((await served(node)).serialNumber, serial));
+    await retry(async () => assert.equal((await served(node)).serialNumber, serial));
   });
 
   test('an order that the authority has forgotten is replaced', async (context) => {
@@ -141,7 +141,7 @@ describe('ACME', { concurrency: 4 }, () => {
     const { authority, node, statusWhen, failToRenew, restart } = await setUp(context, { faults });
     const status = await statusWhen(hasFailed);
     assert.ok(status.nextAttemptAtMs >= startMs + DAY_MS && status.nextAttemptAtMs <= Date.now() + DAY_MS);
-    await until(() => assert.match(node.server.log, /failed to obtain a TLS certificate.*429.*rateLimited/));
+    await retry(() => assert.match(node.server.log, /failed to obtain a TLS certificate.*429.*rateLimited/));
     assert.doesNotMatch(node.server.log, /port 443/);
 
     await restart();

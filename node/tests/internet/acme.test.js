@@ -5,7 +5,8 @@ const assert = require('node:assert/strict');
 const net = require('node:net');
 const { pipeline } = require('node:stream');
 const { before, test } = require('node:test');
-const { cleanups, until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
+const { cleanups } = require('../mini-program/client-phone');
 const { prepare, rounds } = require('./clients');
 const { Cluster } = require('./cluster');
 const { certificateAt, createCertificate, start, trust, write } = require('./programs');
@@ -40,7 +41,7 @@ const orders = (node) => node.server.log.split('ordering a TLS certificate').len
 /** Waits until both ports of all nodes serve one certificate other than `previous`, and returns its serial number. */
 async function sharedCertificate(previous) {
   let serials;
-  await until(async () => {
+  await retry(async () => {
     const certificates = await Promise.all(cluster.nodes.flatMap(({ http, s3 }) => [http, s3]).map(certificateAt));
     serials = [...new Set(certificates.map(({ serialNumber }) => serialNumber))];
     assert.ok(serials.length === 1 && serials[0] !== previous, cluster.nodes.map(({ server }) => server.log).join('\n'));
@@ -59,7 +60,7 @@ before(async () => {
   };
   const predictable = { PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '0', PEBBLE_AUTHZREUSE: '0' };
   start('pebble', ['-config', write('pebble.json', JSON.stringify({ pebble }))], predictable);
-  await until(async () => {
+  await retry(async () => {
     const root = await fetch(`https://localhost:${PEBBLE_ADMIN_PORT}/roots/0`);
     cluster.caFile = write('root.pem', await root.text());
   });
@@ -113,7 +114,7 @@ test('with backups, drills and a recovery file, doctor finds nothing', async () 
   await cluster.cli('backup', 'schedule', 'set', '--all', '--drill-every', '7d', '--repo', `${password}.repository`, '--password-file', password);
   const save = ['recovery', 'save', `${password}.recovery`, '--config', cluster.nodes[0].config, '--repo', `${password}.repository`, '--password-file', password];
   assert.equal((await cluster.attempt(save, { YUNBASE_RECOVERY_PASSPHRASE: 'long enough as well' })).status, 0);
-  await until(async () => assert.equal(await cluster.cli('doctor'), ''));
+  await retry(async () => assert.equal(await cluster.cli('doctor'), ''));
 });
 
 testClients('after the renewal');

@@ -5,8 +5,9 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { until } = require('../mini-program/client-phone');
-const { BINARY, Cluster } = require('./cluster');
+const { BINARY } = require('../lib/processes');
+const { retry, until } = require('../lib/wait');
+const { Cluster } = require('./cluster');
 const { start } = require('./programs');
 const { Webhooks } = require('./webhooks');
 
@@ -40,14 +41,14 @@ test('`status` has the jobs of all nodes, and the sender reports the job of anot
   await node(3).server.kill();
   await cluster.restart(node(3), { YUNBASE_TEST_PANIC_JOB: 'purge' });
   await saved(2, 'job_failing/3//purge');
-  await until(async () => {
+  await retry(async () => {
     const { nodes } = JSON.parse(await cluster.cli('status', '-o', 'json'));
     assert.deepEqual(nodes.map(({ jobs }) => jobs.filter(({ failures }) => failures).map(({ name }) => name)), [[], [], ['purge']]);
   });
 });
 
 test('the next sender reports the loss of the first, and repeats nothing', async () => {
-  await until(async () => assert.equal((await rpc(2, 'ListAlerts')).sender, 1));
+  await retry(async () => assert.equal((await rpc(2, 'ListAlerts')).sender, 1));
   await node(1).server.kill();
   await saved(2, 'node_lost/1//');
   assert.deepEqual([statuses('node_lost', 1), statuses('job_failing', 3)], [['firing'], ['firing']]);
@@ -60,7 +61,7 @@ test('a survivor that starts without a quorum reports its loss, but not again af
   assert.match(hooks.alerts('quorum_lost')[0].description, /node 2 cannot reach .* nodes: 1, 3\.$/);
   await node(2).server.kill();
   launch(2);
-  await until(async () => assert.equal((await rpc(2, 'ListAlerts')).sender, 2));
+  await retry(async () => assert.equal((await rpc(2, 'ListAlerts')).sender, 2));
   assert.deepEqual((await rpc(2, 'ListAlerts')).alerts[0].notified, ['ops']);
   assert.equal((await rpc(2, 'ListAlertReceivers')).receivers[0].name, 'ops');
   assert.deepEqual(statuses('job_failing', 3), ['firing']);
@@ -68,7 +69,7 @@ test('a survivor that starts without a quorum reports its loss, but not again af
 
 test('each alert ends once when the nodes return', async () => {
   [1, 3].forEach(launch);
-  await until(() => {
+  await retry(() => {
     for (const alert of [['quorum_lost'], ['node_lost', 1], ['job_failing', 3]]) assert.deepEqual(statuses(...alert), ['firing', 'resolved'], alert[0]);
   });
 });

@@ -5,8 +5,9 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { until } = require('../mini-program/client-phone');
-const { BINARY, Cluster } = require('./cluster');
+const { BINARY } = require('../lib/processes');
+const { retry, until } = require('../lib/wait');
+const { Cluster } = require('./cluster');
 const { createCertificate, scratch, start, succeed, write } = require('./programs');
 const { Webhooks } = require('./webhooks');
 
@@ -108,17 +109,17 @@ test('a failing function and an expiring certificate begin and end once, and a r
   hooks.busy.add('wecom');
   await ageCertificate();
   await invoke(3, false);
-  await until(async () => assert.match((await (await rpc('Alerts/ListAlertReceivers', {})).json()).receivers[2].lastError, /code 45009/));
+  await retry(async () => assert.match((await (await rpc('Alerts/ListAlertReceivers', {})).json()).receivers[2].lastError, /code 45009/));
   hooks.busy.clear();
   await until(() => hooks.texts('wecom').join().includes('【告警】环境 prod 的云函数 pay 持续失败\n近期 100% 的调用失败'));
-  await until(() => assert.deepEqual(kinds.map(statuses), [['firing'], ['firing']]));
+  await retry(() => assert.deepEqual(kinds.map(statuses), [['firing'], ['firing']]));
   assert.ok((await json('alert', 'firing')).some(({ summary }) => summary === 'Function pay of environment prod is failing'));
 
   await set('json');
   assert.equal((await json('alert', 'list'))[1].pending, 0);
   fs.writeFileSync(certificate.cert, renewed);
   await invoke(5, true);
-  await until(() => assert.deepEqual(kinds.map(statuses), [['firing', 'resolved'], ['firing', 'resolved']]));
+  await retry(() => assert.deepEqual(kinds.map(statuses), [['firing', 'resolved'], ['firing', 'resolved']]));
   const [began, ended] = hooks.alerts('function_failing');
   assert.deepEqual([ended.id, ended.env, ended.subject], [began.id, 'prod', 'pay']);
   assert.doesNotMatch(JSON.stringify(hooks.messages), /private/);
@@ -126,9 +127,9 @@ test('a failing function and an expiring certificate begin and end once, and a r
 
 test('deleting a function ends its alert', async () => {
   await Promise.all([1, 2, 3].map(() => attempt('fn', 'invoke', 'pay', '-d', '{}')));
-  await until(async () => assert.match(await cluster.cli('alert', 'firing'), /function_failing/));
+  await retry(async () => assert.match(await cluster.cli('alert', 'firing'), /function_failing/));
   await cluster.cli('fn', 'delete', 'pay', '--yes');
-  await until(async () => assert.doesNotMatch(await cluster.cli('alert', 'firing'), /function_failing/));
+  await retry(async () => assert.doesNotMatch(await cluster.cli('alert', 'firing'), /function_failing/));
 });
 
 test('changes are audited, and no output, log or file has a URL or a secret', async () => {
@@ -146,8 +147,8 @@ test('changes are audited, and no output, log or file has a URL or a secret', as
 
 test('a critical job that panics stops the node', async () => {
   const server = start(BINARY, ['serve', '--config', cluster.nodes[0].config], { YUNBASE_TEST_PANIC_JOB: 'groups' });
-  await until(() => assert.equal(server.child.exitCode, 1));
-  await until(() => assert.match(server.log, /node cannot continue.*background job `groups` panicked: injected fault/));
+  await retry(() => assert.equal(server.child.exitCode, 1));
+  await retry(() => assert.match(server.log, /node cannot continue.*background job `groups` panicked: injected fault/));
 });
 
 test('a job that panics is restarted and reported, even while the disk is too full for writes', async () => {
@@ -155,7 +156,7 @@ test('a job that panics is restarted and reported, even while the disk is too fu
   const { bavail, bsize } = fs.statfsSync(scratch);
   const reserve = String(Math.round(1.3 * bavail * bsize / 2 ** 20));
   node.server = start(BINARY, ['serve', '--config', node.config], { YUNBASE_TEST_PANIC_JOB: 'timers', YUNBASE_DISK_RESERVE_MIB: reserve });
-  await until(() => assert.deepEqual([statuses('job_failing'), statuses('disk_low').at(-1)], [['firing'], 'firing']));
+  await retry(() => assert.deepEqual([statuses('job_failing'), statuses('disk_low').at(-1)], [['firing'], 'firing']));
   assert.equal(hooks.alerts('job_failing')[0].summary, 'Background job timers keeps failing on node 1');
   assert.match(node.server.log, /background job failed; restarting job="timers" reason="panicked: injected fault" pause_s=2/);
 

@@ -4,10 +4,10 @@
 const assert = require('node:assert/strict');
 const { randomBytes } = require('node:crypto');
 const path = require('node:path');
-const { until } = require('../mini-program/client-phone');
+const { BINARY } = require('../lib/processes');
+const { retry } = require('../lib/wait');
 const { run, scratch, start, succeed, write } = require('./programs');
 
-const BINARY = process.env.YUNBASE_BIN || 'yunbase';
 const ENV = 'prod';
 
 /** @typedef {{http: number, peer: number, s3: number, data: string, config: string, server: ReturnType<typeof start>}} Node */
@@ -65,7 +65,7 @@ class Cluster {
     const token = write(`${this.port}/join.token`, await this.cli('cluster', 'token', '--expires', '1h'));
     const settings = { join: [`127.0.0.1:${this.nodes[0].peer}`], join_token_file: token };
     for (let added = 0; added < count; added++) await this.#add(settings);
-    await until(async () => {
+    await retry(async () => {
       const { groups } = JSON.parse(await this.cli('status', '--check', '-o', 'json'));
       for (const { replicas } of groups.slice(this.nodes.length > 3 ? 1 : 0)) assert.deepEqual(replicas.map((/** @type {any} */ { voter }) => voter), [true, true, true]);
     });
@@ -125,9 +125,6 @@ class Cluster {
 }
 
 /** @param {Node} node */
-async function ready({ http, server }) {
-  await until(async () => server.child.exitCode !== null || (await fetch(`http://127.0.0.1:${http}/readyz`)).ok);
-  assert.equal(server.child.exitCode, null, server.log);
-}
+const ready = ({ http, server }) => server.ready(`http://127.0.0.1:${http}`);
 
-module.exports = { BINARY, Cluster };
+module.exports = { Cluster };

@@ -10,7 +10,7 @@ const path = require('node:path');
 const { before, describe, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { field } = require('../access/client');
-const { cleanups, until } = require('../mini-program/client-phone');
+const { cleanups } = require('../mini-program/client-phone');
 const { Site } = require('../recovery/operator');
 const { scratch, write } = require('./programs');
 
@@ -19,6 +19,7 @@ const { env, secretId, secretKey } = site;
 process.env.YUNBASE_DEV_JSON = write('dev.json', JSON.stringify({ env, secretId, secretKey, http: [site.url] }));
 const { js3 } = require('../js/apps');
 const { Door, Watch } = require('../js/watching');
+const { retry } = require('../lib/wait');
 
 /** Longer than the interval between two checks of a lease. */
 const CHECKED_MS = 4000;
@@ -136,7 +137,7 @@ async function assertEnds(end, kinds, ...given) {
   await sleep(CHECKED_MS);
   assert.deepEqual(await working(), kinds);
   await end();
-  await until(async () => assert.deepEqual(await working(), []));
+  await retry(async () => assert.deepEqual(await working(), []));
 }
 
 let upstream;
@@ -321,10 +322,10 @@ test('a watch delivers nothing that is written after its key is deleted', async 
   socket.on('message', (message) => void (received += message));
   const insert = (_id) => post('/yunbase.v1.Data/Execute', { env, insert: { collection: 'watched', documents: [{ _id }] } }, ROOT);
   await insert('earlier');
-  await until(() => assert.match(received, /earlier/));
+  await retry(() => assert.match(received, /earlier/));
   assert.deepEqual(await post('/yunbase.v1.Cluster/DeleteKey', { secretId: id }, ROOT), { deleted: true });
   await insert('later');
-  await until(() => assert.equal(socket.closedWith, 3050));
+  await retry(() => assert.equal(socket.closedWith, 3050));
   assert.doesNotMatch(received, /later/);
 });
 
@@ -336,8 +337,8 @@ test('open work does not pass to a later environment of the same name', async ()
   await create();
   const working = await open(['service', 'socket', 'upload'], ROOT, 'outside', 'passing');
   for (const verb of ['delete', 'purge']) await site.cli('env', verb, 'passing', '--yes');
-  await until(create);
-  await until(async () => assert.deepEqual(await working(), []));
+  await retry(create);
+  await retry(async () => assert.deepEqual(await working(), []));
 });
 
 test('an import stops when its key is revoked', async () => {
@@ -348,7 +349,7 @@ test('an import stops when its key is revoked', async () => {
   const asked = { env, collection_name: 'imported', file_path: 'rows.json', conflict_mode: 2, stop_on_error: false };
   const { job_id } = await post(`/tcb/databasemigrateimport?access_token=${token}`, asked);
   await site.cli('key', 'delete', id);
-  await until(async () => {
+  await retry(async () => {
     const job = await post(`/tcb/databasemigratequeryinfo?access_token=${ROOT}`, { env, job_id });
     assert.deepEqual([job.status, job.record_fail], ['fail', 1]);
     assert.match(job.err_msg, /the key has been revoked/);
@@ -440,7 +441,7 @@ test('15 seconds without a quorum admit nothing new and end nothing', async () =
   for (const status of statuses) assert.ok(status >= 500, String(status));
   assert.equal(resuming.closedWith, 1013, 'the official SDKs retry after a closed socket, but not after an error');
 
-  await until(async () => assert.deepEqual([await upload(), await view()], [200, 200]));
+  await retry(async () => assert.deepEqual([await upload(), await view()], [200, 200]));
   await site.cli('db', 'insert', 'notes', '{"_id": "after"}');
   await watch.until('the change', ({ docs }) => docs.length === 1, 60000);
   assert.deepEqual([await working(), watch.errors], [kinds, []]);

@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { nodeSdk, rclone } = require('./clients');
 const { Cluster } = require('./cluster');
 const { createCertificate, scratch, succeed, write } = require('./programs');
@@ -60,7 +60,7 @@ test('the queries of the dashboard are valid', async () => {
 test('a node has every metric that the alerts and the dashboard use', async () => {
   const used = matches(read('alerts.yml') + read('grafana-dashboard.json'), /\b(yunbase_\w+)/g);
   assert.ok(used.includes('yunbase_ready'));
-  await until(async () => {
+  await retry(async () => {
     const present = matches(await metrics(), /^(yunbase_\w+)/gm);
     assert.deepEqual(used.filter((name) => !present.includes(name)), []);
   });
@@ -71,18 +71,18 @@ test('a lost peer and a lost quorum appear in the metrics, in `status --check` a
   const [{ server }, second, third] = cluster.nodes;
   const start = server.log.length;
   const logged = (text) => server.log.slice(start).split(text).length - 1;
-  const shows = (pattern) => until(async () => assert.match(await metrics(), pattern));
+  const shows = (pattern) => retry(async () => assert.match(await metrics(), pattern));
   const check = async () => (await cluster.attempt(['status', '--check', '--ca-file', certificate.ca])).status;
 
   await third.server.kill();
   await shows(/^yunbase_peer_reachable\{peer="3"\} 0$/m);
-  await until(async () => assert.equal(await check(), 1));
+  await retry(async () => assert.equal(await check(), 1));
   await second.server.kill();
   await shows(/^yunbase_group_quorum\{group="0"\} 0$/m);
   await shows(/^yunbase_ready 0$/m);
 
   await Promise.all([cluster.restart(second), cluster.restart(third)]);
   await until(() => logged('peer is reachable again') >= 2);
-  await until(async () => assert.equal(await check(), 0));
+  await retry(async () => assert.equal(await check(), 0));
   assert.deepEqual(['peer is unreachable', 'peer is reachable again', 'quorum lost', 'quorum restored'].map(logged), [2, 2, 1, 1]);
 });

@@ -2,14 +2,14 @@
 // Runs the programs of a test file, and removes them and their files at its end. Nothing here blocks for long, because the
 // stand-in for WeChat and the port forwarders run in this process.
 
-const assert = require('node:assert/strict');
-const { execFile, execFileSync, spawn } = require('node:child_process');
+const { execFileSync } = require('node:child_process');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
 const tls = require('node:tls');
+const processes = require('../lib/processes');
 
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'yunbase-internet-'));
 /** The tests choose their own targets, authorities and credentials. */
@@ -35,50 +35,23 @@ function write(name, content) {
   return file;
 }
 
-/**
- * Runs a program to its end.
- * @param {string} program
- * @param {string[]} words
- * @param {{env?: NodeJS.ProcessEnv, input?: string}} [options]
- * @returns {Promise<{status: unknown, stdout: string, stderr: string}>}
- */
-function run(program, words, { env, input } = {}) {
-  return new Promise((resolve) => {
-    const child = execFile(program, words, { cwd: scratch, env: { ...baseEnv, ...env }, maxBuffer: 1 << 26 },
-      (error, stdout, stderr) => resolve({ status: error ? (error.code ?? error.signal) : 0, stdout, stderr }));
-    child.stdin?.end(input);
-  });
-}
+/** @param {processes.Options} [options] Its `env` is added to the minimal environment. */
+const inScratch = ({ env, input } = {}) => ({ cwd: scratch, env: { ...baseEnv, ...env }, input });
+
+/** @type {typeof processes.run} */
+const run = (program, words, options) => processes.run(program, words, inScratch(options));
+
+/** @type {typeof processes.succeed} */
+const succeed = (program, words, options) => processes.succeed(program, words, inScratch(options));
 
 /**
- * Runs a program that must succeed, and returns its output.
- * @param {Parameters<typeof run>} call
- */
-async function succeed(...call) {
-  const { status, stdout, stderr } = await run(...call);
-  assert.equal(status, 0, `${call[0]} ${call[1].join(' ')} ended with ${status}:\n${stdout}${stderr}`);
-  return stdout;
-}
-
-/**
- * Starts a server. `log` collects what it prints.
+ * Starts a server that is killed after the last test.
  * @param {string} program
  * @param {string[]} words
  * @param {NodeJS.ProcessEnv} [env]
  */
 function start(program, words, env) {
-  const child = spawn(program, words, { cwd: scratch, env: { ...baseEnv, ...env }, stdio: ['ignore', 'pipe', 'pipe'] });
-  const exited = once(child, 'exit');
-  const server = {
-    log: '',
-    child,
-    /** Ends the server as a crash would. */
-    kill() {
-      child.kill('SIGKILL');
-      return exited;
-    },
-  };
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => void (server.log += text));
+  const server = processes.start(program, words, inScratch({ env }));
   stops.push(server.kill);
   return server;
 }

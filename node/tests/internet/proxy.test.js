@@ -6,7 +6,7 @@ const { randomBytes } = require('node:crypto');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { nodeSdk, prepare, rounds } = require('./clients');
 const { Cluster } = require('./cluster');
 const { createCertificate, scratch, start, write } = require('./programs');
@@ -42,8 +42,7 @@ before(async () => {
   await cluster.grow();
   Object.assign(cluster, { url, caFile: certificate.ca });
   nginx = start('nginx', ['-e', 'stderr', '-c', write('nginx.conf', nginxConfig(certificate))]);
-  await until(async () => nginx.child.exitCode !== null || (await fetch(`${url}/readyz`)).ok);
-  assert.equal(nginx.child.exitCode, null, nginx.log);
+  await nginx.ready(url);
   await prepare(cluster);
 });
 
@@ -100,7 +99,7 @@ test('with backups, drills and a recovery file, doctor finds nothing', async () 
   await cluster.cli('backup', 'schedule', 'set', '--all', '--drill-every', '7d', '--repo', `${password}.repository`, '--password-file', password);
   const save = ['recovery', 'save', `${password}.recovery`, '--config', cluster.nodes[0].config, '--repo', `${password}.repository`, '--password-file', password];
   assert.equal((await cluster.attempt(save, { YUNBASE_RECOVERY_PASSPHRASE: 'long enough as well' })).status, 0);
-  await until(async () => assert.equal(await cluster.cli('doctor'), ''));
+  await retry(async () => assert.equal(await cluster.cli('doctor'), ''));
 });
 
 test('requests go to the other nodes when one is killed', async () => {

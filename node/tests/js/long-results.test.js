@@ -3,9 +3,8 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { execFile } = require('node:child_process');
 const path = require('node:path');
-const { promisify } = require('node:util');
+const { BINARY, assertSuccess, jsonLines, run } = require('../lib/processes');
 const { collection, db, dev, failure, options, packages } = require('./cluster');
 
 const ASCENDING = Array.from({ length: 3500 }, (_, i) => i);
@@ -15,8 +14,8 @@ let name;
 
 async function cli(...words) {
   const target = ['--target', path.dirname(process.env.YUNBASE_DEV_JSON), '-o', 'jsonl'];
-  const { stdout, stderr } = await promisify(execFile)(process.env.YUNBASE_BIN || 'yunbase', [...words, ...target]);
-  return { numbers: stdout.split('\n').filter(Boolean).map((line) => JSON.parse(line).i), stderr };
+  const { stdout, stderr } = assertSuccess(await run(BINARY, [...words, ...target]), words);
+  return { numbers: jsonLines(stdout).map(({ i }) => i), stderr };
 }
 
 async function execute(request, node = 0) {

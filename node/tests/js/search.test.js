@@ -5,10 +5,10 @@ const assert = require('node:assert/strict');
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const test = require('node:test');
+const { BINARY, jsonLines } = require('../lib/processes');
 const { collection, db, dev, newName, yunbase, _ } = require('./cluster');
 
 const $ = _.aggregate;
-const rows = (text) => text.split('\n').filter(Boolean).map((line) => JSON.parse(line));
 
 test('QC20 OP92 a text search finds Chinese and Latin words and ranks them', async () => {
   const posts = await collection([
@@ -33,17 +33,17 @@ test('an export shows one moment, and the CLI reads a large aggregation through 
   const accounts = await collection(Array.from({ length: 4000 }, (unused, n) => ({ _id: id(n), balance: 100, note: 'x'.repeat(400) })));
   const env = { ...process.env, YUNBASE_ENV: dev.env, YUNBASE_SECRET_ID: dev.secretId, YUNBASE_SECRET_KEY: dev.secretKey };
   for (const target of dev.http) {
-    const child = spawn(process.env.YUNBASE_BIN, ['db', 'export', accounts.collectionName, '--target', target], { env });
+    const child = spawn(BINARY, ['db', 'export', accounts.collectionName, '--target', target], { env });
     const exited = once(child, 'close');
     // The export has written the first account and now waits for its reader.
     await once(child.stdout, 'readable');
     await accounts().doc(id(0)).update({ balance: _.inc(-7) });
     await accounts().doc(id(3999)).update({ balance: _.inc(7) });
-    const exported = rows(Buffer.concat(await child.stdout.toArray()).toString());
+    const exported = jsonLines(Buffer.concat(await child.stdout.toArray()).toString());
     assert.deepEqual(await exited, [0, null]);
     assert.equal(exported.reduce((sum, { balance }) => sum + balance, 0), 400000);
   }
-  const sorted = rows(yunbase('db', 'aggregate', accounts.collectionName, '[{"$sort": {"balance": 1}}, {"$project": {"_id": 1}}]', '-o', 'jsonl'));
+  const sorted = jsonLines(yunbase('db', 'aggregate', accounts.collectionName, '[{"$sort": {"balance": 1}}, {"$project": {"_id": 1}}]', '-o', 'jsonl'));
   assert.deepEqual([sorted.length, sorted[0]._id, sorted[3999]._id], [4000, id(0), id(3999)]);
 });
 

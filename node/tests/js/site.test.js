@@ -2,14 +2,14 @@
 // Static sites through the command line and HTTP, on three nodes that collect unreferenced chunks within seconds.
 
 const assert = require('node:assert/strict');
-const { spawnSync } = require('node:child_process');
 const { randomBytes } = require('node:crypto');
 const fs = require('node:fs');
 const http = require('node:http');
 const os = require('node:os');
 const path = require('node:path');
-const { setTimeout: sleep } = require('node:timers/promises');
 const test = require('node:test');
+const { BINARY, assertSuccess, runSync } = require('../lib/processes');
+const { until } = require('../lib/wait');
 
 const cluster = require('./own-cluster')({
   portOffset: 600,
@@ -44,14 +44,10 @@ function directory(files) {
 
 function run(...words) {
   const target = ['--target', path.dirname(process.env.YUNBASE_DEV_JSON), '-o', 'json'];
-  return spawnSync(process.env.YUNBASE_BIN || 'yunbase', [...words, ...target], { encoding: 'utf8' });
+  return runSync(BINARY, [...words, ...target]);
 }
 
-function yunbase(...words) {
-  const { status, stdout, stderr } = run(...words);
-  assert.equal(status, 0, stderr);
-  return JSON.parse(stdout);
-}
+const yunbase = (...words) => JSON.parse(assertSuccess(run(...words), words).stdout);
 
 /** Sends the path as it is, under the site's host name unless `headers` has another. */
 function request(target, { node = 0, method = 'GET', headers = {}, body } = {}) {
@@ -71,10 +67,6 @@ async function assertOnAllNodes(target, status, text) {
     const response = await request(target, { node });
     assert.deepEqual([response.status, response.text], [status, text], `${target} on node ${node + 1}`);
   }
-}
-
-async function until(description, holds) {
-  for (const deadline = Date.now() + 90_000; !holds(); await sleep(300)) assert.ok(Date.now() < deadline, description);
 }
 
 test('a dry run and an invalid deploy publish nothing', async () => {
@@ -195,17 +187,18 @@ test('a second version uploads only what changed, and a rollback restores the fi
 });
 
 test("collection deletes another environment's deleted site and spares the kept versions", async () => {
+  const polling = { timeoutMs: 90_000, intervalMs: 300, failOnError: true };
   const everyNodeHas = (count) => () => cluster.status().nodes.every((node) => node.chunks?.chunks === count);
   const kept = yunbase('storage', 'verify').chunks;
   yunbase('env', 'create', 'shop');
   yunbase('site', 'deploy', directory({ 'index.html': 'shop', 'video.mp4': video }), '--env', 'shop');
   assert.equal((await request('/', { headers: { host: 'shop.example.com' } })).text, 'shop');
-  await until("the shop's page and index are stored", everyNodeHas(kept + 2));
+  await until(everyNodeHas(kept + 2), { ...polling, description: "the shop's page and index are stored" });
 
   assert.equal(run('site', 'delete', '--env', 'shop').status, 6);
   assert.deepEqual(yunbase('site', 'delete', '--env', 'shop', '--yes'), { deleted: true });
   assert.equal((await request('/', { headers: { host: 'shop.example.com' } })).status, 404);
-  await until("the shop's page and index are collected", everyNodeHas(kept));
+  await until(everyNodeHas(kept), { ...polling, description: "the shop's page and index are collected" });
 
   const report = yunbase('storage', 'verify', '--deep');
   assert.deepEqual([report.chunks, report.lost_chunks, report.missing_copies], [kept, 0, 0]);

@@ -6,6 +6,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { scratch, succeed } = require('../internet/programs');
+const { jsonLines } = require('../lib/processes');
 const { Site, stop } = require('../recovery/operator');
 const { startStandIn } = require('../wechat/stand-in');
 const { EDITOR, NAMES, REFUSED } = require('./model');
@@ -125,7 +126,7 @@ class System extends Site {
       const { status, stdout, stderr } = await this.attempt(['backup', ...words]);
       if (status === 5 && stderr.includes('locked') && Date.now() < deadline) continue;
       if (status !== 0) throw Object.assign(new Error(`backup ${words.join(' ')} exited with ${status}: ${stderr}`), { exit: status });
-      return stdout.split('\n').filter(Boolean).map((line) => JSON.parse(line));
+      return jsonLines(stdout);
     }
   }
 

@@ -5,7 +5,8 @@ const assert = require('node:assert/strict');
 const { readFileSync } = require('node:fs');
 const { before, test } = require('node:test');
 const { setImmediate: turn } = require('node:timers/promises');
-const { cli, createCollection, createEnv, createPhone, deploy, env, fails, launch, newName, same, until, urls, watching } = require('./client-harness');
+const { until } = require('../lib/wait');
+const { cli, createCollection, createEnv, createPhone, deploy, env, fails, launch, newName, same, urls, watching } = require('./client-harness');
 const { createProxy } = require('./client-proxy');
 const { createWx } = require('./wx');
 

@@ -4,7 +4,8 @@
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
 const vm = require('node:vm');
-const { cli, createEnv, deploy, fails, launch, until, urls } = require('./client-harness');
+const { retry } = require('../lib/wait');
+const { cli, createEnv, deploy, fails, launch, urls } = require('./client-harness');
 const { createProxy } = require('./client-proxy');
 
 const NO_WORKER = 'FUNCTION_EXCEED_RESOURCE_LIMIT';
@@ -92,7 +93,7 @@ test('a call over a quota is not retried', async () => {
   const { call, pauses } = await start();
   for (const quota of ['user.requests_per_minute', 'user.calls_per_day']) {
     await cli('policy', 'set', `${quota}=1`);
-    await until(() => fails(call(), -501003, new RegExp(quota)));
+    await retry(() => fails(call(), -501003, new RegExp(quota)));
     await cli('policy', 'unset', quota);
   }
   assert.deepEqual(pauses, []);

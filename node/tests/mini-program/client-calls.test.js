@@ -5,10 +5,11 @@ const assert = require('node:assert/strict');
 const { readFileSync } = require('node:fs');
 const { before, test } = require('node:test');
 const vm = require('node:vm');
+const { retry, until } = require('../lib/wait');
 const harness = require('./client-harness');
 const { createWx } = require('./wx');
 
-const { cli, createCollection, createEnv, createPhone, deploy, env, fails, knownEverywhere, launch, newName, same, until, urls } = harness;
+const { cli, createCollection, createEnv, createPhone, deploy, env, fails, knownEverywhere, launch, newName, same, urls } = harness;
 const HOUR_MS = 3600000;
 
 let name;
@@ -178,7 +179,7 @@ test('callbacks replace the promise, and their exceptions are reported', async (
 
   const bug = new Error('a bug in the page');
   await new Promise((complete) => db.collection(name).get({ success: () => assert.fail(bug), fail: assert.fail, complete }));
-  await until(() => assert.deepEqual(thrown, [bug]));
+  await retry(() => assert.deepEqual(thrown, [bug]));
 });
 
 test('callFunction returns the result as it is', async () => {

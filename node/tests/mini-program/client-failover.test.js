@@ -4,15 +4,24 @@
 const assert = require('node:assert/strict');
 const { readFileSync } = require('node:fs');
 const { before, test } = require('node:test');
-const { createCollection, createEnv, deploy, fails, launch, same, until, urls, watching } = require('./client-harness');
+const { until } = require('../lib/wait');
+const { cli, createCollection, createEnv, deploy, fails, launch, newName, same, urls, watching } = require('./client-harness');
 const { createProxy } = require('./client-proxy');
 const { createWx } = require('./wx');
 
 let name;
+let runs;
 before(async () => {
   await createEnv();
-  name = await createCollection();
-  await deploy({ random: 'async () => Math.random()' });
+  [name, runs] = await Promise.all([createCollection(), createCollection()]);
+  await deploy({
+    random: `async ({ tag }) => {
+      const cloud = require('wx-server-sdk');
+      cloud.init();
+      await cloud.database().collection('${runs}').add({ data: { tag } });
+      return Math.random();
+    }`,
+  }, { timeout: 60 });
 });
 
 async function start(count, options) {
@@ -47,13 +56,20 @@ test('a write is not repeated after 60 seconds', async () => {
 for (const count of [1, 3]) {
   test(`a function call whose response is lost runs once, with ${count} of the addresses`, async () => {
     const { wx, cloud, proxies } = await start(count);
+    const data = { tag: newName() };
+    const countRuns = async () => (await cli('db', 'find', runs, JSON.stringify(data))).length;
     proxies[0].lose = /random/;
-    const { result } = await cloud.callFunction({ name: 'random' });
+    const { result } = await cloud.callFunction({ name: 'random', data });
+    assert.equal(await countRuns(), 1);
     const [lost, repeated] = wx.phone.requests.filter(({ url }) => url.endsWith('/random'));
     assert.ok(repeated.url.startsWith(proxies[1 % count].url));
-    const replayed = await fetch(`${urls[2]}/v1/functions/random`, { method: 'POST', headers: lost.header, body: lost.data });
+    // Only a later attempt may go to another node: attempt 1 does not look for a stored outcome.
+    const headers = { ...lost.header, 'x-yunbase-attempt': '3' };
+    const replayed = await fetch(`${urls[2]}/v1/functions/random`, { method: 'POST', headers, body: lost.data });
     assert.equal(await replayed.json(), result);
-    assert.notEqual((await cloud.callFunction({ name: 'random' })).result, result);
+    assert.equal(await countRuns(), 1);
+    assert.notEqual((await cloud.callFunction({ name: 'random', data })).result, result);
+    assert.equal(await countRuns(), 2);
   });
 }
 

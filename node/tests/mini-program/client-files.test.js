@@ -6,7 +6,8 @@ const { randomBytes } = require('node:crypto');
 const { readFileSync } = require('node:fs');
 const { before, test } = require('node:test');
 const vm = require('node:vm');
-const { cli, createEnv, env, fails, knownEverywhere, launch, load, newName, same, until, urls } = require('./client-harness');
+const { until } = require('../lib/wait');
+const { cli, createEnv, env, fails, knownEverywhere, launch, load, newName, same, urls } = require('./client-harness');
 
 const wxs = load('wx-cloud.wxs', vm.createContext({}));
 const alias = newName();

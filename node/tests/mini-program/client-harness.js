@@ -2,12 +2,12 @@
 // Gives each test file an environment of its own on the shared cluster, and launches phones against it.
 
 const assert = require('node:assert/strict');
-const { execFile } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
-const { promisify } = require('node:util');
-const { DIST, cleanups, createPhone, fails, load, same, until, watching } = require('./client-phone');
+const { BINARY, jsonLines, succeed } = require('../lib/processes');
+const { retry } = require('../lib/wait');
+const { DIST, cleanups, createPhone, fails, load, same, watching } = require('./client-phone');
 
 const devFile = process.env.YUNBASE_DEV_JSON;
 if (!devFile) throw new Error('set YUNBASE_DEV_JSON to the dev.json of a running cluster');
@@ -26,8 +26,7 @@ const env = newName();
  */
 async function cli(...words) {
   const options = { env: { ...process.env, YUNBASE_ENV: env } };
-  const { stdout } = await promisify(execFile)(process.env.YUNBASE_BIN || 'yunbase', [...words, '--target', devFolder, '-o', 'jsonl'], options);
-  return stdout.split('\n').filter(Boolean).map((line) => JSON.parse(line));
+  return jsonLines(await succeed(BINARY, [...words, '--target', devFolder, '-o', 'jsonl'], options));
 }
 
 /** Creates an environment, and waits until every node knows it. */
@@ -40,7 +39,7 @@ async function createEnv(name = env) {
 async function knownEverywhere(name) {
   const body = JSON.stringify({ action: 'auth.isUsernameRegistered', env: name, username: 'nobody' });
   for (const url of urls) {
-    await until(async () => assert.doesNotMatch(await (await fetch(`${url}/web`, { method: 'POST', body })).text(), /"code"/));
+    await retry(async () => assert.doesNotMatch(await (await fetch(`${url}/web`, { method: 'POST', body })).text(), /"code"/));
   }
 }
 
@@ -79,5 +78,5 @@ function launch({ install, init = { env }, ...options } = {}) {
 
 module.exports = {
   DIST, cleanups, cli, createCollection, createEnv, createPhone, deploy, env, fails, knownEverywhere, launch, load, newName, same,
-  until, urls, watching,
+  urls, watching,
 };

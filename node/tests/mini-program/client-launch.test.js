@@ -4,7 +4,8 @@
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
 const vm = require('node:vm');
-const { cli, createCollection, createEnv, createPhone, env, fails, launch, load, newName, same, until, urls } = require('./client-harness');
+const { retry, until } = require('../lib/wait');
+const { cli, createCollection, createEnv, createPhone, env, fails, launch, load, newName, same, urls } = require('./client-harness');
 const { createProxy } = require('./client-proxy');
 const { createWx } = require('./wx');
 
@@ -92,7 +93,7 @@ test('if no token is to be expected, URLs have none, which is enough for public 
   withoutInit.client.install(install);
   assert.deepEqual(pageOf(withoutInit).sources, [plain]);
   const page = pageOf(launch({ install, wx: createWx({ loginCode: () => assert.fail('refused') }) }));
-  await until(() => assert.deepEqual(page.sources, ['', plain]));
+  await retry(() => assert.deepEqual(page.sources, ['', plain]));
 });
 
 /** The part of glass-easel's builder that matters here: every step adds to the earlier ones. */
@@ -163,7 +164,7 @@ test('if the policy refuses anonymous users, the error names the setting', async
   const closed = newName();
   await createEnv(closed);
   await cli('policy', 'set', 'sign_in.anonymous=false', '--env', closed);
-  await until(async () => {
+  await retry(async () => {
     const { db } = launch({ install, init: { env: closed }, wx: createWx({ scene: 1154 }) });
     await fails(db.collection(goods).get(), -1, /yunbase policy set sign_in\.anonymous=true.*opened from Moments/);
   });

@@ -5,31 +5,15 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const test = require('node:test');
-const { setTimeout: sleep } = require('node:timers/promises');
 const vm = require('node:vm');
+const { retry } = require('../lib/wait');
 const { createWx } = require('./wx');
 
 const DIST = path.join(__dirname, '../../../client/js/dist');
-const PATIENCE_MS = 60000;
 
 /** @type {(() => unknown)[]} */
 const cleanups = [];
 test.after(() => Promise.all(cleanups.map((cleanup) => cleanup())));
-
-/**
- * Repeats `check` until it neither throws nor returns a falsy value other than `undefined`.
- * @param {() => unknown} check
- */
-async function until(check) {
-  for (const deadline = Date.now() + PATIENCE_MS; ; await sleep(20)) {
-    try {
-      const result = await check();
-      return assert.ok(result === undefined || result, `timed out waiting for ${check}`);
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-    }
-  }
-}
 
 /**
  * Evaluates a file of dist/ as a CommonJS module.
@@ -118,10 +102,10 @@ function watching(query) {
   });
   /** Waits until the latest snapshot has the documents with these ids, in this order. */
   const shows = async (/** @type {unknown[]} */ ...ids) => {
-    await until(() => (errors.length > 0 ? true : assert.deepEqual(snapshots.at(-1)?.docs.map((/** @type {any} */ doc) => doc._id), ids)));
+    await retry(() => (errors.length > 0 ? undefined : assert.deepEqual(snapshots.at(-1)?.docs.map((/** @type {any} */ doc) => doc._id), ids)));
     assert.deepEqual(errors.map((error) => error.errMsg), []);
   };
   return { snapshots, errors, shows, close: () => listener.close() };
 }
 
-module.exports = { DIST, cleanups, createPhone, fails, load, same, until, watching };
+module.exports = { DIST, cleanups, createPhone, fails, load, same, watching };

@@ -3,7 +3,8 @@
 
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
-const { cli, createCollection, createEnv, launch, until, watching } = require('./client-harness');
+const { until } = require('../lib/wait');
+const { cli, createCollection, createEnv, launch, watching } = require('./client-harness');
 
 before(() => createEnv());
 

@@ -2,34 +2,26 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { execFile, execFileSync, spawn } = require('node:child_process');
+const { execFileSync } = require('node:child_process');
 const { once } = require('node:events');
 const { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } = require('node:fs');
 const net = require('node:net');
 const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
-const { setTimeout: sleep } = require('node:timers/promises');
+const { BINARY, assertSuccess, run, start, succeedSync } = require('../lib/processes');
 
-const binary = process.env.YUNBASE_BIN || 'yunbase';
 const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 1100;
 /** First port of the clusters that must fail to start. */
 const otherPort = port + 30;
 const cwd = mkdtempSync(path.join(os.tmpdir(), 'yunbase-dev-'));
 const url = `http://127.0.0.1:${port}`;
 
-const run = (...words) => new Promise((resolve) => {
-  execFile(binary, words, { cwd }, (error, stdout, stderr) => resolve({ status: error ? error.code : 0, stdout, stderr }));
-});
-
-async function succeed(...words) {
-  const result = await run(...words);
-  assert.equal(result.status, 0, result.stderr);
-  return result;
-}
+const attempt = (...words) => run(BINARY, words, { cwd });
+const succeed = async (...words) => assertSuccess(await attempt(...words), words);
 
 async function failToStart(...words) {
-  const { status, stdout, stderr } = await run('dev', '--detach', ...words);
+  const { status, stdout, stderr } = await attempt('dev', '--detach', ...words);
   assert.equal(status, 1, stderr);
   assert.equal(stdout, '');
   assert.match(stderr, /--port/);
@@ -52,7 +44,7 @@ test.before(async () => {
   started = await succeed('dev', '--detach', '--port', String(port));
 });
 test.after(async () => {
-  for (const dir of ['.yunbase', 'second', 'copy']) await run('dev', 'stop', '--dir', dir);
+  for (const dir of ['.yunbase', 'second', 'copy']) await attempt('dev', 'stop', '--dir', dir);
   rmSync(cwd, { recursive: true, force: true });
 });
 
@@ -60,9 +52,9 @@ test('dev prints a console login that works', () => {
   assert.equal(started.stdout, `${url}\n`);
   const [, name, password] = started.stderr.match(/console login: (\w+), initial password (\S+)/);
   const env = { ...process.env, HOME: cwd, XDG_CONFIG_HOME: path.join(cwd, 'config') };
-  const options = { env, input: `${password}\n`, encoding: 'utf8', stdio: 'pipe' };
-  execFileSync(binary, ['login', '--target', url, '--operator', name, '--password-file', '-'], options);
-  assert.match(execFileSync(binary, ['env', 'list', '--target', url], options), /demo/);
+  const options = { env, input: `${password}\n` };
+  succeedSync(BINARY, ['login', '--target', url, '--operator', name, '--password-file', '-'], options);
+  assert.match(succeedSync(BINARY, ['env', 'list', '--target', url], options), /demo/);
 });
 
 test('Git sees nothing of the cluster, but does see other files in its folder', () => {
@@ -134,19 +126,15 @@ test('the development sign-in works on dev', async () => {
 
 test('serve refuses the development sign-in on the same data, and dev stop stops such a node', async (t) => {
   await succeed('dev', 'stop');
-  const node = spawn(binary, ['serve', '--config', path.join(cwd, '.yunbase/node1/yunbase.toml')], { stdio: 'ignore' });
-  const exited = once(node, 'exit');
-  t.after(() => node.kill('SIGKILL'));
-  while (!(await fetch(`${url}/readyz`).catch(() => ({}))).ok) {
-    assert.equal(node.exitCode, null);
-    await sleep(50);
-  }
+  const node = start(BINARY, ['serve', '--config', path.join(cwd, '.yunbase/node1/yunbase.toml')]);
+  t.after(node.kill);
+  await node.ready(url);
   const refused = await grant();
   assert.equal(refused.provider_token, undefined);
   assert.equal(refused.error, 'provider_not_enabled');
 
   // Release 0.1.0 starts the nodes of a development cluster with `serve`.
-  writeFileSync(path.join(cwd, '.yunbase/node1/pid'), String(node.pid));
+  writeFileSync(path.join(cwd, '.yunbase/node1/pid'), String(node.child.pid));
   await succeed('dev', 'stop');
-  assert.deepEqual(await exited, [0, null]);
+  assert.deepEqual(await node.exited, [0, null]);
 });

@@ -7,6 +7,7 @@ const { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync
 const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
+const { BINARY, assertSuccess, runSync } = require('../lib/processes');
 
 const { Phone } = require('./runner');
 const { OLD, PROJECT } = require('./vendor-project');
@@ -17,12 +18,8 @@ const target = ['--target', clusterDir];
 const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 1400;
 const url = `http://127.0.0.1:${port}`;
 
-const run = (words, env) => spawnSync(process.env.YUNBASE_BIN || 'yunbase', words, { encoding: 'utf8', cwd: scratch, env: { ...process.env, LC_ALL: 'C', ...env } });
-function yunbase(...words) {
-  const { status, stdout, stderr } = run(words);
-  assert.equal(status, 0, stderr);
-  return stdout;
-}
+const run = (words, env) => runSync(BINARY, words, { cwd: scratch, env: { ...process.env, LC_ALL: 'C', ...env } });
+const yunbase = (...words) => assertSuccess(run(words), words).stdout;
 const json = (...words) => JSON.parse(yunbase(...words, '-o', 'json'));
 
 function folder(files) {
@@ -129,7 +126,7 @@ test('data and files move in once, and the old ids load in every kind of view', 
 
   const phone = new Phone(path.join(project, 'miniprogram')).launch();
   t.after(() => phone.close());
-  const shows = (find, attribute, content) => phone.until(async () => {
+  const shows = (find, attribute, content) => phone.retry(async () => {
     const response = await fetch(find().attribute(attribute), { headers: { connection: 'close' } });
     assert.equal(await response.text(), content);
   });
@@ -228,7 +225,7 @@ test('a project without a Mini Program serves its routes and its site', async ()
   yunbase('deploy', project, ...env);
   for (const script of Object.values(JSON.parse(contents(project)['package.json']).scripts)) {
     const [program, ...words] = script.split(' ');
-    const { status, stderr } = spawnSync(process.env.YUNBASE_BIN || 'yunbase', [...words, ...env], { cwd: project, encoding: 'utf8' });
+    const { status, stderr } = runSync(BINARY, [...words, ...env], { cwd: project });
     assert.deepEqual([program, status], ['yunbase', 0], stderr);
   }
   assert.equal(json('site', 'versions', ...env)[0].files, 1);

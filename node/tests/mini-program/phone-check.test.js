@@ -2,13 +2,14 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { before, test } = require('node:test');
+const { BINARY, succeedSync } = require('../lib/processes');
+const { until } = require('../lib/wait');
 const { startStandIn } = require('../wechat/stand-in');
-const { cleanups, cli, createEnv, env, until, urls } = require('./client-harness');
+const { cleanups, cli, createEnv, env, urls } = require('./client-harness');
 const { createProxy } = require('./client-proxy');
 const { Phone } = require('./runner');
 const { createWx } = require('./wx');
@@ -17,7 +18,7 @@ const APPID = 'wx0123456789abcdef';
 /** The phone sends requests for this address to the test's proxy. */
 const ORIGIN = 'https://api.example.com';
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'yunbase-phone-check-'));
-const yunbase = (...words) => execFileSync(process.env.YUNBASE_BIN || 'yunbase', words, { encoding: 'utf8', stdio: 'pipe' });
+const yunbase = (...words) => succeedSync(BINARY, words);
 
 function create(url, ...options) {
   const folder = fs.mkdtempSync(path.join(scratch, 'app-'));
@@ -55,7 +56,7 @@ async function open(t, { folder = project, appid = APPID, envVersion = 'trial', 
 
   /** Loads the picture as the `image` component does, and returns the text of each row that has a warning or has failed. */
   async function problems() {
-    await phone.until(async () => {
+    await phone.retry(async () => {
       for (const image of phone.screen.all('image')) {
         const src = image.attribute('src');
         const response = await fetch(route(src), { headers: { connection: 'close' } });

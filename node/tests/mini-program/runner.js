@@ -9,7 +9,7 @@
 'use strict';
 
 const path = require('node:path');
-const { setTimeout: sleep } = require('node:timers/promises');
+const { retry } = require('../lib/wait');
 const { Components } = require('./runner/components');
 const { Element } = require('./runner/element');
 const { asynchronous, createInterface } = require('./runner/interface');
@@ -18,7 +18,6 @@ const { document, exparser, inertWx, simulate } = require('./runner/simulator');
 const { createWx } = require('./wx');
 
 const PATIENCE_MS = 30000;
-const POLL_MS = 20;
 /** The `wx` calls that change the page, with the `open-type` of the `<navigator>` that does the same. */
 const NAVIGATION = { navigateTo: 'navigate', redirectTo: 'redirect', switchTab: 'switchTab', reLaunch: 'reLaunch', navigateBack: 'navigateBack' };
 
@@ -215,16 +214,10 @@ class Phone {
    * @param {number} [patienceMs]
    * @returns {Promise<T>}
    */
-  async until(check, patienceMs = PATIENCE_MS) {
-    const deadline = Date.now() + patienceMs;
-    for (;;) {
-      try {
-        return await check();
-      } catch (error) {
-        if (Date.now() > deadline) throw new AggregateError([error, ...this.errors], `${error}\nThe screen shows: ${this.screen.text}`);
-      }
-      await sleep(POLL_MS);
-    }
+  retry(check, patienceMs = PATIENCE_MS) {
+    return retry(check, { timeoutMs: patienceMs }).catch((error) => {
+      throw new AggregateError([error, ...this.errors], `${error}\nThe screen shows: ${this.screen.text}`);
+    });
   }
 
   /** Unloads the pages and stops the app's timers. */

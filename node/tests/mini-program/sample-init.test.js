@@ -2,19 +2,19 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { spawnSync } = require('node:child_process');
 const { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
+const { BINARY, jsonLines, runSync } = require('../lib/processes');
 
 let cwd;
 test.beforeEach(() => void (cwd = mkdtempSync(path.join(os.tmpdir(), 'yunbase-init-'))));
 test.afterEach(() => rmSync(cwd, { recursive: true }));
 
-const init = (...words) => spawnSync(process.env.YUNBASE_BIN || 'yunbase', ['init', ...words], { cwd, encoding: 'utf8' });
+const init = (...words) => runSync(BINARY, ['init', ...words], { cwd });
 const read = (name) => readFileSync(path.join(cwd, name), 'utf8');
-const listed = ({ stdout }) => stdout.trim().split('\n').map((line) => JSON.parse(line).file);
+const listed = ({ stdout }) => jsonLines(stdout).map(({ file }) => file);
 const filesIn = (folder) => readdirSync(folder, { recursive: true, withFileTypes: true })
   .filter((entry) => entry.isFile()).map((entry) => path.relative(folder, path.join(entry.parentPath, entry.name))).sort();
 

@@ -80,6 +80,6 @@ test('each phone has its own app and pages', async (t) => {
   const [phone, other] = [launch(t), launch(t)];
   phone.screen.find('navigator').tap();
   phone.screen.find('view', '7 of 2').tap();
-  await phone.until(() => assert.deepEqual(phone.page.seen, [5, 6]));
+  await phone.retry(() => assert.deepEqual(phone.page.seen, [5, 6]));
   assert.deepEqual(other.page.seen, [5]);
 });

@@ -2,12 +2,12 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { execFileSync } = require('node:child_process');
 const { randomBytes } = require('node:crypto');
 const { mkdtempSync, rmSync } = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
+const { BINARY, succeedSync } = require('../lib/processes');
 
 const cluster = require('../js/own-cluster')({ portOffset: 1000 });
 const { Phone } = require('./runner');
@@ -15,7 +15,7 @@ const { createWx } = require('./wx');
 
 const project = mkdtempSync(path.join(os.tmpdir(), 'yunbase-sample-'));
 const target = ['--target', path.dirname(process.env.YUNBASE_DEV_JSON)];
-const yunbase = (...words) => execFileSync(process.env.YUNBASE_BIN || 'yunbase', words, { encoding: 'utf8', stdio: 'pipe' });
+const yunbase = (...words) => succeedSync(BINARY, words);
 
 const phones = [];
 function launch(options) {
@@ -49,14 +49,14 @@ async function post(phone, text, { withImage = false } = {}) {
   if (bytes) {
     phone.album.push(phone.wx.phone.tempFile(bytes, '.png'));
     phone.screen.find('.choose').tap();
-    await phone.until(() => phone.screen.find('.thumbnail'));
+    await phone.retry(() => phone.screen.find('.thumbnail'));
   }
   phone.screen.find('.send').tap();
-  await phone.until(() => assert.equal(phone.screen.find('.draft').attribute('value'), ''));
+  await phone.retry(() => assert.equal(phone.screen.find('.draft').attribute('value'), ''));
   return bytes;
 }
 
-const showsPosts = (phone, texts) => phone.until(() => assert.deepEqual(phone.screen.all('.post .message').map(({ text }) => text), texts));
+const showsPosts = (phone, texts) => phone.retry(() => assert.deepEqual(phone.screen.all('.post .message').map(({ text }) => text), texts));
 const imageOf = (phone, text) => phone.screen.find('.post', text).find('image');
 
 /** Loads an address as an `<image>` does: without any header of the app. */
@@ -65,7 +65,7 @@ async function load(src) {
   return { status: response.status, body: Buffer.from(await response.arrayBuffer()) };
 }
 
-const showsImage = (phone, text, bytes) => phone.until(async () => {
+const showsImage = (phone, text, bytes) => phone.retry(async () => {
   const { status, body } = await load(imageOf(phone, text).attribute('src'));
   assert.equal(status, 200);
   assert.ok(body.equals(bytes), 'the image differs from the uploaded file');
@@ -73,12 +73,12 @@ const showsImage = (phone, text, bytes) => phone.until(async () => {
 
 async function showsSummary(phone, total, own) {
   phone.screen.find('.call').tap();
-  await phone.until(() => assert.deepEqual(phone.screen.all('.number').map(({ text }) => Number(text)), [total, own]));
+  await phone.retry(() => assert.deepEqual(phone.screen.all('.number').map(({ text }) => Number(text)), [total, own]));
 }
 
 test('the page opens empty, in the language of the phone', async () => {
-  await ann.until(() => ann.screen.find('.empty', 'No posts yet'));
-  await bo.until(() => bo.screen.find('.empty', '还没有留言'));
+  await ann.retry(() => ann.screen.find('.empty', 'No posts yet'));
+  await bo.retry(() => bo.screen.find('.empty', '还没有留言'));
   assert.equal(ann.screen.find('.status').text, 'Live');
   await showsSummary(ann, 0, 0);
 });
@@ -107,7 +107,7 @@ test('an uploaded image is shown and previewed on both phones', async () => {
   await showsImage(bo, 'Photo', photo);
   assert.match(bo.page.data.posts[0].image, /^cloud:\/\/demo\..*\.png$/);
   imageOf(bo, 'Photo').tap();
-  const { options } = await bo.until(() => bo.wx.phone.calls.find(({ api }) => api === 'previewImage') ?? assert.fail('no preview'));
+  const { options } = await bo.retry(() => bo.wx.phone.calls.find(({ api }) => api === 'previewImage') ?? assert.fail('no preview'));
   assert.ok((await load(options.urls[0])).body.equals(photo));
 });
 
@@ -125,7 +125,7 @@ test('a private image is shown to its owner only', async () => {
 
   await showsImage(ann, 'Photo', photo);
   assert.equal((await load(imageOf(ann, 'Photo').attribute('src').split('?')[0])).status, 403);
-  await bo.until(() => assert.match(imageOf(bo, 'Photo').attribute('src'), /\?viewer=/));
+  await bo.retry(() => assert.match(imageOf(bo, 'Photo').attribute('src'), /\?viewer=/));
   assert.equal((await load(imageOf(bo, 'Photo').attribute('src'))).status, 403);
 });
 

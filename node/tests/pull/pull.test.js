@@ -104,7 +104,7 @@ test('a pull that is killed twice, and repeated after changes on both sides, end
 
   const phone = new Phone(path.join(shop.project, 'app')).launch();
   t.after(() => phone.close());
-  await phone.until(async () => {
+  await phone.retry(async () => {
     const [, source] = /^<p>龙井<\/p><img src="([^"]+)">$/.exec(phone.screen.find('.html').text);
     assert.ok(source.startsWith(`${URL}/storage/${shop.env}/`), source);
     assert.equal(await download(source), 'old picture');

@@ -2,15 +2,15 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { spawn, spawnSync } = require('node:child_process');
+const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { text } = require('node:stream/consumers');
+const { BINARY, jsonLines, succeedSync } = require('../lib/processes');
 const { startVendor } = require('./vendor');
 
-const BINARY = process.env.YUNBASE_BIN || 'yunbase';
 const PORT = Number(process.env.YUNBASE_TEST_PORT || 17600) + 1700;
 const URL = `http://127.0.0.1:${PORT}`;
 const scratch = mkdtempSync(path.join(os.tmpdir(), 'yunbase-pull-'));
@@ -18,11 +18,7 @@ const cluster = path.join(scratch, 'cluster');
 let environments = 0;
 
 /** @param {string[]} words @param {string} [input] */
-function yunbase(words, input) {
-  const { status, stdout, stderr } = spawnSync(BINARY, words, { encoding: 'utf8', cwd: scratch, maxBuffer: 1 << 28, input });
-  assert.equal(status, 0, stderr);
-  return stdout;
-}
+const yunbase = (words, input) => succeedSync(BINARY, words, { cwd: scratch, input });
 
 const startNode = () => yunbase(['dev', '--dir', cluster, '--port', String(PORT), '--ephemeral', '--detach']);
 
@@ -79,8 +75,7 @@ class Shop {
 
   /** The documents of a collection, by id. @param {string} collection */
   documents(collection) {
-    const lines = this.run(['db', 'export', collection]).split('\n').filter(Boolean);
-    return byId(lines.map((line) => JSON.parse(line)));
+    return byId(jsonLines(this.run(['db', 'export', collection])));
   }
 
   /** The content of the environment's files, by path. */

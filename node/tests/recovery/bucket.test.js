@@ -7,7 +7,7 @@ const http = require('node:http');
 const { after, afterEach, before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { until } = require('../lib/wait');
 const { Site } = require('./operator');
 
 const [s3, site] = [new Site(24500), new Site(24520)];

@@ -8,7 +8,8 @@ const path = require('node:path');
 const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { scratch, write } = require('../internet/programs');
-const { cleanups, until } = require('../mini-program/client-phone');
+const { until } = require('../lib/wait');
+const { cleanups } = require('../mini-program/client-phone');
 const { Phone } = require('../mini-program/runner');
 const { createWx } = require('../mini-program/wx');
 const { startStandIn } = require('../wechat/stand-in');
@@ -120,9 +121,9 @@ test('a cluster at other addresses is restored from S3, and the sample Mini Prog
   ann.screen.find('.draft').type('Hello');
   ann.album.push(ann.wx.phone.tempFile(picture, '.png'));
   ann.screen.find('.choose').tap();
-  await ann.until(() => ann.screen.find('.thumbnail'));
+  await ann.retry(() => ann.screen.find('.thumbnail'));
   ann.screen.find('.send').tap();
-  await ann.until(() => ann.screen.find('.post', 'Hello'));
+  await ann.retry(() => ann.screen.find('.post', 'Hello'));
   ann.close();
   const [users, orders] = [await site.rows('user', 'list'), await site.documents('orders')];
   await site.archived(...repo);
@@ -141,11 +142,11 @@ test('a cluster at other addresses is restored from S3, and the sample Mini Prog
   assert.match((await successor.attempt(['operator', 'list'], oldKey)).stdout, /"ann"/);
 
   const again = (await launch(successor, 'o-ann')).start();
-  await again.until(async () => {
+  await again.retry(async () => {
     const response = await fetch(again.screen.find('.post', 'Hello').find('image').attribute('src'));
     assert.ok(picture.equals(Buffer.from(await response.arrayBuffer())));
   });
   again.screen.find('.call').tap();
-  await again.until(() => assert.deepEqual(again.screen.all('.number').map(({ text }) => text), ['1', '1']));
+  await again.retry(() => assert.deepEqual(again.screen.all('.number').map(({ text }) => text), ['1', '1']));
   assert.equal((await successor.rows('user', 'list')).length, users.length);
 });

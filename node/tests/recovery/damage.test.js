@@ -8,7 +8,7 @@ const path = require('node:path');
 const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { Site, filesIn } = require('./operator');
 
 const site = new Site(24450, { groups: 2, alert_delay_s: 1 });
@@ -50,7 +50,7 @@ test('a damaged block or page costs only what it holds, and the failed restore c
   await site.refuses(backup('drill'), 1, /content of `picture`/);
   assert.deepEqual(await site.findings(/drill|restore/), ['restore_unfinished', 'backup_drill_failed']);
   await until(async () => (await site.metric('backup_drill_failed')) === 1);
-  await until(async () => assert.match(await site.cli('alert', 'firing'), /drill_failed/));
+  await retry(async () => assert.match(await site.cli('alert', 'firing'), /drill_failed/));
   await site.refuses(['env', 'move', 'prod', '--group', '2'], 5, /being restored/);
   await site.cli('backup', 'cancel');
   await site.cli('env', 'move', 'prod', '--group', '2');
@@ -97,7 +97,7 @@ test('a schedule runs drills, and a lost segment costs only its changes', async 
   await site.refuses(backup('schedule', 'set', '--drill-every', '5s'), 2, /expected 60s/);
   fs.rmSync(folder, { recursive: true });
   await site.cli(...backup('schedule', 'set', '--drill-every', '1h'));
-  await until(async () => assert.deepEqual(await site.findings(/backup/), ['backup_uncovered']));
+  await retry(async () => assert.deepEqual(await site.findings(/backup/), ['backup_uncovered']));
   assert.equal((await state()).drill_error, null);
   for (const id of ['lost', 'next']) {
     await insert(id);
@@ -110,14 +110,14 @@ test('a schedule runs drills, and a lost segment costs only its changes', async 
 
 test('after a failed drill, the schedule replaces its backup', async () => {
   await site.refuses(backup('drill'), 1, /lacks a segment/);
-  await until(() => site.cli(...backup('restore', '--as', 'copy', '--yes')));
+  await retry(() => site.cli(...backup('restore', '--as', 'copy', '--yes')));
   assert.deepEqual(await site.ids('orders', 'copy'), await site.ids('orders'));
 });
 
 test('an emptied repository is reported, is not written to, and is continued when it is back', async () => {
   fs.renameSync(folder, `${folder}-gone`);
   fs.mkdirSync(folder);
-  await until(async () => assert.match((await state()).error, /has lost its file `config`/));
+  await retry(async () => assert.match((await state()).error, /has lost its file `config`/));
   assert.equal((await state()).until, null);
   await insert('waiting');
   const age = await site.metric('backup_age_seconds');
@@ -129,5 +129,10 @@ test('an emptied repository is reported, is not written to, and is continued whe
   fs.renameSync(`${folder}-gone`, folder);
   await until(async () => (await state()).error === null);
   assert.equal((await site.rows(...backup('list'))).length, 2);
+});
+
+test('replacing a schedule warns if that ends its drills', async () => {
+  assert.match((await site.attempt(backup('schedule', 'set'))).stderr, /the new schedule has no drills/);
+  assert.doesNotMatch((await site.attempt(backup('schedule', 'set'))).stderr, /drills/);
   await site.cli('backup', 'schedule', 'remove');
 });

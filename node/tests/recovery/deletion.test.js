@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const { randomBytes } = require('node:crypto');
 const { before, test } = require('node:test');
 const { write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { until } = require('../lib/wait');
 const { EAGER_COLLECTION, Site, stop } = require('./operator');
 
 const site = new Site(19700, EAGER_COLLECTION);

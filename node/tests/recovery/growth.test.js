@@ -7,6 +7,7 @@ const { randomBytes } = require('node:crypto');
 const { after, before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { write } = require('../internet/programs');
+const { until } = require('../lib/wait');
 const { Site, stop } = require('./operator');
 
 const [GROUPS, ENVIRONMENTS, CLIENTS] = process.env.YUNBASE_TEST_FULL ? [8, 200, 16] : [2, 8, 2];
@@ -37,11 +38,10 @@ async function client(own) {
   }
 }
 
-async function eventually(check) {
-  for (const deadline = Date.now() + 300000; !(await check()); await sleep(1000)) {
-    assert.deepEqual(load.failures, []);
-    assert.ok(Date.now() < deadline, `timed out waiting for ${check}`);
-  }
+/** Waits for `condition`, and fails as soon as a client does. */
+async function untilUnderLoad(condition) {
+  await until(() => load.failures.length > 0 || condition(), { timeoutMs: 300_000, intervalMs: 1000, failOnError: true, description: String(condition) });
+  assert.deepEqual(load.failures, []);
 }
 
 async function isBalanced() {
@@ -105,7 +105,7 @@ test('the cluster grows and balances itself', async (t) => {
   assert.equal((await site.value('cluster', 'groups', String(2 * GROUPS))).created, GROUPS);
   assert.ok((await site.rows('cluster', 'balance')).some(({ move, to }) => move === 'environment' && to > GROUPS));
   await site.cli('cluster', 'balance', 'on');
-  await eventually(isBalanced);
+  await untilUnderLoad(isBalanced);
   await site.cli('cluster', 'balance', 'off');
   const groups = await site.rows('cluster', 'groups');
   const counts = groups.map(({ environments }) => environments);
@@ -114,7 +114,7 @@ test('the cluster grows and balances itself', async (t) => {
   const held = load.urls.map((_, k) => heldBy(groups, k));
   assert.ok(held.every(({ length }) => Math.abs(length - GROUPS) <= GROUPS / 2), JSON.stringify(held));
   for (const [k, url] of load.urls.entries()) {
-    await eventually(async () => `${await openGroups(url)}` === `${[0, ...heldBy(await site.rows('cluster', 'groups'), k)]}`);
+    await untilUnderLoad(async () => `${await openGroups(url)}` === `${[0, ...heldBy(await site.rows('cluster', 'groups'), k)]}`);
   }
   t.diagnostic(`environments per group: ${counts}; replicas per node: ${held.map(({ length }) => length)}`);
 });
@@ -122,13 +122,13 @@ test('the cluster grows and balances itself', async (t) => {
 test('it shrinks again, and no request has failed', async (t) => {
   await site.cli('cluster', 'groups', String(GROUPS));
   await site.cli('cluster', 'balance', 'on');
-  await eventually(isBalanced);
+  await untilUnderLoad(isBalanced);
   assert.ok((await site.rows('env', 'list')).every(({ group }) => group <= GROUPS));
   for (const id of [6, 5, 4]) {
     load.urls.pop();
     await site.cli('cluster', 'remove', String(id));
   }
-  await eventually(isBalanced);
+  await untilUnderLoad(isBalanced);
   load.isOver = true;
   await Promise.all(load.clients);
   assert.deepEqual([load.failures, await site.download('file')], [[], content]);

@@ -5,9 +5,9 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
-const { BINARY } = require('../internet/cluster');
 const { scratch, start, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { BINARY } = require('../lib/processes');
+const { retry } = require('../lib/wait');
 const { Site, stop } = require('./operator');
 
 const hello = path.dirname(write('hello/index.js', 'exports.main = async () => 42;'));
@@ -29,7 +29,7 @@ test('functions run after an upgrade has replaced the program of a running node'
   await stop(node);
   fs.copyFileSync(BINARY, program);
   node.server = start(program, ['serve', '--config', node.config]);
-  await until(() => site.cli('status', '--check').then(() => true));
+  await retry(() => site.cli('status', '--check'));
   fs.rmSync(program);
   await site.cli('fn', 'deploy', hello);
   assert.match(await site.cli('fn', 'invoke', 'hello'), /42/);

@@ -4,7 +4,8 @@
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
 const { launch, nodeSdk, registerMiniProgram } = require('../internet/clients');
-const { until, watching } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
+const { watching } = require('../mini-program/client-phone');
 const { Site } = require('./operator');
 
 const site = new Site(20200, { groups: 2 });
@@ -54,7 +55,7 @@ test('a watch of the native API continues', async () => {
 test('a paused trigger receives the changes of all earlier groups, once', async () => {
   await site.cli('policy', 'set', 'triggers=false');
   await site.deploy({ recorder: { source: RECORDER, triggers: [{ name: 'new', type: 'change', collection: 'orders', kinds: ['insert'] }] } });
-  const expectSeen = (...ids) => until(async () => assert.deepEqual((await site.documents('seen')).map(({ order }) => order).sort(), ids));
+  const expectSeen = (...ids) => retry(async () => assert.deepEqual((await site.documents('seen')).map(({ order }) => order).sort(), ids));
   for (const _id of ['a', 'b']) {
     await insert('orders', { _id });
     await move();

@@ -5,9 +5,10 @@ const assert = require('node:assert/strict');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const path = require('node:path');
-const { BINARY, Cluster } = require('../internet/cluster');
+const { Cluster } = require('../internet/cluster');
 const { scratch, start } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { BINARY, jsonLines } = require('../lib/processes');
+const { retry } = require('../lib/wait');
 
 /** @typedef {import('../internet/cluster').Node} Node */
 
@@ -43,7 +44,7 @@ class Site extends Cluster {
    * @returns {Promise<any[]>}
    */
   async rows(...words) {
-    return (await this.cli(...words)).split('\n').filter(Boolean).map((line) => JSON.parse(line));
+    return jsonLines(await this.cli(...words));
   }
 
   /** @param {string[]} words */
@@ -106,7 +107,7 @@ class Site extends Cluster {
   /** Waits until the idle present can be restored, and returns it. @param {string[]} words The repository, and other options. */
   async archived(...words) {
     let at = '';
-    await until(() => this.cli('backup', 'restore', ...words, '--at', (at = new Date().toISOString()), '--dry-run'));
+    await retry(() => this.cli('backup', 'restore', ...words, '--at', (at = new Date().toISOString()), '--dry-run'));
     return at;
   }
 
@@ -128,9 +129,7 @@ class Site extends Cluster {
 
 /** Stops a node as a supervisor does. @param {Node} node */
 async function stop({ server }) {
-  const exited = once(server.child, 'exit');
-  server.child.kill('SIGTERM');
-  assert.deepEqual(await exited, [0, null], server.log);
+  assert.deepEqual(await server.stop('SIGTERM'), [0, null], server.log);
 }
 
 /** The paths of all files below a folder. @param {string} folder */

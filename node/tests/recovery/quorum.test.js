@@ -6,7 +6,7 @@ const { randomBytes } = require('node:crypto');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { Site } = require('./operator');
 
 const site = new Site(19750, { groups: 2 });
@@ -25,7 +25,7 @@ before(async () => {
   await site.archived(...repo);
   // Both wait until every node has everything.
   await site.cli('cluster', 'digest');
-  await until(() => site.cli('storage', 'verify').then(() => true));
+  await retry(() => site.cli('storage', 'verify'));
   lost = site.nodes.splice(0, 2);
   [survivor] = site.nodes;
   site.variables.YUNBASE_TARGET = site.urls()[0];
@@ -39,7 +39,7 @@ test('status names the command, which refuses while a node runs', async () => {
   await site.refuses(recover('--yes'), 6, /node 2 accepts connections/);
   await site.restart(survivor);
   await lost[1].server.kill();
-  await until(async () => assert.match((await site.attempt(['status', '-o', 'json'])).stdout, /no quorum .*yunbase cluster recover/));
+  await retry(async () => assert.match((await site.attempt(['status', '-o', 'json'])).stdout, /no quorum .*yunbase cluster recover/));
   await survivor.server.kill();
 });
 
@@ -69,7 +69,7 @@ test('the backups from before the recovery stay as a timeline of their own', asy
 test('two joins give a healthy cluster that survives the loss of the survivor', async () => {
   site.port += 30;
   await site.grow();
-  await until(() => site.cli('storage', 'verify').then(() => true));
+  await retry(() => site.cli('storage', 'verify'));
   await site.cli('cluster', 'digest');
   await survivor.server.kill();
   site.variables.YUNBASE_TARGET = site.urls()[1];

@@ -8,7 +8,7 @@ const path = require('node:path');
 const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { Site, filesIn } = require('./operator');
 
 const site = new Site(19500);
@@ -137,8 +137,8 @@ test('a schedule of full backups takes one and reports its age', async () => {
   const scheduled = path.join(scratch, 'scheduled');
   await site.refuses(['backup', 'schedule', 'set', '--repo', 'relative'], 2, /absolute path/);
   await site.cli('backup', 'schedule', 'set', '--repo', scheduled, '--full-only', '--every', '1h');
-  await until(async () => assert.ok((await site.value('backup', 'schedule', 'show')).environments[0].until));
-  await until(async () => {
+  await retry(async () => assert.ok((await site.value('backup', 'schedule', 'show')).environments[0].until));
+  await retry(async () => {
     const response = await fetch(`${site.url}/metrics`, { headers: { authorization: `Bearer ${site.metricsToken}` } });
     assert.match(await response.text(), /^yunbase_backup_age_seconds\{env="prod"\} \d+$[^]*^yunbase_backup_interval_seconds\{env="prod"\} 3600$/m);
   });

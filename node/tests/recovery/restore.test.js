@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { Site } = require('./operator');
 
 const site = new Site(24400);
@@ -107,8 +107,8 @@ test('documents of a copy do not expire until its triggers are started', async (
   await site.refuses(restore('--collection', 'carts', '--dry-run'), 0, /earlier access rules return for: carts\n/);
   // Both are in one group, so expiry has had its turns when the original's document is gone twice.
   await site.cli('policy', 'set', 'triggers=true');
-  await until(insertExpired);
-  await until(insertExpired);
+  await retry(insertExpired);
+  await retry(insertExpired);
   assert.deepEqual(await site.ids('carts', 'paused'), ['cart']);
   await site.cli('policy', 'set', 'triggers=true', '--env', 'paused');
   await until(async () => (await site.ids('carts', 'paused')).length === 0);
@@ -125,7 +125,7 @@ test('--all restores the environments that existed at the moment', async () => {
   await site.cli('env', 'purge', 'paused', '--yes');
   const at = new Date().toISOString();
   await site.cli('env', 'create', 'later');
-  await until(async () => assert.deepEqual(await restored('--dry-run'), ['_cluster', 'later', 'prod']));
+  await retry(async () => assert.deepEqual(await restored('--dry-run'), ['_cluster', 'later', 'prod']));
   await site.archived(...all);
   assert.deepEqual(await restored('--at', at, '--yes'), ['_cluster', 'prod']);
   await site.cli('backup', 'schedule', 'remove');

@@ -7,7 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { before, describe, test } = require('node:test');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { Site, stop } = require('./operator');
 
 const [site, clone, second] = [new Site(24300), new Site(24320), new Site(24340)];
@@ -77,7 +77,7 @@ test('a clone that runs beside the original never mixes its writes in', async ()
   for (const n of [1, 2, 3]) await Promise.all([insert(site, `real${n}`), insert(clone, `clone${n}`)]);
   await until(async () => (await timelines()).length === 3);
   await Promise.all([insert(site, 'real4'), insert(clone, 'clone4')]);
-  await until(async () => {
+  await retry(async () => {
     const contents = [];
     for (const timeline of (await timelines()).slice(1)) contents.push((await restored('--timeline', timeline)).join(' '));
     assert.deepEqual(contents.sort(), ['clone1 clone2 clone3 clone4 kept', 'kept real1 real2 real3 real4']);
@@ -97,7 +97,7 @@ test('a choice between two clusters is refused until one is named', async () => 
   assert.equal(new Set((await site.rows('backup', 'list', ...repo)).map((backup) => backup.cluster)).size, 2);
   await Promise.all([insert(site, 'x-first'), insert(second, 'x-second')]);
   const at = await site.archived(...repo, '--cluster', cluster);
-  await until(() => site.refuses(restore('--at', at), 6, /several histories[^]*another cluster/));
+  await retry(() => site.refuses(restore('--at', at), 6, /several histories[^]*another cluster/));
   assert.deepEqual((await restored('--at', at, '--cluster', cluster)).filter((id) => id.startsWith('x')), ['x-first']);
   // Neither schedule holds a lock while it follows its changes.
   assert.equal((await site.value('backup', 'prune', ...repo)).deleted_backups, 0);
@@ -134,13 +134,13 @@ test('a trigger receives the changes of a new cluster, whose log repeats the pos
   for (const name of ['orders', 'seen']) await lost.cli('db', 'collection', 'create', name);
   await lost.deploy({ seen: { source, triggers: [{ name: 'seen', type: 'change', collection: 'orders', kinds: ['insert'] }] } });
   for (const id of ids('old')) await insert(lost, id);
-  await until(async () => assert.equal((await lost.ids('seen')).length, 30));
+  await retry(async () => assert.equal((await lost.ids('seen')).length, 30));
   await lost.cli('backup', 'create', ...place);
   await successor.cli('backup', 'restore', ...place, '--yes');
   // Without deliveries in between, these take consecutive positions.
   for (const id of ids('new')) await insert(successor, id);
   await successor.cli('policy', 'set', 'triggers=true');
-  await until(async () => assert.equal((await successor.ids('seen')).length, 60));
+  await retry(async () => assert.equal((await successor.ids('seen')).length, 60));
   await Promise.all([lost, successor].map(({ nodes }) => stop(nodes[0])));
 });
 
@@ -161,7 +161,7 @@ describe('a clock that was wrong for a moment', { concurrency: true }, () => {
         shop.variables = { ...variables, ...clock };
         await shop.restart(shop.nodes[0], clock);
       };
-      const reported = () => until(async () => {
+      const reported = () => retry(async () => {
         assert.deepEqual(await shop.findings(/ahead/), ['backup_ahead']);
         assert.match(await shop.cli('alert', 'firing'), /backup_ahead/);
       });
@@ -190,7 +190,7 @@ describe('a clock that was wrong for a moment', { concurrency: true }, () => {
       await order(1);
       await shop.cli('backup', 'create');
       assert.equal(await count(), 112);
-      await until(() => shop.cli('backup', 'prune', '--keep', '1s'));
+      await retry(() => shop.cli('backup', 'prune', '--keep', '1s'));
       assert.equal(await count(), 112);
       await stop(shop.nodes[0]);
     });

@@ -10,9 +10,10 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { BINARY } = require('../internet/cluster');
 const { scratch, start, write } = require('../internet/programs');
-const { cleanups, until } = require('../mini-program/client-phone');
+const { BINARY } = require('../lib/processes');
+const { retry, until } = require('../lib/wait');
+const { cleanups } = require('../mini-program/client-phone');
 const { Phone } = require('../mini-program/runner');
 const { createWx } = require('../mini-program/wx');
 const { startStandIn } = require('../wechat/stand-in');
@@ -51,7 +52,7 @@ const CLIENTS = {
   async miniProgram(round) {
     const [author, reader] = phones;
     const shows = async (phone, check) => {
-      await until(() => phone.page.data.error || check());
+      await retry(() => phone.page.data.error || check());
       assert.deepEqual([phone.page.data.error, phone.errors], ['', []]);
     };
     author.screen.find('.draft').type(`Post ${round}.`);
@@ -59,7 +60,7 @@ const CLIENTS = {
     author.screen.find('.choose').tap();
     await shows(author, () => author.screen.find('.thumbnail'));
     author.screen.find('.send').tap();
-    await shows(author, () => author.screen.find('.draft').attribute('value') === '');
+    await shows(author, () => assert.equal(author.screen.find('.draft').attribute('value'), ''));
     await shows(reader, () => reader.screen.find('.post', `Post ${round}.`));
     assert.equal((await reader.wx.cloud.downloadFile({ fileID: reader.page.data.posts[0].image })).statusCode, 200);
     reader.screen.find('.call').tap();
@@ -90,7 +91,7 @@ async function clientsProceed() {
 async function archived() {
   const now = new Date();
   let found;
-  await until(async () => {
+  await retry(async () => {
     await site.cli('db', 'insert', 'ticks', '{}');
     found = (await site.rows('backup', 'list')).find((backup) => new Date(backup.until) > now);
     assert.ok(found, 'the backup does not advance');
@@ -99,14 +100,14 @@ async function archived() {
 }
 
 /** Waits for the active level, the available one and those of the nodes: 0 is the first level, and 1 a higher one. */
-const reachesLevels = (...expected) => until(async () => {
+const reachesLevels = (...expected) => retry(async () => {
   const { level, available_level: available, nodes } = await site.value('cluster', 'upgrade', 'status');
   const relative = (absolute) => Math.sign(absolute - firstLevel);
   assert.deepEqual([relative(level), relative(available), nodes.map((node) => relative(node.level))], expected);
 });
 
 async function stopSafely(number) {
-  await until(() => site.cli('cluster', 'can-stop', String(number)).then(() => true));
+  await retry(() => site.cli('cluster', 'can-stop', String(number)));
   await stop(site.nodes[number - 1]);
 }
 
@@ -167,7 +168,7 @@ test('afterwards the previous release refuses to start', async () => {
   await reachesLevels(1, 1, [1, 1, 1]);
   await stopSafely(1);
   const refused = start(PREVIOUS.binary, ['serve', '--config', site.nodes[0].config]);
-  await until(() => assert.match(refused.log, new RegExp(`cluster is at feature level ${level}, but this release supports levels up to ${firstLevel}`)));
+  await retry(() => assert.match(refused.log, new RegExp(`cluster is at feature level ${level}, but this release supports levels up to ${firstLevel}`)));
   await until(() => refused.child.exitCode > 0);
   await site.restart(site.nodes[0], NEXT.env);
   await clientsProceed();

@@ -7,7 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { scratch } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { filesIn } = require('../recovery/operator');
 const { PASSWORD, Shop } = require('./shop');
 const { BACKED_UP, ROOT, assertRows, read, stateOf } = require('./table');
@@ -44,7 +44,7 @@ async function assertErased(name = env) {
   return state;
 }
 
-const reviewsAreErased = (name) => until(async () => assert.deepEqual(await column('reviews', 'author', name), [other.openid]));
+const reviewsAreErased = (name) => retry(async () => assert.deepEqual(await column('reviews', 'author', name), [other.openid]));
 
 before(async () => {
   const { site } = shop;
@@ -189,7 +189,7 @@ test('she returns as a new user, and a later restore keeps what she writes', asy
   const { lines } = await exported(other.session.sub);
   assert.equal(lines.filter(({ collection }) => collection === 'orders').length, 2);
   await shop.site.cli('user', 'erase', other.session.sub, '--yes');
-  await until(async () => assert.deepEqual(await column('reviews', 'author'), [mei.openid]));
+  await retry(async () => assert.deepEqual(await column('reviews', 'author'), [mei.openid]));
   assert.deepEqual(await column('orders', '_id'), ['after-returning']);
 });
 

@@ -4,8 +4,8 @@
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
-const { BINARY } = require('../internet/cluster');
 const { run, scratch, write } = require('../internet/programs');
+const { BINARY } = require('../lib/processes');
 
 /** @typedef {import('../recovery/operator').Site} Site */
 /** @typedef {import('../internet/cluster').Node} Node */

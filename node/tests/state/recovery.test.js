@@ -7,9 +7,9 @@ const { once } = require('node:events');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, describe, test } = require('node:test');
-const { BINARY } = require('../internet/cluster');
 const { run, scratch, start, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { BINARY } = require('../lib/processes');
+const { retry, until } = require('../lib/wait');
 const { PASSWORD, Site } = require('../recovery/operator');
 const { FILE, PAGES, PASSPHRASE, SAMPLE, commandsOf, destroy, recoverByPage, saveByPage } = require('./recovery-page');
 const { Shop } = require('./shop');
@@ -26,13 +26,13 @@ async function refused(outcome, exit, message) {
 }
 
 const triggers = async (site, env) => (await site.rows('policy', 'show', '--env', env)).find(({ setting }) => setting === 'triggers').value;
-const findings = (site, expected) => until(async () => assert.deepEqual(await site.findings(/recovery|backup_paused/), expected));
+const findings = (site, expected) => retry(async () => assert.deepEqual(await site.findings(/recovery|backup_paused/), expected));
 
 /** Waits until the backups of the running cluster have all that it has. */
 async function archived(site) {
   await until(async () => (await site.value('backup', 'schedule', 'show')).environments.every((state) => state.until));
   const at = new Date().toISOString();
-  await until(() => site.cli('backup', 'restore', '--all', '--at', at, '--dry-run'));
+  await retry(() => site.cli('backup', 'restore', '--all', '--at', at, '--dry-run'));
 }
 
 describe('one server with its backups in a bucket', () => {

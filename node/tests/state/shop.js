@@ -6,7 +6,8 @@ const path = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { isDeepStrictEqual } = require('node:util');
 const { scratch, succeed, write } = require('../internet/programs');
-const { createPhone, same, until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
+const { createPhone, same } = require('../mini-program/client-phone');
 const { createWx } = require('../mini-program/wx');
 const { Site } = require('../recovery/operator');
 const { image } = require('../wechat/stand-in/api');
@@ -189,7 +190,7 @@ class Shop {
     await send('PUT', `partNumber=1&uploadId=${(await send('POST', 'uploads=')).match(/<UploadId>(.*)<\/UploadId>/)?.[1]}`);
     const tcb = (/** @type {string} */ name, /** @type {object} */ body) => this.request(`/tcb/${name}?access_token=${bearer(key)}`, { env, ...body });
     const { job_id } = await tcb('databasemigrateexport', { file_path: `export-${tag}.json`, query: 'db.collection("products").get()' });
-    await until(async () => assert.equal((await tcb('databasemigratequeryinfo', { job_id })).status, 'success'));
+    await retry(async () => assert.equal((await tcb('databasemigratequeryinfo', { job_id })).status, 'success'));
   }
 
   /** Signs a web user up with a code. @param {string} email @returns {Promise<Session>} */
@@ -226,7 +227,7 @@ class Shop {
 
   /** Waits until the node has stored all that it writes in the background about these customers. @param {Customer[]} customers */
   async settle(...customers) {
-    await until(async () => {
+    await retry(async () => {
       const state = await stateOf(this);
       for (const { openid } of customers) {
         for (const name of ['_sys.usage', '_sys.ai_usage', '_sys.function_dead_letters', '_sys.function_logs']) assert.ok(JSON.stringify(state[name]).includes(openid), name);

@@ -6,7 +6,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { startOutside } = require('./outside');
 const { PRELUDE, Shop, bearer } = require('./shop');
 const { BACKED_UP, read, stateOf } = require('./table');
@@ -79,7 +79,7 @@ test('a restore to an earlier moment keeps the later payments, and a copy gets n
   await shop.pay(await shop.order(ann, 'placed-after'));
   const open = await shop.order(ann, 'still-open');
   const finished = async () => (await read(shop, '_sys.pay_notices')).filter((notice) => notice.finished_at);
-  await until(async () => assert.equal((await finished()).length, 2));
+  await retry(async () => assert.equal((await finished()).length, 2));
   const notices = await finished();
   await shop.archived();
 
@@ -100,7 +100,7 @@ test('a restore to an earlier moment keeps the later payments, and a copy gets n
   await shop.pay(open);
   assert.deepEqual(await numbers('payments'), ['still-open']);
   for (const { _id } of notices) await site.cli('auth', 'wechat', 'notices', '--redeliver', _id);
-  await until(async () => assert.deepEqual(await numbers('payments'), ['placed-after', 'placed-before', 'still-open']));
+  await retry(async () => assert.deepEqual(await numbers('payments'), ['placed-after', 'placed-before', 'still-open']));
 
   await site.cli('backup', 'restore', '--env', 'prod', '--as', 'copy', '--at', at, '--yes');
   assert.deepEqual(await numbers('_sys.pay_orders', 'copy'), ['placed-before']);

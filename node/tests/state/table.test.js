@@ -3,7 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { APP } = require('./outside');
 const { Shop, bearer } = require('./shop');
 const { BACKED_UP, TABLE, assertRows, read, stateOf, withSettings } = require('./table');
@@ -44,7 +44,7 @@ test('a drill calls no merchant, sender or service', async () => {
   await shop.site.cli('policy', 'set', 'triggers=false');
   const calls = callsOutside();
   // The schedule's first drill may still be running.
-  await until(() => shop.site.cli('backup', 'drill', '--env', 'prod'));
+  await retry(() => shop.site.cli('backup', 'drill', '--env', 'prod'));
   assert.deepEqual(callsOutside(), calls);
   await shop.site.cli('policy', 'unset', 'triggers');
 });
@@ -157,11 +157,11 @@ test('a purge', async () => {
   const { site, rpc } = shop;
   await site.cli('backup', 'schedule', 'resume');
   const statuses = async () => [...(await rpc('Restores/ListDrills')).drills ?? [], ...(await rpc('Backups/GetBackupSchedule')).states].filter(({ env }) => env === 'prod');
-  await until(async () => assert.equal((await statuses()).length, 2));
+  await retry(async () => assert.equal((await statuses()).length, 2));
   const before = await stateOf(shop);
   await site.cli('env', 'delete', 'prod', '--yes');
   await site.cli('env', 'purge', 'prod', '--yes');
-  await until(async () => assert.deepEqual(await statuses(), []));
+  await retry(async () => assert.deepEqual(await statuses(), []));
 
   for (const env of ['prod', 'unused']) await site.cli('env', 'create', env);
   const [state, unused] = [await stateOf(shop), await stateOf(shop, 'unused')];

@@ -4,7 +4,8 @@
 const assert = require('node:assert/strict');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { cli, createCollection, createEnv, deploy, env, request, secretId, secretKey, until, urls, write } = require('./harness');
+const { retry } = require('../lib/wait');
+const { cli, createCollection, createEnv, deploy, env, request, secretId, secretKey, urls, write } = require('./harness');
 
 const numbers = Array.from({ length: 40 }, (_, n) => n);
 const data = numbers.map((n) => ({ n }));
@@ -26,7 +27,7 @@ const ENTRIES = {
     const folder = write({ 'batch.json': data.map((document) => JSON.stringify(document)).join('\n') });
     await cli('storage', 'cp', path.join(folder, 'batch.json'), ':batch.json');
     const { job_id } = await tcb('databasemigrateimport', { collection_name: collection, file_path: 'batch.json' });
-    await until(async () => assert.equal((await tcb('databasemigratequeryinfo', { job_id })).status, 'success'));
+    await retry(async () => assert.equal((await tcb('databasemigratequeryinfo', { job_id })).status, 'success'));
   },
   'db run': (collection) => cli('db', 'run', statement(collection)),
 };

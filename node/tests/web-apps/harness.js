@@ -1,10 +1,9 @@
 'use strict';
 // An environment of its own for each test file, the packages of this folder, and requests to its sign-in endpoints.
 
-const { execFile } = require('node:child_process');
 const { createRequire } = require('node:module');
 const path = require('node:path');
-const { promisify } = require('node:util');
+const { BINARY, run } = require('../lib/processes');
 const web = require('../web/harness');
 
 const packages = createRequire(path.resolve(process.env.YUNBASE_WEB_APPS_DIR || __dirname, 'package.json'));
@@ -28,8 +27,7 @@ async function auth(route, body, token) {
 }
 
 /** What `doctor` prints, whatever its exit status. */
-const doctor = () => promisify(execFile)(process.env.YUNBASE_BIN || 'yunbase', ['doctor', '--target', devFolder, '-o', 'json'])
-  .catch((error) => error).then(({ stdout }) => String(stdout));
+const doctor = async () => (await run(BINARY, ['doctor', '--target', devFolder, '-o', 'json'])).stdout;
 
 /**
  * Opens a page on which `app` and `auth` of one major of js-sdk use the node at `host`. The page reaches no other machine.

@@ -2,11 +2,10 @@
 // Signed-in clients carry on when a new cluster, restored from a backup, takes the place of a lost one.
 
 const assert = require('node:assert/strict');
-const { execFile } = require('node:child_process');
 const path = require('node:path');
 const { test } = require('node:test');
-const { promisify } = require('node:util');
 const { open } = require('../browser/chromium');
+const { BINARY, succeed } = require('../lib/processes');
 const { createPhone, openApp, request, secretFile, write } = require('./harness');
 
 const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 480;
@@ -15,7 +14,7 @@ const [env, host] = ['shop', `127.0.0.1:${port}`];
 /** Starts an empty cluster at `host`, and returns its command line. */
 async function start(t) {
   const dir = path.join(write({}), 'dev');
-  const run = (...words) => promisify(execFile)(process.env.YUNBASE_BIN, words);
+  const run = (...words) => succeed(BINARY, words);
   await run('dev', '--nodes', '1', '--port', String(port), '--dir', dir, '--detach');
   const stop = () => run('dev', 'stop', '--dir', dir);
   t.after(() => stop().catch(() => {}));

@@ -7,7 +7,8 @@ const path = require('node:path');
 const { after, before, test } = require('node:test');
 const { open } = require('../browser/chromium');
 const { packagesOf } = require('../js-sdk-3/harness');
-const { cli, createEnv, knownEverywhere, launch, listen, newName, packages, secretFile, until, urls, write } = require('./harness');
+const { retry } = require('../lib/wait');
+const { cli, createEnv, knownEverywhere, launch, listen, newName, packages, secretFile, urls, write } = require('./harness');
 
 const esbuild = packagesOf('YUNBASE_BROWSER_DIR', path.join(__dirname, '../browser'))('esbuild');
 const PASSWORD = 'a-long-Password-1';
@@ -118,7 +119,7 @@ test('a call of a data model says that they are not supported', async () => {
 
   const { models } = packages('@cloudbase/wx-cloud-client-sdk').init(launch().cloud);
   await assert.rejects(models.goods.list({}), /data models are not supported/);
-  await until(async () => {
+  await retry(async () => {
     const span = (await cli('trace')).find(({ target }) => target === 'lowcode-datasource');
     assert.match(span.message, /data models are not supported/);
     assert.doesNotMatch(JSON.stringify(span), /deploy/);

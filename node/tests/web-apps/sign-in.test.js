@@ -2,15 +2,15 @@
 // The unmodified js-sdk 3 in Chromium, with a publishable key and with codes by e-mail and SMS.
 
 const assert = require('node:assert/strict');
-const { execFile, spawn } = require('node:child_process');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
-const { promisify } = require('node:util');
 const { open } = require('../browser/chromium');
+const { BINARY, start, succeed } = require('../lib/processes');
+const { retry } = require('../lib/wait');
 const {
-  auth: post, cleanups, cli, createCollection, createEnv, deploy, devFolder, doctor, env, listen, packages, secretFile, until, urls, write,
+  auth: post, cleanups, cli, createCollection, createEnv, deploy, devFolder, doctor, env, listen, packages, secretFile, urls, write,
 } = require('./harness');
 
 const PASSWORD = 'correct-horse-1';
@@ -228,7 +228,7 @@ test('AU05: sign-in by SMS', async () => {
     assert.match((await post('verification', { phone_number })).error_description, /too many codes were sent to this address/);
   }
   await cli('policy', 'set', 'sign_up_by_code=false');
-  await until(async () => assert.equal((await post('verification', { phone_number: '13800000004' })).error, 'provider_not_enabled'));
+  await retry(async () => assert.equal((await post('verification', { phone_number: '13800000004' })).error, 'provider_not_enabled'));
 });
 
 test('AU23: a publishable key gives what the rules give a visitor, until it is revoked', async () => {
@@ -249,33 +249,31 @@ test('AU23: a publishable key gives what the rules give a visitor, until it is r
   assert.deepEqual(await attempt(visitor), [1, DENIED, DENIED, DENIED, DENIED, 'added']);
   const call = () => visitor.page.evaluate(() => globalThis.app.callFunction({ name: 'who' }).then((result) => result.code ?? result.result, (error) => error.message));
   await cli('policy', 'set', 'invoke_default=auth != null');
-  await until(async () => assert.match(await call(), /PERMISSION_DENIED|not allow/));
+  await retry(async () => assert.match(await call(), /PERMISSION_DENIED|not allow/));
   await cli('policy', 'set', 'invoke.who=true');
-  await until(async () => assert.equal(await call(), ''));
+  await retry(async () => assert.equal(await call(), ''));
   assert.doesNotMatch(await doctor(), /secret_key_in_browser/);
 
   await cli('key', 'delete', key);
   for (const outcome of await attempt(visitor)) assert.match(outcome, /CREDENTIALS|publishable key does not exist/);
   const [secret] = await cli('key', 'create', '--env', env);
   assert.equal((await attempt(await visit(`${secret.secret_id}.${secret.secret_key}`)))[2], 1);
-  await until(async () => assert.match(await doctor(), new RegExp(`a page of ${chromium.origin} has sent the secret key`)));
+  await retry(async () => assert.match(await doctor(), new RegExp(`a page of ${chromium.origin} has sent the secret key`)));
 });
 
 test('yunbase dev prints codes until it has a sender, and greets a mail server with its public name', async (t) => {
   const port = Number(process.env.YUNBASE_TEST_PORT || 17600) + 470;
   const folder = write({});
-  const options = { cwd: folder, env: { ...process.env, YUNBASE_PUBLIC_URL: 'https://api.example.test:8443' } };
-  const dev = spawn(process.env.YUNBASE_BIN, ['dev', '--nodes', '1', '--port', port, '--dir', `${folder}/dev`, '--ephemeral'], options);
-  t.after(() => (dev.kill('SIGINT'), once(dev, 'exit')));
-  let printed = '';
-  dev.stderr.on('data', (text) => { printed += text; });
-  await until(async () => {
+  const options = { cwd: folder, env: { ...process.env, YUNBASE_PUBLIC_URL: 'https://api.example.test:8443' }, stdio: ['ignore', 'ignore', 'pipe'] };
+  const dev = start(BINARY, ['dev', '--nodes', '1', '--port', port, '--dir', `${folder}/dev`, '--ephemeral'], options);
+  t.after(() => dev.stop('SIGINT'));
+  await retry(async () => {
     await fetch(`http://127.0.0.1:${port}/auth/v1/verification`, { method: 'POST', body: '{"email":"dee@example.com"}' });
-    assert.match(printed, /verification code for dee@example.com in demo: \d{6}\n/);
+    assert.match(dev.log, /verification code for dee@example.com in demo: \d{6}\n/);
   });
   const { mails, host } = await startSmtp({ authOptional: true });
-  const sender = (...words) => promisify(execFile)(process.env.YUNBASE_BIN, ['auth', 'sender', ...words, '--target', `${folder}/dev`]);
-  await until(() => sender('set', 'email', '--url', `smtp+plain://${host}`, '--from', 'n@example.com'));
+  const sender = (...words) => succeed(BINARY, ['auth', 'sender', ...words, '--target', `${folder}/dev`]);
+  await retry(() => sender('set', 'email', '--url', `smtp+plain://${host}`, '--from', 'n@example.com'));
   await sender('test', 'ann@example.com');
   assert.equal(mails[0].greeting, 'api.example.test');
 });

@@ -6,8 +6,9 @@ const { execFile } = require('node:child_process');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { promisify } = require('node:util');
+const { retry } = require('../lib/wait');
 const { startStandIn } = require('../wechat/stand-in');
-const { cleanups, cli, createEnv, deploy, env, newName, request, secretFile, until, urls, write } = require('./harness');
+const { cleanups, cli, createEnv, deploy, env, newName, request, secretFile, urls, write } = require('./harness');
 
 const cwd = write({ '价目 表.csv': '_id,price\n01,3\n2,4.5\n' });
 let token;
@@ -74,7 +75,7 @@ test('files, imports and exports', async () => {
   assert.deepEqual([link.status, (await request(link.download_url)).text], [0, '_id,price\n01,3\n2,4.5\n']);
   const finished = async (job) => {
     let state;
-    await until(async () => assert.notEqual((state = await cloud('db_query_migrate_info', job)).status, 'loading'));
+    await retry(async () => assert.notEqual((state = await cloud('db_query_migrate_info', job)).status, 'loading'));
     return state;
   };
   const outcomes = [];
@@ -112,7 +113,7 @@ test('an import reports its notes beside its first error, and takes its options 
   const members = { env, collection_name: 'prices', file_path: 'prices.csv', file_type: '2', conflict_mode: '1', stop_on_error: 'false' };
   for (const [stored, message] of [[3, /^note: .*"price".*n\/a/], [0, /^row 1: .*\nnote: .*"price"/]]) {
     const { job_id } = await post(`/tcb/databasemigrateimport?access_token=${token}`, members);
-    await until(async () => {
+    await retry(async () => {
       const job = await post(`/tcb/databasemigratequeryinfo?access_token=${token}`, { env, job_id: String(job_id) });
       assert.deepEqual([job.status, job.record_success, job.record_fail], ['success', stored, 3 - stored]);
       assert.match(job.err_msg, message);
@@ -125,7 +126,7 @@ test('CSV that is declared as JSON keeps its numbers, and the notes name the com
   await cli('storage', 'cp', path.join(write({ 'stock.csv': '_id;count\n1;5\n' }), 'stock.csv'), ':stock.csv');
   const send = (method, members) => post(`/tcb/${method}?access_token=${token}`, { env, ...members });
   const { job_id } = await send('databasemigrateimport', { collection_name: 'stock', file_path: 'stock.csv', file_type: 1 });
-  await until(async () => assert.match((await send('databasemigratequeryinfo', { job_id })).err_msg, /imported as CSV.*--separator.*`yunbase db import`/s));
+  await retry(async () => assert.match((await send('databasemigratequeryinfo', { job_id })).err_msg, /imported as CSV.*--separator.*`yunbase db import`/s));
   assert.deepEqual((await send('databasequery', { query: 'db.collection("stock").get()' })).data, ['{"_id":"1","count":5}']);
 });
 
@@ -153,7 +154,7 @@ test('only a secret key of the environment, or its AppSecret, gives access', asy
   const issue = async (secret) => (await request(`${urls[0]}${base}/cgi-bin/token?grant_type=client_credential&appid=wx1&secret=${secret}`)).json;
   assert.equal((await issue('secret')).errcode, 48001);
   await cli('policy', 'set', 'appsecret_access=true');
-  await until(async () => assert.equal((await issue('wrong')).errcode, 40125));
+  await retry(async () => assert.equal((await issue('wrong')).errcode, 40125));
   const { access_token } = await issue('secret');
   assert.equal(await count(access_token), 0);
   await cli('auth', 'wechat', 'set', 'wx1', '--secret-file', secretFile('secret'), '--base-url', wechat.url, '--env', other);
@@ -162,11 +163,11 @@ test('only a secret key of the environment, or its AppSecret, gives access', asy
   const [repo, copy] = [['--repo', write({}), '--password-file', secretFile('a long backup password')], newName()];
   await cli('backup', 'create', ...repo, '--env', env);
   await cli('backup', 'restore', ...repo, '--env', env, '--as', copy, '--yes');
-  await until(async () => {
+  await retry(async () => {
     const { json } = await request(`${urls[0]}/wechat/api/${copy}/cgi-bin/token?grant_type=client_credential&appid=wx1&secret=secret`);
     assert.equal(json.errcode, 48001);
   });
   assert.equal((await post(`${base}/wxa/business/getuserphonenumber?access_token=${access_token}`, { code: 'c' })).phone_info.phoneNumber, '13800000000');
   await setSecret('changed');
-  await until(async () => assert.equal(await count(access_token), 40014));
+  await retry(async () => assert.equal(await count(access_token), 40014));
 });

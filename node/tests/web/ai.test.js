@@ -6,10 +6,11 @@ const path = require('node:path');
 const { before, test } = require('node:test');
 const { open } = require('../browser/chromium');
 const { js3 } = require('../js/apps');
+const { retry, until } = require('../lib/wait');
 const harness = require('./harness');
 const { KEY, PIECES, startProvider } = require('./provider');
 
-const { cli, createEnv, env, moduleOf, packages, project, request, signedIn, until, urls, write } = harness;
+const { cli, createEnv, env, moduleOf, packages, project, request, signedIn, urls, write } = harness;
 const { OpenAI } = packages('openai');
 const POEM = PIECES.join('');
 const ask = (content, model = 'small') => ({ model, messages: [{ role: 'user', content }] });
@@ -213,7 +214,7 @@ test('a quota stops one user, also through a function, and usage is recorded', a
   await assert.rejects(generate(ask('poem'), false), /user\.ai_tokens_per_day/);
   await assert.rejects(sdks['cloud.ai()'](spender)(ask('poem'), true), { message: /user\.ai_tokens_per_day/ });
   assert.equal(await sdks.openai(other)(ask('poem'), false), POEM);
-  await until(async () => {
+  await retry(async () => {
     const totals = (await cli('ai', 'usage', '--users')).map((row) => [row.requests, row.prompt_tokens, row.completion_tokens].join());
     assert.ok(totals.includes('3,120,180') && totals.includes('1,40,60'), totals.join(' '));
   });
@@ -223,7 +224,7 @@ test('thinking counts against a quota', async () => {
   await cli('policy', 'set', 'user.ai_tokens_per_day=3000');
   const generate = sdks.openai(await signedIn());
   assert.equal(await generate(ask('think'), true), POEM);
-  await until(async () => assert.ok((await cli('ai', 'usage', '--users')).some((row) => row.completion_tokens === 3005)));
+  await retry(async () => assert.ok((await cli('ai', 'usage', '--users')).some((row) => row.completion_tokens === 3005)));
   await assert.rejects(generate(ask('think'), true), /user\.ai_tokens_per_day/);
 });
 

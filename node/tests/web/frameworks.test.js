@@ -6,7 +6,8 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
 const { open } = require('../browser/chromium');
-const { cli, createEnv, env, launch, moduleOf, packages, project, request, same, server, until, urls } = require('./harness');
+const { retry } = require('../lib/wait');
+const { cli, createEnv, env, launch, moduleOf, packages, project, request, same, server, urls } = require('./harness');
 
 function expressApp(version) {
   const express = require('express');
@@ -181,7 +182,7 @@ test('a deploy sends new requests to the new version, and lets open streams and 
     globalThis.socket.onopen = resolve;
   }));
   const heard = () => page.evaluate(() => globalThis.heard.toSorted());
-  await until(async () => assert.deepEqual(await heard(), ['版本1']));
+  await retry(async () => assert.deepEqual(await heard(), ['版本1']));
   const cloud = phone();
   const { socketTask } = await cloud.connectContainer({ service: 'shop', path: '/socket' });
   const received = [];
@@ -200,7 +201,7 @@ test('a deploy sends new requests to the new version, and lets open streams and 
   assert.equal(await page.evaluate(async () => (await (await fetch('/flask/count')).json()).version), 2);
 
   socketTask.send({ data: '还在' });
-  await until(() => assert.deepEqual(received, ['1 还在 user']));
+  await retry(() => assert.deepEqual(received, ['1 还在 user']));
   await page.evaluate(() => globalThis.socket.send('finish'));
-  await until(async () => assert.deepEqual(await heard(), ['1 finish visitor', '版本1', '结束1']));
+  await retry(async () => assert.deepEqual(await heard(), ['1 finish visitor', '版本1', '结束1']));
 });

@@ -7,9 +7,10 @@ const http = require('node:http');
 const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { js3 } = require('../js/apps');
+const { retry } = require('../lib/wait');
 const harness = require('./harness');
 
-const { cli, createCollection, createEnv, env, fails, listen, moduleOf, packages, project, request, same, secretId, secretKey, server, signedIn, until, urls, write } = harness;
+const { cli, createCollection, createEnv, env, fails, listen, moduleOf, packages, project, request, same, secretId, secretKey, server, signedIn, urls, write } = harness;
 const CLAIMS = ['x-wx-openid', 'X_WX_OPENID', 'x-wx-appid', 'x-wx-unionid', 'x-wx-source', 'x-wx-env', 'x-wx-from-openid', 'x-cloudbase-context', 'x-original-forwarded-for'];
 const FORGED = Object.fromEntries(CLAIMS.map((name) => [name, 'forged']));
 
@@ -118,7 +119,7 @@ test('an HTTP function uses the database, answers callFunction and has logs with
   assert.equal((await user.cloud.callHTTPFunction({ name: 'echo', path: '/count', method: 'POST', data: name })).data, 1);
   const { result } = await user.cloud.callFunction({ name: 'echo', data: { n: 2 } });
   same([result.method, result.url, JSON.parse(result.body).n], ['POST', '/', 2]);
-  await until(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'echo')), /served \/a/));
+  await retry(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'echo')), /served \/a/));
 });
 
 test('a caller that follows a redirect reaches the same server', async () => {
@@ -136,7 +137,7 @@ test('a redirect may lead to the site or to another route', async () => {
   const located = async (to) => (await request(`${urls[0]}/open/redirect?to=${to}`, { headers: { host } })).headers.location;
   assert.equal(await located('/'), '/open/');
   await cli('site', 'deploy', write({ 'index.html': 'home', 'redirect/index.html': 'other' }));
-  await until(async () => assert.equal(await located('/'), '/'));
+  await retry(async () => assert.equal(await located('/'), '/'));
   assert.deepEqual(await Promise.all(['/closed/a', '/login', '/redirect/', 'http://0.0.0.0:9000/'].map(located)),
     ['/closed/a', '/open/login', '/open/redirect/', `http://${host}/open/`]);
 });
@@ -147,8 +148,8 @@ test('on the host of a site, the path of an event function gets what the site ha
   await cli('deploy', project({ desk: { 'index.js': code, 'config.json': { triggers } } }));
   await cli('site', 'deploy', write({ 'index.html': 'home', 'desk/help.html': 'help' }), '--fallback', 'index.html');
   const send = (path, method = 'GET') => request(urls[0] + path, { method, headers: { host } });
-  await until(async () => assert.equal((await send('/desk/help.html')).text, 'help'));
-  await until(async () => assert.equal((await send('/desk/loans', 'POST')).text, 'POST,/desk/loans'));
+  await retry(async () => assert.equal((await send('/desk/help.html')).text, 'help'));
+  await retry(async () => assert.equal((await send('/desk/loans', 'POST')).text, 'POST,/desk/loans'));
   assert.equal((await send('/desk/loans.json')).text, 'GET,/desk/loans.json');
   assert.equal((await send('/desk/loans')).text, 'home');
   assert.equal((await send('/staff', 'POST')).status, 401);
@@ -173,14 +174,14 @@ test('the routes /admin and /web get what is no SDK call', async () => {
 
 test('a route takes an alias of its environment', async () => {
   await cli('env', 'alias', 'add', `${env}-old`);
-  await until(async () => assert.equal((await request(`${urls[0]}/http/${env}-old/open/a`)).json.headers['x-wx-env'], env));
+  await retry(async () => assert.equal((await request(`${urls[0]}/http/${env}-old/open/a`)).json.headers['x-wx-env'], env));
 });
 
 test('invoke rules apply to HTTP functions and services', async (t) => {
   await cli('policy', 'set', 'invoke.echo=false', 'invoke.orders=false');
   t.after(() => cli('policy', 'set', 'invoke.echo=true', 'invoke.orders=true'));
   for (const target of ['functions/echo?webfn=true', 'cloudrun/orders']) {
-    await until(async () => assert.equal((await request(`${urls[0]}/v1/${target}`, { headers: bearer() })).status, 403));
+    await retry(async () => assert.equal((await request(`${urls[0]}/v1/${target}`, { headers: bearer() })).status, 403));
   }
 });
 
@@ -205,7 +206,7 @@ test('a caller that does not read holds the server back', async () => {
 
 test('a server that exits fails its request, and the next request starts another', async () => {
   await fails(user.cloud.callHTTPFunction({ name: 'hasty', path: '/exit' }), -501001, /function `hasty` did not respond/);
-  await until(async () => assert.equal((await user.cloud.callHTTPFunction({ name: 'hasty' })).statusCode, 200));
+  await retry(async () => assert.equal((await user.cloud.callHTTPFunction({ name: 'hasty' })).statusCode, 200));
 });
 
 test('a server that cannot start fails its deploy with its output', async () => {

@@ -7,7 +7,7 @@ const { once } = require('node:events');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { until } = require('../lib/wait');
 const { Site } = require('../recovery/operator');
 const { CountingBucket } = require('./counting-bucket');
 

@@ -8,7 +8,7 @@ const { once } = require('node:events');
 const path = require('node:path');
 const { after, before, describe, it } = require('node:test');
 const { scratch, start, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { Site } = require('../recovery/operator');
 const { CountingBucket } = require('./counting-bucket');
 const { MIB, SmallDisk } = require('./small-disk');
@@ -90,7 +90,7 @@ describe('drills', () => {
     await site.cli(...backup('schedule', 'set'));
     await site.refuses(backup('drill'), 1, refusal);
     assert.match((await site.value('backup', 'schedule', 'show')).environments[0].drill_error, refusal);
-    if (isFull) await until(async () => assert.match(await site.cli('alert', 'firing'), /drill_failed/));
+    if (isFull) await retry(async () => assert.match(await site.cli('alert', 'firing'), /drill_failed/));
     await site.cli('db', 'insert', 'orders', '{"_id": "new"}');
     await site.cli('backup', 'schedule', 'remove');
   });

@@ -6,7 +6,7 @@ const { randomBytes } = require('node:crypto');
 const { once } = require('node:events');
 const { after, before, test } = require('node:test');
 const { write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { Site } = require('../recovery/operator');
 const { CountingBucket } = require('./counting-bucket');
 const { Uplink } = require('./uplink');
@@ -40,7 +40,7 @@ test('orders are stored ahead of the files of the first backup and of a new file
   await site.cli('storage', 'cp', write('clip', clip), ':clip');
   await site.cli('db', 'insert', 'orders', '{"_id": "new"}');
   const at = new Date().toISOString();
-  await until(() => site.cli('backup', 'restore', ...direct(), '--at', at, '--dry-run'));
+  await retry(() => site.cli('backup', 'restore', ...direct(), '--at', at, '--dry-run'));
   await until(() => relay.bytes - bytes > 300_000);
   const share = (relay.bytes - bytes) / LINE / (performance.now() - began) * 1000;
   assert.ok(share < 1 / 3, `the backup took ${share} of the line`);

@@ -12,7 +12,8 @@ const vm = require('node:vm');
 const { nodeSdk, registerMiniProgram } = require('../internet/clients');
 const { Cluster } = require('../internet/cluster');
 const { scratch, start, write } = require('../internet/programs');
-const { cleanups, createPhone, load, until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
+const { cleanups, createPhone, load } = require('../mini-program/client-phone');
 const { createWx } = require('../mini-program/wx');
 
 const PORT = 28300;
@@ -53,8 +54,7 @@ async function startNginx() {
   const config = `daemon off; master_process off; pid ${scratch}/nginx.pid; error_log stderr warn; events {}
     http { access_log off; ${folders.join(' ')}\n${recipe} }`;
   const nginx = start('nginx', ['-e', 'stderr', '-c', write('nginx.conf', config)]);
-  await until(async () => nginx.child.exitCode !== null || (await fetch(cdn)).status === 404);
-  assert.equal(nginx.child.exitCode, null, nginx.log);
+  await nginx.ready(async () => (await fetch(cdn)).status === 404);
 }
 
 /** Starts the app, and waits until it has stored the node's current answer for views. */
@@ -129,7 +129,7 @@ test('the host is validated, all clients use it, and stored links keep working',
   assert.match(refused.stderr, /expected a URL without a path/);
   write('project/yunbase.json', JSON.stringify({ policy: { files_url: `${cdn}/` } }));
   await cluster.cli('deploy', path.join(scratch, 'project'));
-  await until(async () => assert.equal(await serverLink(idOf('a.txt')), atCdn(storedLink)));
+  await retry(async () => assert.equal(await serverLink(idOf('a.txt')), atCdn(storedLink)));
   [ann, bob] = await Promise.all([ann.again(), bob.again()]);
   assert.equal(await bob.link('a.txt'), atCdn(storedLink));
   const name = '图 a+b (1).txt';

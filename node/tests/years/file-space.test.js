@@ -6,12 +6,13 @@ const { randomBytes } = require('node:crypto');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { setTimeout: sleep } = require('node:timers/promises');
 const { scratch } = require('../internet/programs');
+const { retry } = require('../lib/wait');
 const { Site, filesIn } = require('../recovery/operator');
 
 const MIB = 1 << 20;
 const FILES = 12;
+const TIMING = { timeoutMs: 120_000, intervalMs: 500 };
 const site = new Site(27840, { chunk_audit_interval_s: 1 });
 const contents = Array.from({ length: FILES }, () => randomBytes(MIB));
 // A third of the files, so that no segment becomes half dead.
@@ -20,16 +21,6 @@ const nameOf = (number) => `pictures/${number}.bin`;
 
 const allocated = ({ data }) => filesIn(path.join(data, 'chunks/segments')).reduce((sum, file) => sum + fs.statSync(file).blocks * 512, 0);
 const chunks = async () => JSON.parse(await site.cli('status', '-o', 'json')).nodes.map((node) => node.chunks);
-
-async function eventually(check) {
-  for (const deadline = Date.now() + 120_000; ; await sleep(500)) {
-    try {
-      return await check();
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-    }
-  }
-}
 
 before(async () => {
   await (process.env.YUNBASE_TEST_FILE_NODES === '3' ? site.startThree() : site.bootstrap());
@@ -50,15 +41,15 @@ test('a purge needs confirmation, and a dry run changes nothing', async () => {
 });
 
 test('a purge frees the space of deleted files, keeps shared content, and is audited', async () => {
-  await eventually(() => site.nodes.forEach((node) => assert.ok(allocated(node) >= FILES * MIB)));
+  await retry(() => site.nodes.forEach((node) => assert.ok(allocated(node) >= FILES * MIB)), TIMING);
   assert.deepEqual(await site.value('storage', 'purge', ':pictures', '--yes'), { purged: 4, bytes: 4 * MIB, space: 'freed within about a minute' });
   assert.equal((await site.value('storage', 'usage')).deleted_files, 0);
-  await eventually(async () => {
+  await retry(async () => {
     // Three files are freed, less the blocks that hold record headers.
     for (const node of site.nodes) assert.ok(allocated(node) < (FILES - 2.4) * MIB, `${allocated(node)}`);
     const reported = (await chunks()).map((one) => one.stored_bytes);
     site.nodes.forEach((node, at) => assert.ok(Math.abs(reported[at] - allocated(node)) < MIB / 8, `${reported[at]}`));
-  });
+  }, TIMING);
   assert.ok((await site.download('copy.bin')).equals(contents[0]));
   assert.ok((await site.download(nameOf(1))).equals(contents[1]));
   await site.cli('storage', 'verify', '--deep');

@@ -8,7 +8,7 @@ const path = require('node:path');
 const test = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { scratch, succeed, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry, until } = require('../lib/wait');
 const { startOutside } = require('../state/outside');
 const { PASSWORD, Shop } = require('../state/shop');
 const { read } = require('../state/table');
@@ -53,7 +53,7 @@ async function open(t, port, count, settings) {
     leave: (mib) => Promise.all(disks.map((disk) => disk.leave(mib))),
     clear: () => disks.forEach((disk) => disk.clear()),
     signIn: async () => (await shop.rpc('Operators/SignIn', OWNER, '')).accessToken,
-    refuses: (request) => until(() => assert.rejects(request, REFUSAL)),
+    refuses: (request) => retry(() => assert.rejects(request, REFUSAL)),
     async assertNothingLost() {
       const stored = new Set(await site.ids('orders'));
       assert.deepEqual(acknowledged.filter((id) => !stored.has(id)), []);
@@ -90,7 +90,7 @@ async function fillsUnderLoad({ site, disks, execute, insert, order, leave, sign
     assert.ok((await site.ids('orders')).length > 0);
     await execute({ dropCollection: { collection: 'events' } }, await signIn());
     await site.cli('db', 'collection', 'purge', 'events', '--yes');
-    await until(order);
+    await retry(order);
     await until(() => disks.every((disk) => disk.freeMib > 256 + 40));
   });
   await assertNothingLost();
@@ -103,7 +103,7 @@ async function servesFromTheReserve({ site, shop, order, leave, clear, signIn, r
     '--silent', '--fail-with-body', '--request', method, '--aws-sigv4', 'aws:amz:us-east-1:s3', '--user', `${site.secretId}:${site.secretKey}`,
     '--header', 'x-amz-content-sha256: UNSIGNED-PAYLOAD', `http://127.0.0.1:${site.nodes.at(-1).s3}/${env}/second.txt`,
   ]);
-  await until(order);
+  await retry(order);
   shop.outside = await startOutside();
   await Promise.all([shop.connectWechat(), shop.deploy('only')]);
   await shop.rpc('Policies/UpdatePolicy', { env, set: [{ name: 'sign_in.anonymous', value: 'true' }] });
@@ -125,7 +125,7 @@ async function servesFromTheReserve({ site, shop, order, leave, clear, signIn, r
 
   // The second half does not.
   await leave(80);
-  await until(() => assert.rejects(shop.auth('signin/anonymously')));
+  await retry(() => assert.rejects(shop.auth('signin/anonymously')));
   assert.equal(await shop.outside.wechat.pay.send(shop.outside.wechat.pay.requestPayment(payment)), 204);
   await signIn();
   for (const command of [
@@ -143,7 +143,7 @@ async function servesFromTheReserve({ site, shop, order, leave, clear, signIn, r
   assert.deepEqual([Number(notice.attempts), await site.ids('payments')], [0, []]);
 
   clear();
-  await until(async () => assert.deepEqual(await site.ids('payments'), ['order-1']));
+  await retry(async () => assert.deepEqual(await site.ids('payments'), ['order-1']));
 }
 
 /** Takes the last byte under load until a write has failed for it. The node may notice in time, so this can take several tries. */
@@ -153,9 +153,9 @@ function runOutOfSpace({ site, insert, order, leave, clear }, documentKib) {
   const bulk = () => insert('payments', { text: randomBytes(documentKib << 10).toString('base64') });
   return underLoad([order, bulk, bulk], () => until(async () => {
     clear();
-    await until(order);
+    await retry(order);
     await leave(0);
-    await until(() => hasRestarted() || assert.rejects(order, REFUSAL));
+    await retry(() => (hasRestarted() ? undefined : assert.rejects(order, REFUSAL)));
     return hasRestarted();
   }));
 }
@@ -164,9 +164,9 @@ async function losesTheLastByte(cluster) {
   const { site, order, clear, hasBallast, assertNothingLost, assertRunning } = cluster;
   await runOutOfSpace(cluster, 768);
   clear();
-  await until(order);
-  await until(() => site.cli('storage', 'cp', write('after.txt', 'after'), ':after.txt').then(() => true));
-  await until(async () => assert.match(await site.cli('fn', 'invoke', 'events'), /errcode/));
+  await retry(order);
+  await retry(() => site.cli('storage', 'cp', write('after.txt', 'after'), ':after.txt'));
+  await retry(async () => assert.match(await site.cli('fn', 'invoke', 'events'), /errcode/));
   await assertNothingLost();
   assertRunning();
   await hasBallast();
@@ -181,7 +181,7 @@ async function startsOnAFullDisk({ site, disks, execute, order, leave, clear, si
   await execute({ dropCollection: { collection: 'payments' } }, await signIn());
   await site.cli('db', 'collection', 'purge', 'payments', '--yes');
   clear();
-  await until(order);
+  await retry(order);
   await assertNothingLost();
 }
 
@@ -195,7 +195,7 @@ async function followersFillFirst({ site, disks, order, clear, signIn, refuses }
   await until(signIn);
   await site.cli('db', 'delete', 'orders', '{}');
   clear();
-  await until(order);
+  await retry(order);
 }
 
 /** Small write buffers make a flush fail before the log does. The chunks have a disk of their own. */
@@ -206,13 +206,13 @@ async function failsToFlush(t) {
   const cluster = await open(t, 29200, 1, { groups: 8, write_buffer_mib: 1, chunk_dirs: [path.join(chunks.folder, 'chunks')] });
   const { site, order, clear, signIn, assertNothingLost, assertRunning } = cluster;
   const [node] = site.nodes;
-  const upload = (name) => site.cli('storage', 'cp', write(name, name), `:${name}`).then(() => true);
+  const upload = (name) => site.cli('storage', 'cp', write(name, name), `:${name}`);
   await upload('before.txt');
 
   await runOutOfSpace(cluster, 192);
   await until(signIn);
   clear();
-  await until(order);
+  await retry(order);
 
   await node.server.kill();
   await chunks.leave(0);
@@ -220,7 +220,7 @@ async function failsToFlush(t) {
   assert.doesNotMatch(node.server.log, /too full to start/);
   assert.equal(String(await site.download('before.txt')), 'before.txt');
   chunks.clear();
-  await until(() => upload('later.txt'));
+  await retry(() => upload('later.txt'));
   await assertNothingLost();
   assertRunning();
 }

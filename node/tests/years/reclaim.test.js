@@ -7,7 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { Site } = require('../recovery/operator');
 
 const MIB = 1 << 20;
@@ -75,20 +75,20 @@ test('a purge returns the space, except for the changes that a backup or a trigg
   const empty = storedBytes(plain);
   await Promise.all([importOrders(plain, 32), holdUp(backedUp, hideRepository), holdUp(triggered, pauseTrigger)]);
   // The Raft log of an idle group is cut behind a snapshot, which then shares the files of the documents.
-  await until(() => assert.ok(storedBytes(plain, 'consensus') < 16 * MIB));
+  await retry(() => assert.ok(storedBytes(plain, 'consensus') < 16 * MIB));
   assert.ok(storedBytes(plain, 'snapshots') > 32 * MIB);
 
   for (const site of [backedUp, triggered, plain]) {
     for (const step of ['drop', 'purge']) await site.cli('db', 'collection', step, 'orders', '--yes');
   }
   // Any one copy of the documents would exceed this.
-  await until(() => assert.ok(storedBytes(plain) < empty + 24 * MIB, `${storedBytes(plain) - empty} bytes remain`));
+  await retry(() => assert.ok(storedBytes(plain) < empty + 24 * MIB, `${storedBytes(plain) - empty} bytes remain`));
   for (const site of [backedUp, triggered]) assert.ok(storedBytes(site, 'state') > 10 * MIB);
 
   fs.rmSync(repository);
   fs.renameSync(`${repository}.away`, repository);
   await triggered.cli('policy', 'set', 'triggers=true');
-  await until(async () => assert.deepEqual(await triggered.ids('seen'), ['unread']));
+  await retry(async () => assert.deepEqual(await triggered.ids('seen'), ['unread']));
   await backedUp.archived('--repo', repository, '--as', 'copy');
   assert.doesNotMatch(backedUp.nodes[0].server.log, /starts over|has no backup of this/);
 });

@@ -7,7 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { retry } = require('../lib/wait');
 const { Site, stop } = require('../recovery/operator');
 
 const MIB = 1 << 20;
@@ -21,7 +21,7 @@ async function restartWithReserve(factor) {
   await stop(node);
   const { bavail, bsize } = fs.statfsSync(node.data);
   await site.restart(node, { YUNBASE_DISK_RESERVE_MIB: String(Math.round((bavail * bsize * factor) / MIB)) });
-  await until(async () => assert.ok((await space()).disks[0].parts.documents > 0));
+  await retry(async () => assert.ok((await space()).disks[0].parts.documents > 0));
 }
 
 before(async () => {
@@ -35,7 +35,7 @@ before(async () => {
 });
 
 test('status shows what takes the disk', async () => {
-  await until(async () => {
+  await retry(async () => {
     const { disks: [disk], environments, collections } = await space();
     assert.deepEqual([disk.name, disk.reserve_bytes, disk.days_left], ['data_dir', 256 * MIB, null]);
     assert.equal(disk.parts.deleted_files, MIB);
@@ -72,7 +72,7 @@ test('just above the reserve, writes work, but imports and index builds are refu
   await site.cli('db', 'insert', 'orders', '{"n": -1}');
   await site.refuses(['db', 'index', 'create', 'orders', 'n'], 7, /the index build needs about 1 MiB, but node 1 has/);
   await site.refuses(['db', 'import', 'more', write('more.jsonl', rows(1)), '--no-room-check'], 7, /the import was stopped/);
-  await until(async () => {
+  await retry(async () => {
     const [disk] = (await space()).disks;
     assert.deepEqual([disk.state, disk.growth_bytes_per_day], ['nearly_full', 24 * MIB]);
     // The free space is newer than the forecast, and other programs use the same disk.

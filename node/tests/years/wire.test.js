@@ -10,7 +10,7 @@ const { buffer } = require('node:stream/consumers');
 const { before, test } = require('node:test');
 const { gunzipSync, gzipSync } = require('node:zlib');
 const { scratch, write } = require('../internet/programs');
-const { until } = require('../mini-program/client-phone');
+const { until } = require('../lib/wait');
 const { Site } = require('../recovery/operator');
 
 const site = new Site(28740);

@@ -1,7 +1,7 @@
 'use strict';
 // The requests for files on the HTTP port: the actions of `/admin` and `/web`, `/v1/storages`, and the URLs that they give out.
 
-const { until } = require('../../mini-program/client-phone');
+const { until } = require('../../lib/wait');
 const { ENV, admin, form, get, post, send, web } = require('../client');
 const { must } = require('../outcome');
 const { OPENID, SHOWS_SECRET: shows, callers, disable, inOwnEnvironment, manage, newFile, newKey, newName, newWechatUser } = require('../shop');

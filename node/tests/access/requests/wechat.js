@@ -2,7 +2,7 @@
 // The requests in WeChat's protocols: its server API for cloud development, calls that go on to WeChat, and its notices.
 
 const { createCipheriv, createHash, randomBytes } = require('node:crypto');
-const { until } = require('../../mini-program/client-phone');
+const { until } = require('../../lib/wait');
 const { ENV, NOBODY, form, get, post, send } = require('../client');
 const { must } = require('../outcome');
 const { APPID, APP_SECRET, OPENID, PUSH, SHOWS_SECRET: shows, callers, execute, newFile, newName, newOrder, servers, withSetting } = require('../shop');

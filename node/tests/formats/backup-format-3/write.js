@@ -5,8 +5,8 @@
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
+const { retry } = require('../../lib/wait');
 const { pack } = require('../fixture');
-const { eventually } = require('../server');
 const { ENV, PICTURE, STAGES, idOf, order } = require('./content');
 const { backup, bootstrap, cli, execute } = require('./operator');
 
@@ -22,7 +22,7 @@ async function change(stage) {
 /** Waits until the schedule has stored the present, and returns the last restorable moment. @returns {Promise<string>} */
 function archived() {
   const now = Date.now();
-  return eventually(async () => {
+  return retry(async () => {
     const { until } = (await backup('list')).at(-1);
     assert.ok(Date.parse(until) > now);
     return until;
@@ -53,7 +53,7 @@ async function main() {
   }
   // A schedule that resumes a backup merges its segments.
   await backup('schedule', 'set');
-  await eventually(async () => assert.match(segments().join(), /^[^,]*merged_files[^,]*$/));
+  await retry(async () => assert.match(segments().join(), /^[^,]*merged_files[^,]*$/));
   await change('latest');
   moments.latest = await archived();
   await server.stop();

@@ -5,8 +5,9 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
+const { retry } = require('../../lib/wait');
 const client = require('../client');
-const { eventually, startServer } = require('../server');
+const { startServer } = require('../server');
 const { BACKUP_PASSWORD, ENV, KEY, REPOSITORY } = require('./content');
 
 /** @type {(method: string, body?: object) => Promise<any>} */
@@ -40,7 +41,7 @@ const bootstrap = ({ secretId, secretKey }) =>
  * @param {number} moment
  * @returns {Promise<string>}
  */
-const archived = (moment) => eventually(async () => {
+const archived = (moment) => retry(async () => {
   const { until } = (await backup('list')).at(-1);
   assert.ok(Date.parse(until) > moment, `the backup ends at ${until}`);
   return until;

@@ -5,11 +5,11 @@ const assert = require('node:assert/strict');
 const { createHmac, randomUUID, verify } = require('node:crypto');
 const fs = require('node:fs');
 const path = require('node:path');
+const { retry } = require('../../lib/wait');
 const client = require('../client');
 const { FUTURE } = require('../format-1/content');
 const { ENV, FUTURE_ENV, KEY, OPERATOR, WECHAT } = require('../release-0.2.0/content');
 const { cli, execute, rpc } = require('../release-0.2.0/operator');
-const { eventually } = require('../server');
 const content = require('./content');
 const { cloudPay, push, scan, send, withOutside } = require('./outside');
 
@@ -65,7 +65,7 @@ const environment = {
   'a pushed message is decrypted and reaches its function': async () => {
     const Content = randomUUID();
     assert.equal(await push(ENV, WECHAT.appid, { Content }), 'success');
-    await eventually(async () => assert.ok(JSON.stringify(await cli('fn', 'logs', 'receiver')).includes(`pushed ${Content}`)));
+    await retry(async () => assert.ok(JSON.stringify(await cli('fn', 'logs', 'receiver')).includes(`pushed ${Content}`)));
   },
 };
 

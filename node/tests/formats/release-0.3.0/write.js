@@ -7,13 +7,14 @@
 const assert = require('node:assert/strict');
 const { createPublicKey } = require('node:crypto');
 const fs = require('node:fs');
+const { retry } = require('../../lib/wait');
 const { Pay } = require('../../wechat/stand-in/pay');
 const client = require('../client');
 const { FUTURE } = require('../format-1/content');
 const { ENV, FUTURE_ENV, KEY, OPERATOR, WECHAT } = require('../release-0.2.0/content');
 const { cli, execute, rpc } = require('../release-0.2.0/operator');
 const { deploy, file, putFile, write } = require('../release-0.2.0/write');
-const { HTTP_ADDRESS, eventually } = require('../server');
+const { HTTP_ADDRESS } = require('../server');
 const content = require('./content');
 const { cloudPay, push, scan, withOutside } = require('./outside');
 
@@ -42,7 +43,7 @@ async function writePayments() {
   }
   const refund = { out_trade_no: 'refunded-order', out_refund_no: REFUND.number, total_fee: ORDERS['refunded-order'], refund_fee: REFUND.fen, function_name: 'receiver' };
   assert.ok((await cloudPay('refund', refund)).refund_id);
-  await eventually(async () => assert.equal((await rpc('Payments/ListFinishedPayNotices', { env })).notices.length, 2));
+  await retry(async () => assert.equal((await rpc('Payments/ListFinishedPayNotices', { env })).notices.length, 2));
   await rpc('MessagePush/SetPushApp', { env, appid: APP.appid, ...content.PUSH });
   await push(env, APP.appid, { Content: 'undelivered' });
   return createPublicKey(pay.credentials.privateKey).export({ type: 'spki', format: 'pem' });
@@ -55,7 +56,7 @@ async function writeExpiringRecords() {
   await client.rest(client.apiKey(KEY), `/v1/ai/oracle/chat/completions?env=${env}`, { model: 'small', messages: [] });
   const exported = { env, file_path: 'export.json', query: 'db.collection("things").get()' };
   const { job_id: exportJob } = await client.rest(undefined, `/tcb/databasemigrateexport?access_token=${client.apiKey(KEY)}`, exported);
-  await eventually(() => rpc('Storage/Stat', { env, path: exported.file_path }));
+  await retry(() => rpc('Storage/Stat', { env, path: exported.file_path }));
   return { merchantKey, exportJob };
 }
 
@@ -83,7 +84,7 @@ async function writeMailUser(mail) {
   await rpc('CodeSenders/SetCodeSender', { env: ENV, sender: content.SENDER, secret: content.SENDER_SECRET });
   await cli('policy', 'set', 'sign_up_by_code=true');
   const { verification_id } = await client.auth(ENV, 'verification', { email });
-  const code = await eventually(async () => /** @type {string[]} */ (mail.join().match(/Your code: (\d+)/))[1]);
+  const code = await retry(async () => /** @type {string[]} */ (mail.join().match(/Your code: (\d+)/))[1]);
   const { verification_token } = await client.auth(ENV, 'verification/verify', { verification_id, verification_code: code });
   const { sub } = await client.auth(ENV, 'signup', { ...content.MAIL_USER, verification_token });
   return sub;
@@ -123,7 +124,7 @@ async function last() {
   await rpc('Restores/SetDrillInterval', { everyS: content.DRILL_EVERY_S });
   const { environments } = await rpc('Cluster/ListEnvironments');
   for (const { name } of environments) await rpc('Restores/RequestDrill', { env: name });
-  return eventually(async () => {
+  return retry(async () => {
     const { drills, requested } = await rpc('Restores/ListDrills');
     assert.deepEqual([drills.length, requested], [environments.length, []]);
     return { drills };

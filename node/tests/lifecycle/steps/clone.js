@@ -3,7 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { start } = require('../../internet/programs');
-const { until } = require('../../mini-program/client-phone');
+const { retry } = require('../../lib/wait');
 const { expect } = require('../compare');
 const { NAMES } = require('../model');
 const { System, timelinesAt } = require('../system');
@@ -20,10 +20,10 @@ async function runClone(system, env) {
   /** @type {System} */
   const clone = Object.assign(Object.create(System.prototype), system, { url: `http://127.0.0.1:${http + 10}` });
   try {
-    await until(() => clone.putFile(env, NAMES.file[0], 0));
+    await retry(() => clone.putFile(env, NAMES.file[0], 0));
     const written = new Date().toISOString();
     let at = '';
-    await until(async () => {
+    await retry(async () => {
       for (const node of [system, clone]) await node.tick(env);
       const backups = (await system.backup('list', '--env', env)).filter((backup) => backup.until > written);
       const isShared = (/** @type {string} */ moment) => timelinesAt(backups, moment).length > 1;

@@ -2,19 +2,20 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { execFileSync, fork } = require('node:child_process');
+const { fork } = require('node:child_process');
 const { once } = require('node:events');
 const { mkdirSync, mkdtempSync, rmSync, writeFileSync } = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
+const { BINARY, succeedSync } = require('../../lib/processes');
 const { Phone } = require('../runner');
 const { compileView } = require('../runner/views');
 const { PROJECT } = require('../vendor-project');
 
 const ORIGIN = 'https://api.example.com';
 const scratch = mkdtempSync(path.join(os.tmpdir(), 'yunbase-compiler-'));
-const yunbase = (...words) => execFileSync(process.env.YUNBASE_BIN || 'yunbase', [...words, '--url', ORIGIN], { stdio: 'pipe' });
+const yunbase = (...words) => succeedSync(BINARY, [...words, '--url', ORIGIN]);
 
 // The compiler reads npm's settings from the home folder. Its workers join its process group.
 const env = { PATH: process.env.PATH, HOME: scratch, TMPDIR: scratch, YUNBASE_COMPILER_DIR: process.env.YUNBASE_COMPILER_DIR };
@@ -51,7 +52,7 @@ async function assertInstalls(t, output) {
   t.after(() => phone.close());
   phone.wx.phone.setNetwork('none');
   phone.launch('yunbase-check/index');
-  await phone.until(() => phone.screen.find('.yb-again'));
+  await phone.retry(() => phone.screen.find('.yb-again'));
   phone.screen.find('#client.yb-passed');
   phone.screen.find('#server.yb-failed', 'Join a network');
   assert.deepEqual(phone.errors, []);
