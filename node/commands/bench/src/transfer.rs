@@ -6,16 +6,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full, Limited};
-use hyper_rustls::HttpsConnector;
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
 use serde_json::{Value, json};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_client::auth::Credentials;
-use yunbase_net::tls::public_client_config;
+use yunbase_outbound::{Client, ClientBuilder, public_client_config};
 
 use crate::workload::StepError;
 
@@ -27,7 +23,7 @@ const RUNS_MAX: u64 = 100;
 /// Connections to one node, shared by clients.
 #[derive(Clone)]
 pub(super) struct Transfers {
-    http: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
+    http: Client<Full<Bytes>>,
     url: String,
     env: String,
     authorization: String,
@@ -54,13 +50,8 @@ impl Transfers {
             None => return Err(CliError::usage("workload txn requires a secret key")),
         };
         let tls = public_client_config().map_err(|error| CliError::failed(error.to_string()))?;
-        let connector = hyper_rustls::HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .build();
         Ok(Self {
-            http: Client::builder(TokioExecutor::new()).build(connector),
+            http: ClientBuilder::new(tls).build(),
             url: url.cloned().unwrap_or_default(),
             env: target.env.clone(),
             authorization: format!("Bearer {key}"),

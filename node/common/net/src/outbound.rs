@@ -7,10 +7,7 @@ use std::time::Duration;
 use axum::body::Bytes;
 use http::{HeaderValue, Request, Response, header};
 use http_body_util::{BodyExt as _, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
+use yunbase_outbound::{Client, ClientBuilder, public_client_config};
 
 /// Shorter than the idle timeouts of common proxies, so that a pooled connection is still open.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -27,21 +24,13 @@ pub enum OutboundError {
 }
 
 /// A pool of HTTP and HTTPS connections.
-pub struct Outbound(Client<HttpsConnector<HttpConnector>, Full<Bytes>>);
+pub struct Outbound(Client<Full<Bytes>>);
 
 impl Outbound {
     /// Loads the machine's certificate authorities.
     pub fn new() -> Result<Self, rustls::Error> {
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(crate::tls::public_client_config()?)
-            .https_or_http()
-            .enable_http1()
-            .build();
-        let client = Client::builder(TokioExecutor::new())
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .pool_timer(TokioTimer::new())
-            .build(connector);
-        Ok(Self(client))
+        let client = ClientBuilder::new(public_client_config()?).idle_timeout(IDLE_TIMEOUT);
+        Ok(Self(client.build()))
     }
 
     /// Returns the whole response, whatever its status.

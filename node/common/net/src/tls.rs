@@ -16,6 +16,7 @@ use rcgen::{
 use serde::{Deserialize, Serialize};
 use tonic::transport::{Certificate, ClientTlsConfig, Identity, ServerTlsConfig};
 use yunbase_base::durable_file;
+pub use yunbase_outbound::{client_config, public_client_config};
 
 const KIND: &str = "certificates";
 const VERSION: u32 = 1;
@@ -229,27 +230,6 @@ impl JoinToken {
             .ca_certificate(Certificate::from_pem(&self.authority))
             .assume_http2(true)
     }
-}
-
-/// TLS settings for servers outside the cluster, which are verified against this machine's certificate authorities.
-pub fn public_client_config() -> Result<rustls::ClientConfig, rustls::Error> {
-    let found = rustls_native_certs::load_native_certs();
-    for error in &found.errors {
-        tracing::warn!(%error, "failed to load the system CA certificates");
-    }
-    let mut roots = rustls::RootCertStore::empty();
-    roots.add_parsable_certificates(found.certs);
-    client_config(roots)
-}
-
-/// TLS settings for servers that are verified against `roots`.
-pub fn client_config(roots: rustls::RootCertStore) -> Result<rustls::ClientConfig, rustls::Error> {
-    let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
-    let builder = rustls::ClientConfig::builder_with_provider(provider);
-    Ok(builder
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth())
 }
 
 #[cfg(test)]

@@ -8,16 +8,13 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::{Request, StatusCode, Uri, header};
 use http_body_util::{BodyExt as _, Full, Limited};
-use hyper_rustls::HttpsConnectorBuilder;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use yunbase_base::audit::record::bounded;
 use yunbase_base::clock::now_ms;
 use yunbase_net::outbound::root_cause;
-use yunbase_net::tls::public_client_config;
+use yunbase_outbound::{ClientBuilder, public_client_config};
 
 use crate::message::Message;
 
@@ -143,12 +140,7 @@ impl Webhook {
     ) -> Result<(StatusCode, Bytes), Box<dyn Error + Send + Sync>> {
         // Messages are rare, so neither the client nor its connection is kept.
         let tls = tokio::task::spawn_blocking(public_client_config).await??;
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .build();
-        let client = Client::builder(TokioExecutor::new()).build(connector);
+        let client = ClientBuilder::new(tls).build();
         let (url, body) = self.request(message, now_ms());
         let request = Request::post(url)
             .header(header::CONTENT_TYPE, "application/json; charset=utf-8")

@@ -10,9 +10,6 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::{Body, Frame, SizeHint};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::{Client, connect};
-use hyper_util::rt::{TokioExecutor, TokioTimer};
 use object_store::ClientOptions;
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
@@ -20,6 +17,7 @@ use object_store::client::{
 };
 use tokio::time::Instant;
 use yunbase_base::traffic::Kind;
+use yunbase_outbound::{Client, ClientBuilder, public_client_config};
 
 use crate::line::Pace;
 use crate::repository::OBJECT_BYTES_MAX;
@@ -138,27 +136,13 @@ impl Body for Upload {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Http(Client<HttpsConnector<connect::HttpConnector>, Upload>);
+pub(crate) struct Http(Client<Upload>);
 
 impl Http {
     pub(crate) fn new() -> Result<Self, rustls::Error> {
-        let mut roots = rustls::RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let tls = rustls::ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        let mut tcp = connect::HttpConnector::new();
-        tcp.set_nodelay(true);
-        tcp.enforce_http(false);
-        let connector = HttpsConnectorBuilder::new().with_tls_config(tls);
-        let connector = connector.https_or_http().enable_http1().wrap_connector(tcp);
-        let client = Client::builder(TokioExecutor::new())
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .pool_timer(TokioTimer::new())
-            .build(connector);
-        Ok(Self(client))
+        let mut client = ClientBuilder::new(public_client_config()?).idle_timeout(IDLE_TIMEOUT);
+        client.tcp.set_nodelay(true);
+        Ok(Self(client.build()))
     }
 
     async fn exchange(

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use yunbase_auth::{CODE_MINUTES, Contact};
 use yunbase_net::outbound::{Outbound, OutboundError};
+use yunbase_outbound::tc3;
 
 use crate::record::Provider;
 use crate::{Content, Message};
@@ -76,28 +77,13 @@ fn tencent(
         "TemplateId": message.template(), "TemplateParamSet": values,
     });
     let (body, host) = (body.to_string(), uri.host().unwrap_or_default());
-    let canonical = format!(
-        "POST\n/\n\ncontent-type:application/json\nhost:{host}\n\ncontent-type;host\n{}",
-        digest(&body)
-    );
-    let (seconds, scope) = (
-        now.as_second(),
-        format!("{}/sms/tc3_request", now.strftime("%Y-%m-%d")),
-    );
-    let key = (scope.split('/')).fold(
-        format!("TC3{}", message.secret).into_bytes(),
-        |key, part| mac(&key, part),
-    );
-    let signature = hex::encode(mac(
-        &key,
-        &format!(
-            "TC3-HMAC-SHA256\n{seconds}\n{scope}\n{}",
-            digest(&canonical)
-        ),
-    ));
-    let authorization = format!(
-        "TC3-HMAC-SHA256 Credential={}/{scope}, SignedHeaders=content-type;host, Signature={signature}",
-        sender.user
+    let authorization = tc3::authorization(
+        (&sender.user, message.secret),
+        "sms",
+        host,
+        "application/json",
+        &body,
+        now,
     );
     Ok(Request::post(uri)
         .header(header::AUTHORIZATION, authorization)
@@ -105,7 +91,7 @@ fn tencent(
         .header("x-tc-action", "SendSms")
         .header("x-tc-version", "2021-01-11")
         .header("x-tc-region", "ap-guangzhou")
-        .header("x-tc-timestamp", seconds)
+        .header("x-tc-timestamp", now.as_second())
         .body(body.into()))
 }
 

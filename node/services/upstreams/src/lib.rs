@@ -14,10 +14,6 @@ use std::time::Duration;
 
 use axum::body::Body;
 use http::{Request, Response, header};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
 use yunbase_base::admission::ModelAdmission;
 use yunbase_base::call::{Execute, Failure, Retry};
 use yunbase_base::clock::Clock;
@@ -26,6 +22,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::FunctionCall;
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_outbound::{Client, ClientBuilder, public_client_config};
 use yunbase_proxy::{Forwarded, HttpFunctions, Outgoing, ServerAddress, Upstream, headers};
 
 pub use self::chat::ChatError;
@@ -38,7 +35,7 @@ const CONNECTION_IDLE_MAX: Duration = Duration::from_millis(1500);
 /// The buffer of a connection, which also limits the head of a response.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
-type HttpClient = Client<HttpsConnector<HttpConnector>, Outgoing>;
+type HttpClient = Client<Outgoing>;
 
 /// The services and AI providers of all environments.
 pub struct Upstreams {
@@ -110,19 +107,12 @@ impl Upstreams {
 
     fn client(&self) -> Result<&HttpClient, Failure> {
         let client = self.client.get_or_init(|| {
-            let tls =
-                yunbase_net::tls::public_client_config().map_err(|error| error.to_string())?;
-            let mut plain = HttpConnector::new();
-            plain.enforce_http(false);
-            plain.set_nodelay(true);
-            plain.set_connect_timeout(Some(CONNECT_TIMEOUT));
-            let connector = HttpsConnectorBuilder::new().with_tls_config(tls);
-            let connector = connector.https_or_http().enable_http1();
-            Ok(Client::builder(TokioExecutor::new())
-                .pool_idle_timeout(CONNECTION_IDLE_MAX)
-                .pool_timer(TokioTimer::new())
-                .http1_max_buf_size(BUFFER_BYTES_MAX)
-                .build(connector.wrap_connector(plain)))
+            let tls = public_client_config().map_err(|error| error.to_string())?;
+            let mut client = ClientBuilder::new(tls).idle_timeout(CONNECTION_IDLE_MAX);
+            client.tcp.set_nodelay(true);
+            client.tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
+            client.http.http1_max_buf_size(BUFFER_BYTES_MAX);
+            Ok(client.build())
         });
         client.as_ref().map_err(|why| {
             let message = format!("failed to set up TLS for outside servers: {why}");

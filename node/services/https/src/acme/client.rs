@@ -8,16 +8,13 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt as _, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::{self, connect::HttpConnector};
-use hyper_util::rt::TokioExecutor;
 use instant_acme::{BodyWrapper, BytesResponse, Error, HttpClient, Problem};
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use serde_json::Value;
 use yunbase_base::clock::now_ms;
-use yunbase_net::tls::{client_config, public_client_config};
+use yunbase_outbound::{ClientBuilder, client_config, public_client_config};
 
 use super::schedule::RETRY_AFTER_MS_MAX;
 
@@ -28,7 +25,7 @@ const RESPONSE_BYTES_MAX: usize = 1 << 20;
 const USER_AGENT: &str = concat!("yunbase/", env!("CARGO_PKG_VERSION"));
 
 #[derive(Clone)]
-pub(super) struct Client(legacy::Client<HttpsConnector<HttpConnector>, BodyWrapper<Bytes>>);
+pub(super) struct Client(yunbase_outbound::Client<BodyWrapper<Bytes>>);
 
 impl Client {
     /// Trusts the authorities in `ca_file`, or those of the system.
@@ -40,11 +37,11 @@ impl Client {
                     .with_context(|| format!("failed to load acme_ca_file {}", path.display()))?,
             )?,
         };
-        let connector = HttpsConnectorBuilder::new().with_tls_config(config);
-        let connector = connector.https_only().enable_http1().build();
+        let mut client = ClientBuilder::new(config);
+        client.https_only = true;
         // Requests are hours apart.
-        let mut builder = legacy::Client::builder(TokioExecutor::new());
-        Ok(Self(builder.pool_max_idle_per_host(0).build(connector)))
+        client.http.pool_max_idle_per_host(0);
+        Ok(Self(client.build()))
     }
 
     /// Fetches a resource that needs no account. Also returns the time in its `Retry-After` header.
