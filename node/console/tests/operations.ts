@@ -70,7 +70,7 @@ export const troubled = {
   }),
   'Jobs/ListJobs': () => ({
     nodes: [
-      { node: 1, jobs: [backgroundJob('timers')] },
+      { node: 1, jobs: [backgroundJob('purge', { lastError: 'no leader' }), backgroundJob('timers')] },
       {
         node: 2,
         jobs: [

@@ -15,10 +15,11 @@ use tokio::task::spawn_blocking;
 use yunbase_backup_service::LocalCluster;
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::record;
-use yunbase_consensus::DiskRoom;
+use yunbase_consensus::{DiskRoom, GroupId};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 use yunbase_docdb::{Budget, Database, ErrorCode, Position};
 use yunbase_faas::record::{CHANGES, ChangeRecord};
+use yunbase_jobs::every;
 use yunbase_router::Router;
 use yunbase_router::group_runtime::GroupRuntime;
 
@@ -69,23 +70,31 @@ impl History {
 pub(super) fn run(
     router: Arc<Router>,
     backups: Arc<LocalCluster>,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut histories = BTreeMap::new();
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep(PAUSE) => {}
-                _ = stop.wait_for(|stopping| *stopping) => return,
-            }
-            for group in router.groups() {
-                let history = histories.entry(group.id()).or_default();
-                if let Err(error) = Box::pin(look(&group, &backups, history)).await {
-                    tracing::debug!(group = %group.id(), %error, "failed to shorten the change log");
-                }
-            }
-        }
+        let mut passes = every(PAUSE, stop);
+        while passes.step(pass(&router, &backups, &mut histories)).await {}
     })
+}
+
+async fn pass(
+    router: &Router,
+    backups: &LocalCluster,
+    histories: &mut BTreeMap<GroupId, History>,
+) -> Vec<String> {
+    let mut errors = Vec::new();
+    for group in router.groups() {
+        let id = group.id();
+        if let Err(error) = Box::pin(look(&group, backups, histories.entry(id).or_default())).await
+        {
+            errors.push(format!(
+                "failed to shorten the change log of group {id}: {error}"
+            ));
+        }
+    }
+    errors
 }
 
 async fn look(

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use yunbase_base::clock::{Clock, now_ms};
 use yunbase_base::durable_file;
+use yunbase_jobs::every;
 
 const FILE_KIND: &str = "retention-clock";
 const FILE_VERSION: u32 = 1;
@@ -94,19 +95,18 @@ impl RetentionClock {
     }
 
     /// Saves the time until `stop` is set.
-    pub(super) fn run(self: Arc<Self>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+    pub(super) fn run(self: Arc<Self>, stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            loop {
+            let pass = || async {
                 let (file, (reading, _)) = (self.file.clone(), self.read());
                 let save = move || durable_file::write(&file, FILE_KIND, FILE_VERSION, &reading);
-                if let Ok(Err(error)) = tokio::task::spawn_blocking(save).await {
-                    tracing::warn!(%error, "failed to save the time for the next start");
-                }
-                tokio::select! {
-                    () = tokio::time::sleep(SAVE_INTERVAL) => {}
-                    _ = stop.wait_for(|stopping| *stopping) => return,
-                }
-            }
+                let error = tokio::task::spawn_blocking(save).await.ok()?.err()?;
+                Some(format!(
+                    "failed to save the time for the next start: {error}"
+                ))
+            };
+            let passes = every(SAVE_INTERVAL, stop).first_after(Duration::ZERO);
+            passes.run(pass).await;
         })
     }
 }

@@ -11,6 +11,7 @@ use yunbase_base::call::KeyDirectory;
 use yunbase_base::clock::SystemClock;
 use yunbase_base::secret_box::SecretBox;
 use yunbase_faas::NodeFunctions;
+use yunbase_jobs::every;
 use yunbase_proto::PayStatus;
 use yunbase_wechat::{Dependencies, Wechat, deliver_notices, grpc_routes, notice_routes};
 
@@ -52,12 +53,9 @@ pub(super) fn watch_payments(
     let (sender, receiver) = watch::channel(BTreeMap::<String, PayStatus>::new());
     let (wechat, stop) = (services.wechat.clone(), node.stopping.clone());
     node.jobs.spawn("payment-metrics", move || {
-        let (wechat, sender, mut stop) = (wechat.clone(), sender.clone(), stop.clone());
+        let (wechat, sender, stop) = (wechat.clone(), sender.clone(), stop.clone());
         Box::pin(async move {
-            while tokio::time::timeout(METRICS_INTERVAL, stop.wait_for(|stopping| *stopping))
-                .await
-                .is_err()
-            {
+            let pass = || async {
                 let read = wechat.payment_status().await.into_iter();
                 sender.send_modify(|last| {
                     *last = read
@@ -66,7 +64,9 @@ pub(super) fn watch_payments(
                         })
                         .collect();
                 });
-            }
+                None
+            };
+            every(METRICS_INTERVAL, stop).run(pass).await;
         })
     });
     receiver

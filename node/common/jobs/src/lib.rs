@@ -5,10 +5,12 @@
 
 #![forbid(unsafe_code)]
 
+mod periodic;
 mod record;
 mod supervisor;
 #[cfg(test)]
 mod tests;
 
+pub use periodic::{Every, every};
 pub use record::{State, Status};
 pub use supervisor::Supervisor;

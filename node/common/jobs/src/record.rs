@@ -1,7 +1,9 @@
 //! The state of one job, and the rules for its restarts.
 
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 const PAUSE_MIN: Duration = Duration::from_secs(1);
@@ -12,6 +14,14 @@ const FAILING_STREAK: u32 = 3;
 /// that sleeps for an hour before each failure.
 const RECOVERY_MIN: Duration = Duration::from_secs(60);
 const RECOVERY_MAX: Duration = Duration::from_secs(3 * 3600);
+
+tokio::task_local! {
+    /// The record of the job that this task runs.
+    pub(crate) static CURRENT: Arc<Mutex<Record>>;
+}
+
+/// The error of the latest pass of one loop.
+pub(crate) type LastError = Mutex<Option<String>>;
 
 /// What a job is doing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,6 +63,8 @@ pub struct Status {
     pub failures: u64,
     /// Whether it has failed repeatedly and has not recovered.
     pub is_failing: bool,
+    /// Why its latest periodic pass failed, if it did. It may name any environment.
+    pub last_error: Option<String>,
 }
 
 pub(crate) struct Record {
@@ -63,6 +75,8 @@ pub(crate) struct Record {
     failures: u64,
     streak: u32,
     recovery: Duration,
+    /// A job may run several loops.
+    loops: Vec<Weak<LastError>>,
 }
 
 impl Record {
@@ -75,11 +89,21 @@ impl Record {
             failures: 0,
             streak: 0,
             recovery: RECOVERY_MIN,
+            loops: Vec::new(),
         }
     }
 
     pub(crate) fn enter(&mut self, state: State) {
         (self.state, self.since) = (state, Instant::now());
+    }
+
+    /// Shows `error` in the status until its loop ends. Returns the name of the job.
+    pub(crate) fn attach(&mut self, error: &Arc<LastError>) -> &'static str {
+        let error = Arc::downgrade(error);
+        self.loops
+            .retain(|other| other.strong_count() > 0 && !other.ptr_eq(&error));
+        self.loops.push(error);
+        self.name
     }
 
     /// Counts a failure, and returns the pause before a restart.
@@ -103,6 +127,7 @@ impl Record {
     }
 
     pub(crate) fn status(&self) -> Status {
+        let mut loops = self.loops.iter().filter_map(Weak::upgrade);
         Status {
             name: self.name,
             state: self.state,
@@ -110,6 +135,7 @@ impl Record {
             is_critical: self.is_critical,
             failures: self.failures,
             is_failing: self.state == State::Failed || self.current_streak() >= FAILING_STREAK,
+            last_error: loops.find_map(|error| error.lock().clone()),
         }
     }
 }

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::record::{Record, State, Status};
+use crate::record::{CURRENT, Record, State, Status};
 
 type Run = BoxFuture<'static, ()>;
 
@@ -110,7 +110,7 @@ impl Supervisor {
     ) {
         let (this, record) = (self.clone(), self.register(name, false));
         let mut stopping = self.0.stopping.clone();
-        self.0.tasks.lock().spawn(async move {
+        let job = CURRENT.scope(record.clone(), async move {
             while let Err(reason) = this.attempt(name, is_finite, &mut start).await {
                 let pause = record.lock().fail();
                 let pause_s = pause.as_secs();
@@ -127,6 +127,7 @@ impl Supervisor {
             }
             record.lock().enter(State::Finished);
         });
+        self.0.tasks.lock().spawn(job);
     }
 
     /// Runs a job once. The error says how it failed.

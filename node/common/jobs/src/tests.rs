@@ -7,8 +7,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
+use tracing_subscriber::util::SubscriberInitExt as _;
 
-use crate::{State, Supervisor};
+use crate::{State, Supervisor, every};
 
 fn supervisor() -> (Supervisor, watch::Sender<bool>) {
     let (stop, stopping) = watch::channel(false);
@@ -91,4 +92,69 @@ async fn the_first_critical_job_that_fails_is_the_reason_to_stop_the_node() {
     assert_eq!(states(&jobs), [(State::Failed, 1, true); 2]);
     let reason = jobs.failure().borrow().clone();
     assert_eq!(reason.unwrap(), "background job `a` panicked: broken a");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pass_in_progress_is_completed_unless_the_job_cancels_it() {
+    let (stop, stopping) = watch::channel(false);
+    let began = Instant::now();
+    let ends = async |schedule: crate::Every| {
+        let ends = Mutex::new(Vec::new());
+        let work = || async {
+            pass(4).await;
+            ends.lock().push(began.elapsed().as_secs());
+            None
+        };
+        schedule.run(work).await;
+        (ends.into_inner(), began.elapsed().as_secs())
+    };
+    let schedule = || every(Duration::from_secs(10), stopping.clone());
+    let (completed, cancelled, early, ()) = tokio::join!(
+        ends(schedule()),
+        ends(schedule().cancel_on_stop()),
+        ends(schedule().first_after(Duration::ZERO)),
+        async {
+            pass(26).await;
+            stop.send_replace(true);
+        }
+    );
+    assert_eq!(completed, (vec![14, 28], 28));
+    assert_eq!(cancelled, (vec![14], 26));
+    assert_eq!(early, (vec![4, 18], 26));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_pass_is_shown_at_once_and_logged_if_it_lasts() {
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let logger = tracing_subscriber::fmt().with_writer(log.reopen().unwrap());
+    let _guard = logger.with_ansi(false).without_time().set_default();
+    let logged = || std::fs::read_to_string(log.path()).unwrap();
+    let (jobs, stop) = supervisor();
+    let (error, outcome) = watch::channel(None);
+    jobs.spawn("purge", move || {
+        let schedule = || every(Duration::from_secs(1), stop.subscribe());
+        let (first, second, outcome) = (schedule(), schedule(), outcome.clone());
+        Box::pin(async move {
+            // The successes of one loop do not hide the error of another.
+            tokio::join!(
+                first.run(|| async { outcome.borrow().clone() }),
+                second.run(|| async { None })
+            );
+        })
+    });
+    let warning = " WARN yunbase_jobs::periodic: passes of a background job keep failing job=\"purge\" error=\"b\"\n";
+    for (message, seconds, warnings) in [
+        (Some("a"), 20, 0),
+        (None, 1, 0),
+        (Some("b"), 20, 0),
+        (Some("b"), 60, 1),
+        (Some("b"), 20, 2),
+        (None, 100, 2),
+    ] {
+        error.send_replace(message.map(str::to_owned));
+        pass(seconds).await;
+        assert_eq!(jobs.statuses()[0].last_error.as_deref(), message);
+        assert_eq!(states(&jobs), [(State::Running, 0, false)]);
+        assert_eq!(logged(), warning.repeat(warnings));
+    }
 }

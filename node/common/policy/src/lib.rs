@@ -27,6 +27,7 @@ use yunbase_base::call::{EndUser, Execute, Failure, LoginType};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::system_store::{Layout, Scope, SystemStore};
+use yunbase_jobs::every;
 use yunbase_load::Shares;
 
 pub use self::requests::Enforced;
@@ -84,19 +85,9 @@ impl Enforcer {
     }
 
     /// Shares this node's daily usage with the other nodes until `stop` is set.
-    pub fn run(self: Arc<Self>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            let saving = async {
-                loop {
-                    tokio::time::sleep(SAVE_INTERVAL).await;
-                    self.tallies.save().await;
-                }
-            };
-            tokio::select! {
-                () = saving => {}
-                _ = stop.wait_for(|stopping| *stopping) => {}
-            }
-        })
+    pub fn run(self: Arc<Self>, stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+        let passes = every(SAVE_INTERVAL, stop).cancel_on_stop();
+        Box::pin(async move { passes.run(|| self.tallies.save()).await })
     }
 }
 

@@ -252,7 +252,8 @@ impl Tallies {
     }
 
     /// Adds this node's daily usage to the cluster's totals, and learns those totals.
-    pub(crate) async fn save(&self) {
+    /// Returns one of the errors, if any.
+    pub(crate) async fn save(&self) -> Option<String> {
         let has_news = |tally: &Tally| tally.unsaved.load(Ordering::Relaxed) != 0;
         let unsaved: Vec<_> = self
             .daily
@@ -260,14 +261,17 @@ impl Tallies {
             .filter(|entry| has_news(&entry.1))
             .filter(|(key, _)| key.env_created_at_ms == self.map.env_created_at_ms(&key.env))
             .collect();
+        let failed = &std::sync::OnceLock::new();
         let saves = futures::stream::iter(unsaved);
         saves
             .for_each_concurrent(CONCURRENT_SAVES, |(key, tally)| async move {
                 if let Err(error) = self.save_one(&key, &tally).await {
-                    tracing::debug!(env = key.env, %error, "failed to save quota usage");
+                    let env = &key.env;
+                    failed.get_or_init(|| format!("failed to save quota usage of {env}: {error}"));
                 }
             })
             .await;
+        failed.get().cloned()
     }
 
     async fn save_one(&self, key: &Key, tally: &Tally) -> Result<(), Failure> {

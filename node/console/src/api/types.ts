@@ -185,6 +185,8 @@ export interface BackgroundJob {
   failures: number;
   /** Whether it has failed repeatedly and has not recovered. */
   failing: boolean;
+  /** Why its latest periodic pass failed, if it did. Only callers who may view the whole cluster receive it. */
+  lastError?: string | undefined;
 }
 
 /** At most one of `put`, `removed`, `created`, `dropped`, `renamedTo`, `defined`, `replaced` may be set. */

@@ -41,8 +41,8 @@ test('a failed job leads to all jobs of its node', async ({ page }) => {
   await page.goto('demo/cluster');
   await expect(page.getByText('Node 3 does not report its jobs')).toBeVisible();
   const failed = page.getByRole('region', { name: 'Failed jobs' }).locator('tbody tr');
-  await expect(failed).toHaveText([/Node 2.*timers.*Restarting.*Keeps failing.*4$/]);
-  await failed.getByRole('link').click();
+  await expect(failed).toHaveText([/Node 1.*purge.*no leader.*Running.*0$/, /Node 2.*timers.*Restarting.*Keeps failing.*4$/]);
+  await failed.last().getByRole('link').click();
   await expect(page.getByRole('row', { name: 'groups Critical' })).toContainText('Running');
 });
 

@@ -154,6 +154,7 @@ pub(crate) fn own_jobs(alerts: &Alerts) -> NodeJobs {
             critical: job.is_critical,
             failures: job.failures,
             failing: job.is_failing,
+            last_error: job.last_error,
         });
     NodeJobs {
         node: alerts.own.node,

@@ -13,6 +13,7 @@ use yunbase_base::clock::Clock;
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::leadership::Lead;
 use yunbase_base::policy::names::{ANONYMOUS_IDLE_DAYS, TRIGGERS};
+use yunbase_jobs::every;
 
 use crate::Auth;
 use crate::error::AuthResult;
@@ -29,41 +30,43 @@ pub fn run(
     auth: Arc<Auth>,
     lead: Arc<dyn Lead>,
     clock: Arc<dyn Clock>,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let work = async {
-            // The setting and the time of the last pass of each environment.
-            let mut passes: HashMap<String, (u64, Instant)> = HashMap::new();
-            loop {
-                tokio::time::sleep(auth.limits.sweep_interval).await;
-                passes.retain(|_, (_, at)| at.elapsed() < PASS_INTERVAL);
-                let environments = auth.map.get().environments.clone();
-                for (env, group) in environments {
-                    let Some(days) = auth.idle_days(&env) else {
-                        continue;
-                    };
-                    let is_done = passes.get(&env).is_some_and(|(last, _)| *last == days);
-                    if is_done || !lead.leads_group(group) {
-                        continue;
-                    }
-                    match Box::pin(auth.expire_anonymous(&env, clock.now_unix_ms())).await {
-                        Ok(deleted) => {
-                            tracing::info!(env, deleted, "deleted idle anonymous users");
-                            passes.insert(env, (days, Instant::now()));
-                        }
-                        Err(error) => {
-                            tracing::warn!(env, %error, "failed to delete idle anonymous users");
-                        }
-                    }
-                }
-            }
-        };
-        tokio::select! {
-            () = work => {}
-            _ = stop.wait_for(|stopping| *stopping) => {}
-        }
+        let mut done = HashMap::new();
+        let mut passes = every(auth.limits.sweep_interval, stop).cancel_on_stop();
+        while passes.step(pass(&auth, &*lead, &*clock, &mut done)).await {}
     })
+}
+
+/// `done` has the setting and the time of the last pass of each environment.
+async fn pass(
+    auth: &Auth,
+    lead: &dyn Lead,
+    clock: &dyn Clock,
+    done: &mut HashMap<String, (u64, Instant)>,
+) -> Vec<String> {
+    let mut errors = Vec::new();
+    done.retain(|_, (_, at)| at.elapsed() < PASS_INTERVAL);
+    let environments = auth.map.get().environments.clone();
+    for (env, group) in environments {
+        let Some(days) = auth.idle_days(&env) else {
+            continue;
+        };
+        if done.get(&env).is_some_and(|(last, _)| *last == days) || !lead.leads_group(group) {
+            continue;
+        }
+        match Box::pin(auth.expire_anonymous(&env, clock.now_unix_ms())).await {
+            Ok(deleted) => {
+                tracing::info!(env, deleted, "deleted idle anonymous users");
+                done.insert(env, (days, Instant::now()));
+            }
+            Err(error) => errors.push(format!(
+                "failed to delete idle anonymous users of {env}: {error}"
+            )),
+        }
+    }
+    errors
 }
 
 impl Auth {

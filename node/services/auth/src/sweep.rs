@@ -11,6 +11,7 @@ use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::leadership::Lead;
+use yunbase_jobs::every;
 
 use crate::Auth;
 use crate::codes::{CODES, COUNTS};
@@ -27,28 +28,23 @@ const MOVES_TIMEOUT: Duration = Duration::from_secs(120);
 pub fn run(
     auth: Arc<Auth>,
     lead: Arc<dyn Lead>,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep(auth.limits.sweep_interval) => {}
-                _ = stop.wait_for(|stopping| *stopping) => return,
-            }
+        let pass = || async {
+            let (mut errors, mut stop) = (Vec::new(), stop.clone());
             let environments = auth.map.get().environments.clone();
             for (env, group) in environments {
-                if *stop.borrow() {
-                    return;
-                }
-                let leads = lead.leads_group(group);
-                if !leads {
+                if *stop.borrow() || !lead.leads_group(group) {
                     continue;
                 }
                 let Ok(scope) = auth.scope(&env, "sweep", ENV_TIMEOUT, None) else {
                     continue;
                 };
                 if let Err(error) = auth.sweep(&scope).await {
-                    tracing::warn!(env, %error, "failed to remove expired sessions");
+                    errors.push(format!(
+                        "failed to remove expired sessions of {env}: {error}"
+                    ));
                 }
                 let scope = Scope {
                     deadline: Instant::now() + MOVES_TIMEOUT,
@@ -56,12 +52,15 @@ pub fn run(
                 };
                 tokio::select! {
                     moved = auth.continue_moves(&scope) => if let Err(error) = moved {
-                        tracing::warn!(env, %error, "failed to move users' documents to their openids; the next sweep continues");
+                        errors.push(format!("failed to move users' documents to their openids in {env}: {error}"));
                     },
-                    _ = stop.wait_for(|stopping| *stopping) => return,
+                    _ = stop.wait_for(|stopping| *stopping) => break,
                 }
             }
-        }
+            errors
+        };
+        let interval = auth.limits.sweep_interval;
+        every(interval, stop.clone()).run(pass).await;
     })
 }
 

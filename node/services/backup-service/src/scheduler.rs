@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 use yunbase_backup::{CLUSTER, Repository};
 use yunbase_base::call::Failure;
 use yunbase_base::leadership::Lead;
+use yunbase_jobs::every;
 
 use super::archiver::Archiver;
 use super::health::Age;
@@ -71,33 +72,33 @@ impl Jobs {
 
 impl Scheduler {
     /// Runs until `stop` is set. It panics if one of its jobs does.
-    pub fn run(self, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+    pub fn run(self, stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let mut jobs = Jobs::default();
+            let schedule = |interval| every(interval, stop.clone()).cancel_on_stop();
             let work = async {
-                loop {
-                    tokio::time::sleep(POLL_INTERVAL).await;
-                    if let Err(error) = self.update(&mut jobs).await {
-                        tracing::debug!(%error, "failed to read the backup schedule");
-                    }
-                }
+                let mut passes = schedule(POLL_INTERVAL);
+                while passes.step(self.pass(&mut jobs)).await {}
             };
-            let check = async {
-                loop {
-                    tokio::time::sleep(RECOVERY_FILE_INTERVAL).await;
-                    if let Err(error) = self.cluster.report_recovery_file(self.node.clone()).await {
-                        tracing::debug!(%error, "failed to report the state of the recovery file");
-                    }
-                }
+            let check = || async {
+                let reported = self.cluster.report_recovery_file(self.node.clone());
+                let error = reported.await.err()?;
+                Some(format!(
+                    "failed to report the state of the recovery file: {error}"
+                ))
             };
             tokio::select! {
                 () = work => {}
-                () = check => {}
-                () = scratch::sweep(&self.cluster, &*self.lead) => {}
-                _ = stop.wait_for(|stopping| *stopping) => {}
+                () = schedule(RECOVERY_FILE_INTERVAL).run(check) => {}
+                () = scratch::sweep(&self.cluster, &*self.lead, stop.clone()) => {}
             }
             jobs.stop().await;
         })
+    }
+
+    async fn pass(&self, jobs: &mut Jobs) -> Option<String> {
+        let error = self.update(jobs).await.err()?;
+        Some(format!("failed to read the backup schedule: {error}"))
     }
 
     async fn update(&self, jobs: &mut Jobs) -> Result<(), Failure> {

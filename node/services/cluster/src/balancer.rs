@@ -19,6 +19,7 @@ use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::leadership::Lead as _;
 use yunbase_base::system_store::Changes;
 use yunbase_consensus::{GroupId, NodeId};
+use yunbase_jobs::every;
 use yunbase_net::peer_proto::loads_client::LoadsClient;
 use yunbase_net::peer_proto::loads_server::Loads;
 use yunbase_net::peer_proto::{LoadReport, LoadRequest};
@@ -81,31 +82,26 @@ pub struct Balancer {
 
 impl Balancer {
     /// Runs until `stop` says so.
-    pub fn run(self, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+    pub fn run(self, stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let rounds = async {
-                loop {
-                    tokio::time::sleep(ROUND_PAUSE).await;
-                    if !self.map.lifecycle().layout.balancer.automatic
-                        || !self.peers.router().leads_group(GroupId(0))
-                    {
-                        continue;
-                    }
-                    let mut maps = self.map.watch();
-                    match self.round().await {
-                        Ok(true) => drop(tokio::time::timeout(IDLE_PAUSE, maps.changed()).await),
-                        Ok(false) => {}
-                        Err(status) => tracing::info!(
-                            reason = status.message(),
-                            "a balancing step was postponed"
-                        ),
-                    }
+            let pass = || async {
+                if !self.map.lifecycle().layout.balancer.automatic
+                    || !self.peers.router().leads_group(GroupId(0))
+                {
+                    return None;
                 }
+                let mut maps = self.map.watch();
+                let round = self.round().await;
+                if matches!(round, Ok(true)) {
+                    drop(tokio::time::timeout(IDLE_PAUSE, maps.changed()).await);
+                }
+                let status = round.err()?;
+                Some(format!(
+                    "a balancing step was postponed: {}",
+                    status.message()
+                ))
             };
-            tokio::select! {
-                () = rounds => {}
-                _ = stop.wait_for(|stopping| *stopping) => {}
-            }
+            every(ROUND_PAUSE, stop).cancel_on_stop().run(pass).await;
         })
     }
 

@@ -16,6 +16,7 @@ use yunbase_base::leadership::Lead;
 use yunbase_base::master_key::{MasterKey, is_encrypted};
 use yunbase_base::system_store::Changes;
 use yunbase_consensus::GroupId;
+use yunbase_jobs::every;
 
 use super::node_report::{NodeReport, reports_of};
 
@@ -27,26 +28,20 @@ pub fn run(
     map: SharedMap,
     lead: Arc<dyn Lead>,
     failed: watch::Sender<Option<String>>,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut errors = map.watch_master_key_error();
-        let encrypting = async {
-            loop {
-                tokio::time::sleep(INTERVAL).await;
-                if let Some(key) = map.master_key().filter(|_| lead.leads_group(GroupId(0)))
-                    && let Err(error) = encrypt(&store, &map, key).await
-                {
-                    tracing::debug!(%error, "failed to encrypt the cluster's secrets");
-                }
-            }
+        let pass = || async {
+            let key = map.master_key().filter(|_| lead.leads_group(GroupId(0)))?;
+            let error = encrypt(&store, &map, key).await.err()?;
+            Some(format!("failed to encrypt the cluster's secrets: {error}"))
         };
         tokio::select! {
             Ok(error) = errors.wait_for(Option::is_some) => {
                 failed.send_replace(error.map(|error| error.to_string()));
             }
-            () = encrypting => {}
-            _ = stop.wait_for(|stopping| *stopping) => {}
+            () = every(INTERVAL, stop).cancel_on_stop().run(pass) => {}
         }
     })
 }

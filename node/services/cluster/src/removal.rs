@@ -21,6 +21,7 @@ use yunbase_base::cluster::records::{NODES, NodeRecord, REMOVED_NODES, RemovedNo
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::system_store::{Changes, Kept};
 use yunbase_consensus::{GroupId, NodeId};
+use yunbase_jobs::every;
 use yunbase_router::Router;
 
 use super::files_left::{FilesLeft, files_left, files_left_in, room_lacking};
@@ -282,14 +283,11 @@ pub fn run(
     peers: Arc<PeerCalls>,
     store: ClusterStore,
     now_ms: fn() -> i64,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep(PAUSE) => {}
-                _ = stop.wait_for(|stopping| *stopping) => return,
-            }
+        let pass = || async {
+            let mut errors = Vec::new();
             let current = map.get();
             let leaving: Vec<NodeId> = current
                 .nodes
@@ -301,7 +299,7 @@ pub fn run(
                 .group(GroupId(0))
                 .is_some_and(|group| group.is_leader());
             if leaving.is_empty() || current.placements.is_empty() || !leads {
-                continue;
+                return errors;
             }
             let statements = peers.inspect_all().await;
             for node in leaving {
@@ -315,12 +313,14 @@ pub fn run(
                     Ok(true) => tracing::info!(node, "node removed from the cluster"),
                     // Another leader was faster, or will be.
                     Ok(false) => {}
-                    Err(failure) => {
-                        tracing::debug!(node, %failure, "failed to complete a node removal");
-                    }
+                    Err(failure) => errors.push(format!(
+                        "failed to complete the removal of node {node}: {failure}"
+                    )),
                 }
             }
-        }
+            errors
+        };
+        every(PAUSE, stop).run(pass).await;
     })
 }
 

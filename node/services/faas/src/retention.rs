@@ -1,16 +1,20 @@
-//! Keeps the function log and the dead letters of each environment within a size, by removing the oldest records.
+//! Limits the size of the function log, the dead letters and the stored results of each environment. The oldest go first.
 //!
 //! The leader of an environment's group does this with ordinary reads and removals. Expiry by age is the database's job.
 
+mod results;
+
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bson::{doc, rawdoc};
 use serde::Deserialize;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use yunbase_base::call::{Failure, ReadLevel};
 use yunbase_base::system_store::{Scope, SystemStore, raw, record, unexpected};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_jobs::every;
 
 use crate::background::Background;
 use crate::record::{DEAD_LETTERS, LOGS};
@@ -36,22 +40,35 @@ struct Dated {
 }
 
 /// Runs until the node stops.
-pub(crate) async fn run(background: Arc<Background>, mut stopping: watch::Receiver<bool>) {
-    loop {
-        let pass = async {
-            tokio::time::sleep(INTERVAL).await;
-            for led in background.lead.led() {
-                trim_environment(&background.store, &led.env).await;
+pub(crate) async fn run(background: Arc<Background>, stopping: watch::Receiver<bool>) {
+    // How far `results::discard` has come in each environment that this node leads.
+    let positions = Mutex::new(HashMap::new());
+    let pass = || async {
+        let mut errors = Vec::new();
+        let mut positions = positions.lock().await;
+        let mut earlier = std::mem::take(&mut *positions);
+        for led in background.lead.led() {
+            trim_environment(&background.store, &led.env, &mut errors).await;
+            let scope = Background::scope(&led.env, "function-result-retention");
+            let mut seen = earlier
+                .remove(&scope.env)
+                .unwrap_or(bson::DateTime::from_millis(0));
+            let (store, now_ms) = (&background.store, background.clock.now_unix_ms());
+            let discarded = results::discard(store, &scope, &mut seen, now_ms, results::BYTES_MAX);
+            if let Err(failure) = discarded.await {
+                errors.push(format!(
+                    "failed to discard old results of {}: {failure}",
+                    scope.env
+                ));
             }
-        };
-        tokio::select! {
-            () = pass => {}
-            _ = stopping.wait_for(|stopping| *stopping) => return,
+            positions.insert(scope.env, seen);
         }
-    }
+        errors
+    };
+    every(INTERVAL, stopping).cancel_on_stop().run(pass).await;
 }
 
-async fn trim_environment(store: &SystemStore, env: &str) {
+async fn trim_environment(store: &SystemStore, env: &str, errors: &mut Vec<String>) {
     let scope = Background::scope(env, "function-log-retention");
     for (collection, bytes_max) in [(LOGS, LOG_BYTES_MAX), (DEAD_LETTERS, DEAD_LETTER_BYTES_MAX)] {
         match trim(store, &scope, collection, bytes_max).await {
@@ -62,9 +79,9 @@ async fn trim_environment(store: &SystemStore, env: &str) {
                 "dead letters exceeded their size limit, and the oldest were removed; fix the failing trigger"
             ),
             Ok(_) => {}
-            Err(failure) => {
-                tracing::info!(env, collection, %failure, "failed to remove old records; retrying later");
-            }
+            Err(failure) => errors.push(format!(
+                "failed to remove old records from {collection} of {env}: {failure}"
+            )),
         }
     }
 }

@@ -46,6 +46,7 @@ impl Jobs {
             json!({
                 "name": job.name, "state": job.state, "state_age_s": job.state_age_s,
                 "critical": job.critical, "failures": job.failures, "failing": job.failing,
+                "last_error": job.last_error,
             })
         });
         Some(jobs.collect())
@@ -62,7 +63,10 @@ impl Jobs {
             line(format_args!(
                 "{node:<5} {count:>5} {running:>8} {failures:>9}"
             ));
-            for job in jobs.iter().filter(|job| lists_all || job.failures > 0) {
+            for job in jobs
+                .iter()
+                .filter(|job| lists_all || job.failures > 0 || job.last_error.is_some())
+            {
                 let history = match (job.failures, job.failing) {
                     (0, _) => String::new(),
                     (1, _) => ", failed once".to_owned(),
@@ -70,6 +74,10 @@ impl Jobs {
                     (count, true) => format!(", keeps failing ({count} times); see the node's log"),
                 };
                 line(format_args!("      {}: {}{history}", job.name, job.state));
+                if let Some(error) = &job.last_error {
+                    let error = error.replace(char::is_control, " ");
+                    line(format_args!("        last pass: {error}"));
+                }
             }
         }
     }

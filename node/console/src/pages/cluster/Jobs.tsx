@@ -24,9 +24,14 @@ function useColumns(): TableColumn<BackgroundJob>[] {
     {
       id: 'name',
       title: t('job'),
-      render: ({ name, critical }) => (
+      render: ({ name, critical, lastError }) => (
         <>
           <Text code>{name}</Text> {critical && <Badge>{t('critical')}</Badge>}
+          {lastError && (
+            <p className={styles.jobError}>
+              {t('lastPass')} <Text>{lastError}</Text>
+            </p>
+          )}
         </>
       ),
     },
@@ -51,14 +56,15 @@ function useColumns(): TableColumn<BackgroundJob>[] {
   ];
 }
 
-/** The background jobs that have failed since their node started. */
+/** The background jobs that have failed since their node started, or whose last pass failed. */
 export function FailedJobs({ nodes }: { nodes: readonly NodeStatus[] }) {
   const { t } = useTranslation(['jobs', 'cluster']);
   const format = useFormat();
   const columns = useColumns();
   const { data, error, refetch } = useJobs();
   const reports = data?.nodes ?? [];
-  const failed = reports.flatMap(({ node, jobs }) => jobs.filter(({ failures }) => failures).map((job) => ({ ...job, node })));
+  const all = reports.flatMap(({ node, jobs }) => jobs.map((job) => ({ ...job, node })));
+  const failed = all.filter(({ failures, lastError }) => failures || lastError);
   const silent = nodes.map(({ id }) => id).filter((id) => !reports.some(({ node }) => node === id));
   return (
     <Section title={t('title')}>

@@ -15,6 +15,7 @@ use yunbase_base::leadership::Lead;
 use yunbase_base::retention;
 use yunbase_consensus_types::GroupId;
 use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_jobs::every;
 
 use super::{Audit, is_missing};
 
@@ -24,24 +25,17 @@ pub fn run(
     lead: Arc<dyn Lead>,
     map: SharedMap,
     days: i64,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep(retention::limited(SWEEP_INTERVAL)) => {}
-                _ = stop.wait_for(|stopping| *stopping) => return,
-            }
+        let pass = || async {
+            let mut errors = Vec::new();
             let environments = map.get().environments.clone();
             let all = environments
                 .into_iter()
                 .chain([(CLUSTER_ENV.to_owned(), GroupId(0))]);
             for (env, group) in all {
-                if *stop.borrow() {
-                    return;
-                }
-                let leads = lead.leads_group(group);
-                if !leads {
+                if *stop.borrow() || !lead.leads_group(group) {
                     continue;
                 }
                 match audit.remove_older(&env, days).await {
@@ -49,12 +43,15 @@ pub fn run(
                     Ok(removed) => {
                         tracing::info!(env, removed, "removed expired audit log entries");
                     }
-                    Err(failure) => {
-                        tracing::warn!(env, %failure, "failed to remove expired audit log entries");
-                    }
+                    Err(failure) => errors.push(format!(
+                        "failed to remove expired audit log entries of {env}: {failure}"
+                    )),
                 }
             }
-        }
+            errors
+        };
+        let interval = retention::limited(SWEEP_INTERVAL);
+        every(interval, stop.clone()).run(pass).await;
     })
 }
 
@@ -66,7 +63,7 @@ impl Audit {
             Err(failure) if is_missing(&failure) => return Ok(0),
             outcome => outcome?,
         }
-        let before = self.clock.now_unix_ms() - retention::limited_ms(days_ms(days));
+        let before = self.clock.now_unix_ms() - days_ms(days);
         let call = Call {
             caller: Caller::System,
             env: env.to_owned(),

@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use yunbase_base::leadership::Lead;
 use yunbase_base::system_store::Kept;
 use yunbase_consensus_types::GroupId;
+use yunbase_jobs::every;
 
 use super::Operators;
 use super::records::{OPERATOR_SCANS, OPERATOR_SESSIONS};
@@ -23,19 +24,19 @@ const INTERVAL: Duration = Duration::from_secs(600);
 pub fn run(
     operators: Arc<Operators>,
     lead: Arc<dyn Lead>,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep(INTERVAL) => {}
-                _ = stop.wait_for(|stopping| *stopping) => return,
+        let pass = || async {
+            if !lead.leads_group(GroupId(0)) {
+                return None;
             }
-            let leads = lead.leads_group(GroupId(0));
-            if leads && let Err(error) = operators.sweep().await {
-                tracing::warn!(%error, "failed to remove expired operator sessions");
-            }
-        }
+            let error = operators.sweep().await.err()?;
+            Some(format!(
+                "failed to remove expired operator sessions: {error}"
+            ))
+        };
+        every(INTERVAL, stop).run(pass).await;
     })
 }
 

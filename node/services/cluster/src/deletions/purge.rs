@@ -23,6 +23,7 @@ use yunbase_consensus::GroupId;
 use yunbase_docdb_core::limits::DROPPED_LIFE_MS;
 use yunbase_docdb_core::manage::{self, Management, dropped_area, restore_area};
 use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_jobs::every;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// Keys, and operators, that one commit changes. It keeps the commit within the limit of a transaction.
@@ -101,30 +102,24 @@ fn is_due(deleted: &DeletedEnv, clock: &dyn Clock) -> bool {
 
 impl Purger {
     /// Runs until `stop` is set.
-    pub fn run(self, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            let work = async {
-                loop {
-                    tokio::time::sleep(INTERVAL).await;
-                    if self.lead.leads_group(GroupId(0)) {
-                        self.pass().await;
-                    }
-                }
-            };
-            tokio::select! {
-                () = work => {}
-                _ = stop.wait_for(|stopping| *stopping) => {}
-            }
-        })
+    pub fn run(self, stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+        let passes = every(INTERVAL, stop).cancel_on_stop();
+        Box::pin(async move { passes.run(|| self.pass()).await })
     }
 
-    async fn pass(&self) {
+    async fn pass(&self) -> Vec<String> {
+        let mut errors = Vec::new();
+        if !self.lead.leads_group(GroupId(0)) {
+            return errors;
+        }
         let lifecycle = self.map.lifecycle();
         for (env, deleted) in &lifecycle.deleted {
             if is_due(deleted, &*self.clock)
                 && let Err(error) = self.purge(env).await
             {
-                tracing::debug!(env, %error, "failed to purge a deleted environment");
+                errors.push(format!(
+                    "failed to purge deleted environment {env}: {error}"
+                ));
             }
         }
         for (env, restore) in &lifecycle.restores {
@@ -132,9 +127,12 @@ impl Purger {
                 && !restore.holds_name()
                 && let Err(error) = self.abandon(env).await
             {
-                tracing::debug!(env, %error, "failed to delete an abandoned restore");
+                errors.push(format!(
+                    "failed to delete the abandoned restore of {env}: {error}"
+                ));
             }
         }
+        errors
     }
 
     /// Takes the next step. The contents are read before the record, which proves that they are the deleted environment's.

@@ -32,6 +32,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::mutant;
 use yunbase_chunkstore::placement::Layout;
 use yunbase_chunkstore::{ChunkHash, Listed};
+use yunbase_jobs::every;
 
 use super::Blobs;
 use super::found::Found;
@@ -112,25 +113,20 @@ impl Collector {
     }
 
     /// Collects until the node stops.
-    pub fn run(self: Arc<Self>, mut stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+    pub fn run(self: Arc<Self>, stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let work = async {
-                tokio::time::sleep(FIRST_PAUSE).await;
-                loop {
-                    match self.pass().await {
-                        Ok(0) => {}
-                        Ok(deleted) => {
-                            tracing::info!(deleted, "deleted unreferenced chunks");
-                        }
-                        Err(error) => tracing::info!(%error, "chunk garbage collection failed"),
-                    }
-                    tokio::time::sleep(self.blobs.inner.limits.collect_interval).await;
+            let pass = || async {
+                match self.pass().await {
+                    Ok(0) => {}
+                    Ok(deleted) => tracing::info!(deleted, "deleted unreferenced chunks"),
+                    Err(error) => return Some(format!("chunk garbage collection failed: {error}")),
                 }
+                None
             };
+            let passes = every(self.blobs.inner.limits.collect_interval, stopping);
             tokio::select! {
-                () = work => {}
+                () = passes.first_after(FIRST_PAUSE).cancel_on_stop().run(pass) => {}
                 () = Box::pin(self.collect_early()) => {}
-                _ = stopping.wait_for(|stopping| *stopping) => {}
             }
         })
     }

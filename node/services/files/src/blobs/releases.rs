@@ -9,6 +9,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use yunbase_chunkstore::UploadId;
+use yunbase_jobs::every;
 
 use super::Blobs;
 
@@ -37,21 +38,16 @@ impl Releases {
 }
 
 /// Announces finished uploads until the node stops.
-pub fn run(blobs: Blobs, mut stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
+pub fn run(blobs: Blobs, stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let work = async {
-            loop {
-                tokio::time::sleep(INTERVAL).await;
-                let ended = blobs.inner.releases.take();
-                for part in ended.chunks(MESSAGE_UPLOADS_MAX) {
-                    blobs.announce(part).await;
-                }
+        let pass = || async {
+            let ended = blobs.inner.releases.take();
+            for part in ended.chunks(MESSAGE_UPLOADS_MAX) {
+                blobs.announce(part).await;
             }
+            None
         };
-        tokio::select! {
-            () = work => {}
-            _ = stopping.wait_for(|stopping| *stopping) => {}
-        }
+        every(INTERVAL, stopping).cancel_on_stop().run(pass).await;
     })
 }
 

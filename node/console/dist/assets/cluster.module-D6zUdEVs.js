@@ -1,1 +1,0 @@
-var e={form:`_form_1bqu7_1`,fields:`_fields_1bqu7_7`,hint:`_hint_1bqu7_13`,choices:`_choices_1bqu7_19`,part:`_part_1bqu7_39`,disks:`_disks_1bqu7_48`,sized:`_sized_1bqu7_55`,badges:`_badges_1bqu7_59`,whole:`_whole_1bqu7_66`,why:`_why_1bqu7_70`,steps:`_steps_1bqu7_77`};export{e as t};
