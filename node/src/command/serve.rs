@@ -1,5 +1,8 @@
 //! `yunbase serve`: runs one node until it receives a signal to stop.
 
+mod raft_log;
+mod runtime;
+
 use crate::recovery::Refused;
 use std::io::{ErrorKind, IsTerminal as _};
 use std::net::SocketAddr;
@@ -8,15 +11,16 @@ use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::prelude::*;
 use yunbase_base::data_format::NewerFormat;
 use yunbase_base::identity::LogLost;
-use yunbase_base::threads;
 use yunbase_cli::exit::Exit;
 use yunbase_cluster::join::JoinRefused;
 use yunbase_cluster::standing::WasRemoved;
 use yunbase_consensus::LogError;
 use yunbase_net::tls::TlsError;
 
+use self::raft_log::OrderlyStopFilter;
 use crate::command::config;
 use crate::command::stop::StopRequests;
 use crate::config::{LogFormat, NodeConfig};
@@ -103,12 +107,7 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
     let stops_on_eof = has_flag("stop-on-eof");
     let file = matches.try_get_one::<PathBuf>("config").ok().flatten();
     start_logging(&config);
-    let runtime = match tokio::runtime::Builder::new_multi_thread()
-        .thread_name("yunbase")
-        .worker_threads(threads::doors())
-        .enable_all()
-        .build()
-    {
+    let runtime = match runtime::build() {
         Ok(runtime) => runtime,
         Err(error) => {
             tracing::error!(%error, "cannot start the runtime");
@@ -269,7 +268,10 @@ fn start_logging(config: &NodeConfig) {
         .log_internal_errors(false)
         .with_ansi(std::io::stderr().is_terminal());
     match config.log_format {
-        LogFormat::Text => builder.init(),
-        LogFormat::Json => builder.json().flatten_event(true).init(),
+        LogFormat::Text => builder.finish().with(OrderlyStopFilter).init(),
+        LogFormat::Json => {
+            let json = builder.json().flatten_event(true);
+            json.finish().with(OrderlyStopFilter).init();
+        }
     }
 }

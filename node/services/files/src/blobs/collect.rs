@@ -31,7 +31,7 @@ use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::mutant;
 use yunbase_chunkstore::placement::Layout;
-use yunbase_chunkstore::{ChunkHash, Listed};
+use yunbase_chunkstore::{ChunkHash, CollectError, Listed};
 use yunbase_jobs::every;
 
 use super::Blobs;
@@ -45,7 +45,7 @@ use crate::manifests::Manifests;
 const STEP: usize = 4096;
 /// Candidates that are in memory at once.
 const BATCH: usize = 16 * STEP;
-/// Delay before the first pass: pins from before the restart must have expired.
+/// Delay before the first pass, in which the groups elect their leaders.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// A shorter grace period implies a setup, such as a test, that expects prompt deletion and has no long downloads.
 const GRACE_OF_TESTS: Duration = Duration::from_secs(300);
@@ -139,10 +139,14 @@ impl Collector {
             // The clock moved backwards, so the age of the last pass is unknown.
             known = Arc::default();
         }
-        let is_due = self.is_due(&known, began_ms);
+        // The store deletes nothing until the pins from before its start have expired. Candidates can be recorded meanwhile.
+        let probe = self.blobs.inner.store.collect(&[], began_ms).await;
+        let may_delete = !matches!(probe, Err(CollectError::TooEarly { .. }));
+        let only_records = known.ended_ms == 0 && !self.unreferenced_for.is_zero();
+        let is_due = self.is_due(&known, began_ms) && (may_delete || only_records);
         let layout = self.surplus.settled_layout(&self.blobs, began_ms);
         // Where every node holds every chunk, no copy is surplus.
-        let layout = layout.filter(|layout| layout.hosts().len() > layout.copies());
+        let layout = layout.filter(|layout| may_delete && layout.hosts().len() > layout.copies());
         if !is_due && layout.is_none() {
             return Ok(0);
         }

@@ -166,6 +166,18 @@ async fn a_download_goes_on_when_its_old_file_is_replaced() {
     assert_eq!(counted, Unnamed::default());
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_wait_for_old_pins_after_a_start_is_not_an_error() {
+    let mut bed = Fixture::new(1).await;
+    let garbage = chunks_of(&put(&bed, "f", &noise(1_000_000, 1)).await);
+    put(&bed, "f", b"new").await;
+    bed.clock.pass(GRACE + LEASE);
+    bed.restart(0, false).await;
+    assert_eq!(bed.collect().await, 0);
+    bed.clock.pass(LEASE);
+    assert_eq!(bed.collect().await, garbage.len() as u64);
+}
+
 /// Runs an early pass on every node; returns the number of deleted copies.
 async fn collect_early(bed: &Fixture) -> StorageResult<u64> {
     let mut deleted = 0;
