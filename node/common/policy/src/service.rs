@@ -2,7 +2,7 @@
 
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
 use yunbase_base::cluster::store::ClusterStore;
@@ -14,7 +14,6 @@ use yunbase_base::policy::{
 use yunbase_base::roles::Action;
 use yunbase_base::state;
 use yunbase_base::system_store::Changes;
-use yunbase_net::status::status_of;
 use yunbase_protocol::proto::policies_server::{Policies, PoliciesServer};
 use yunbase_protocol::proto::{self, GetPolicyRequest, PolicySetting, UpdatePolicyRequest};
 
@@ -43,19 +42,6 @@ impl PolicyService {
     /// The service as tonic mounts it.
     pub fn into_server(self) -> PoliciesServer<Self> {
         PoliciesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
-    }
-
-    async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<Origin, Status> {
-        let method = format!("/yunbase.v1.Policies/{method}");
-        let authorized =
-            (self.authenticator).authorize_in(request, &method, action, env, status_of);
-        Ok(authorized.await?.1)
     }
 
     /// Returns the new policy, and whether it was stored.
@@ -144,11 +130,12 @@ impl Policies for PolicyService {
         request: Request<GetPolicyRequest>,
     ) -> Result<Response<proto::Policy>, Status> {
         let env = &request.get_ref().env;
-        let origin = self
-            .authorize(&request, "GetPolicy", Action::SchemaView, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Policies/GetPolicy", Action::SchemaView, env)
             .await?;
         let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await;
-        let kept = kept.map_err(|failure| status_of(failure, &origin.request_id))?;
+        let kept = kept.map_err(|failure| call.status(failure))?;
         let policy = kept.map(|kept| kept.record).unwrap_or_default().into();
         Ok(Response::new(described(&policy)))
     }
@@ -158,8 +145,9 @@ impl Policies for PolicyService {
         request: Request<UpdatePolicyRequest>,
     ) -> Result<Response<proto::Policy>, Status> {
         let env = &request.get_ref().env;
-        let origin = self
-            .authorize(&request, "UpdatePolicy", Action::RulesChange, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Policies/UpdatePolicy", Action::RulesChange, env)
             .await?;
         // Nodes of earlier releases would ignore these.
         let mut names = request.get_ref().set.iter().map(|one| one.name.as_str());
@@ -170,7 +158,7 @@ impl Policies for PolicyService {
                 .store
                 .kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL)
                 .await;
-            let level = level.map_err(|error| status_of(error, &origin.request_id))?;
+            let level = level.map_err(|error| call.status(error))?;
             if level.is_none_or(|kept| kept.record.level < state::FEATURE_LEVEL) {
                 return Err(Status::failed_precondition(format!(
                     "`{name}` needs feature level {}; finalize the upgrade first",
@@ -179,10 +167,10 @@ impl Policies for PolicyService {
             }
         }
         let updated = self.update(request.get_ref()).await;
-        let (policy, is_stored) = updated.map_err(|error| status_of(error, &origin.request_id))?;
+        let (policy, is_stored) = updated.map_err(|error| call.status(error))?;
         if is_stored {
             let act = Act::new("policy.update", env).with(summary(request.get_ref()));
-            self.authenticator.audit(env, &origin, act, None).await;
+            call.audit(act).await;
         }
         Ok(Response::new(described(&policy)))
     }

@@ -3,7 +3,7 @@
 use bson::doc;
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::aliases::{
@@ -14,7 +14,6 @@ use yunbase_base::collections::check_env_name;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Changes;
-use yunbase_net::status::status_of;
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::aliases_server::{Aliases as AliasesRpc, AliasesServer};
 
@@ -39,20 +38,6 @@ impl AliasesService {
     /// The service as tonic mounts it.
     pub fn into_server(self) -> AliasesServer<Self> {
         AliasesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
-    }
-
-    async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<Origin, Status> {
-        let method = format!("/yunbase.v1.Aliases/{method}");
-        let authorized = self
-            .authenticator
-            .authorize_in(request, &method, action, env, status_of);
-        Ok(authorized.await?.1)
     }
 
     async fn aliases(&self, env: &str) -> Result<Vec<String>, Failure> {
@@ -122,21 +107,6 @@ impl AliasesService {
                 .remove(ALIASES, &format!("{env}/{alias}"))
                 .await?)
     }
-
-    /// Audits a change.
-    async fn conclude(
-        &self,
-        env: &str,
-        origin: &Origin,
-        act: Act,
-        changed: Result<bool, Failure>,
-    ) -> Result<bool, Status> {
-        if changed != Ok(false) {
-            let code = changed.as_ref().err().map(|failure| &*failure.code);
-            self.authenticator.audit(env, origin, act, code).await;
-        }
-        changed.map_err(|failure| status_of(failure, &origin.request_id))
-    }
 }
 
 #[tonic::async_trait]
@@ -146,11 +116,12 @@ impl AliasesRpc for AliasesService {
         request: Request<proto::ListAliasesRequest>,
     ) -> Result<Response<proto::ListAliasesResponse>, Status> {
         let env = &request.get_ref().env;
-        let origin = self
-            .authorize(&request, "ListAliases", Action::SchemaView, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Aliases/ListAliases", Action::SchemaView, env)
             .await?;
         let aliases = self.aliases(env).await;
-        let aliases = aliases.map_err(|failure| status_of(failure, &origin.request_id))?;
+        let aliases = aliases.map_err(|failure| call.status(failure))?;
         Ok(Response::new(proto::ListAliasesResponse { aliases }))
     }
 
@@ -159,11 +130,13 @@ impl AliasesRpc for AliasesService {
         request: Request<proto::AddAliasRequest>,
     ) -> Result<Response<proto::AddAliasResponse>, Status> {
         let proto::AddAliasRequest { env, alias } = request.get_ref();
-        let origin = self
-            .authorize(&request, "AddAlias", Action::SchemaChange, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Aliases/AddAlias", Action::SchemaChange, env)
             .await?;
-        let (act, added) = (Act::new("alias.add", alias), self.add(env, alias).await);
-        let added = self.conclude(env, &origin, act, added).await?;
+        let added = self.add(env, alias).await;
+        let act = (added != Ok(false)).then(|| Act::new("alias.add", alias));
+        let added = call.finish(act, added).await?;
         Ok(Response::new(proto::AddAliasResponse { added }))
     }
 
@@ -172,14 +145,13 @@ impl AliasesRpc for AliasesService {
         request: Request<proto::RemoveAliasRequest>,
     ) -> Result<Response<proto::RemoveAliasResponse>, Status> {
         let proto::RemoveAliasRequest { env, alias } = request.get_ref();
-        let origin = self
-            .authorize(&request, "RemoveAlias", Action::SchemaChange, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Aliases/RemoveAlias", Action::SchemaChange, env)
             .await?;
-        let (act, removed) = (
-            Act::new("alias.remove", alias),
-            self.remove(env, alias).await,
-        );
-        if !self.conclude(env, &origin, act, removed).await? {
+        let removed = self.remove(env, alias).await;
+        let act = (removed != Ok(false)).then(|| Act::new("alias.remove", alias));
+        if !call.finish(act, removed).await? {
             return Err(Status::not_found(format!(
                 "environment `{env}` has no alias `{alias}`"
             )));

@@ -9,7 +9,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::roles::{Action, Place};
+use yunbase_base::roles::Action;
 use yunbase_base::system_store::Changes;
 use yunbase_https::acme::{Records, State};
 use yunbase_https::{Details, Https};
@@ -40,17 +40,6 @@ impl CertificateService {
 
     pub(crate) fn into_server(self) -> CertificatesServer<Self> {
         CertificatesServer::new(self)
-    }
-
-    async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-    ) -> Result<Origin, Status> {
-        let method = format!("/yunbase.v1.Certificates/{method}");
-        let authorized = (self.authenticator).authorize(request, &method, action, Place::Cluster);
-        Ok(authorized.await?.1)
     }
 
     async fn status(&self) -> Result<CertificateStatus, Failure> {
@@ -128,8 +117,10 @@ impl Certificates for CertificateService {
         &self,
         request: Request<GetCertificateStatusRequest>,
     ) -> Result<Response<CertificateStatus>, Status> {
+        let method = "Certificates/GetCertificateStatus";
         let origin = self
-            .authorize(&request, "GetCertificateStatus", Action::ClusterView)
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::ClusterView)
             .await?;
         let status = self.status().await.map(Response::new);
         status.map_err(|failure| status_of(failure, &origin.request_id))
@@ -139,8 +130,10 @@ impl Certificates for CertificateService {
         &self,
         request: Request<RenewCertificateRequest>,
     ) -> Result<Response<CertificateStatus>, Status> {
+        let method = "Certificates/RenewCertificate";
         let origin = self
-            .authorize(&request, "RenewCertificate", Action::ClusterChange)
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::ClusterChange)
             .await?;
         let Some(records) = self.https.as_deref().and_then(Https::acme) else {
             return Err(Status::failed_precondition(

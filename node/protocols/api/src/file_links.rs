@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tonic::{Request, Response, Status};
-use yunbase_auth::grpc::Authenticator;
+use yunbase_auth::grpc::{Authenticator, Call};
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
 use yunbase_files::lasting::LastingLinks;
 use yunbase_files::{FilePath, FileService, StorageError, address};
-use yunbase_net::status::status_of;
 use yunbase_proto::file_links_server::{FileLinks, FileLinksServer};
 use yunbase_proto::{GetLastingLinksRequest, GetLastingLinksResponse};
 
@@ -67,16 +66,12 @@ impl FileLinks for FileLinkService {
         &self,
         request: Request<GetLastingLinksRequest>,
     ) -> Result<Response<GetLastingLinksResponse>, Status> {
-        let (method, env) = (
-            "/yunbase.v1.FileLinks/GetLastingLinks",
-            &request.get_ref().env,
-        );
-        let authorized =
-            (self.authenticator).authorize_in(&request, method, Action::DataRead, env, status_of);
-        let request_id = authorized.await?.1.request_id;
-        let GetLastingLinksRequest { env, paths } = request.into_inner();
-        let scope = Scope { env, request_id };
-        match self.links(&scope, paths).await {
+        let env = &request.get_ref().env;
+        let Call { scope, .. } = self
+            .authenticator
+            .begin(&request, "FileLinks/GetLastingLinks", Action::DataRead, env)
+            .await?;
+        match self.links(&scope, request.into_inner().paths).await {
             Ok(links) => Ok(Response::new(GetLastingLinksResponse { links })),
             Err(error) => Err(wire::status_of(error, &scope.request_id)),
         }

@@ -23,8 +23,8 @@ use std::time::Duration;
 use bson::doc;
 use tonic::{Request, Response, Status};
 use yunbase_auth::Reason;
-use yunbase_auth::grpc::{Admitted, Authenticator};
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_auth::grpc::{Admitted, Authenticator, Call};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Execute, Failure, KeyDirectory as _};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::store::ClusterStore;
@@ -166,19 +166,6 @@ impl FormService {
         }
     }
 
-    async fn admit_developer<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        env: &str,
-    ) -> Result<Origin, Status> {
-        let authorized = self
-            .authenticator
-            .authorize_in(request, &full(method), Action::RulesChange, env, status_of)
-            .await;
-        Ok(authorized?.1)
-    }
-
     async fn check_room(&self, form: &Form) -> Result<(), Status> {
         if self.map.lifecycle().level() < FEATURE_LEVEL {
             return Err(Status::failed_precondition(format!(
@@ -210,8 +197,9 @@ impl FormService {
 impl Forms for FormService {
     async fn set_form(&self, request: Request<proto::SetFormRequest>) -> Reply<proto::Form> {
         let given = request.get_ref().form.clone().unwrap_or_default();
-        let origin = self
-            .admit_developer(&request, "SetForm", &given.env)
+        let Call { origin, .. } = self
+            .authenticator
+            .begin(&request, "Forms/SetForm", Action::RulesChange, &given.env)
             .await?;
         let mut form = Form::checked(&given, self.map.env_identity(&given.env))
             .map_err(Status::invalid_argument)?;
@@ -292,16 +280,17 @@ impl Forms for FormService {
         request: Request<proto::RemoveFormRequest>,
     ) -> Reply<proto::FormResponse> {
         let proto::RemoveFormRequest { env, collection } = request.get_ref();
-        let origin = self.admit_developer(&request, "RemoveForm", env).await?;
+        let call = self
+            .authenticator
+            .begin(&request, "Forms/RemoveForm", Action::RulesChange, env)
+            .await?;
         let form = self
             .current(doc! { "env": env, "collection": collection })
             .await?
             .pop();
         let form = form.ok_or_else(|| no_form(env, collection))?;
         self.store.remove(FORMS, &form.id).await.map_err(failed)?;
-        self.authenticator
-            .audit(env, &origin, Act::new("form.remove", collection), None)
-            .await;
+        call.audit(Act::new("form.remove", collection)).await;
         Ok(Response::new(proto::FormResponse {}))
     }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::{Auth, Reason};
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry, is_system};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
@@ -89,25 +89,6 @@ impl PersonalDataService {
         tonic::service::Routes::new(server)
             .into_axum_router()
             .reset_fallback()
-    }
-
-    /// The roles that have `action` also have the same right on documents.
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        (method, action): (&str, Action),
-        env: &str,
-    ) -> Result<(Scope, Origin), Status> {
-        let method = format!("/yunbase.v1.PersonalData/{method}");
-        let authorized = self
-            .authenticator
-            .authorize_in(request, &method, action, env, status_of);
-        let (_, origin) = authorized.await?;
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: origin.request_id.clone(),
-        };
-        Ok((scope, origin))
     }
 
     fn auth_scope(&self, scope: &Scope) -> Result<yunbase_auth::Scope, Failure> {
@@ -336,23 +317,23 @@ impl PersonalData for PersonalDataService {
         request: Request<proto::ExportUserRequest>,
     ) -> Result<Response<proto::ExportUserResponse>, Status> {
         let proto::ExportUserRequest { env, user, after } = request.get_ref();
-        let (scope, origin) = self
-            .admit(&request, ("ExportUser", Action::UserView), env)
+        // The roles with this permission also have it on documents.
+        let call = self
+            .authenticator
+            .begin(&request, "PersonalData/ExportUser", Action::UserView, env)
             .await?;
-        let failed = |failure| status_of(failure, &scope.request_id);
-        let person = self.person(&scope, user).await.map_err(failed)?;
+        let failed = |failure| call.status(failure);
+        let person = self.person(&call.scope, user).await.map_err(failed)?;
         let mut cursor = Cursor::default();
         if after.is_empty() {
-            self.survey(&scope, user, &person).await?;
-            self.authenticator
-                .audit(env, &origin, person.act("user.export"), None)
-                .await;
+            self.survey(&call.scope, user, &person).await?;
+            call.audit(person.act("user.export")).await;
         } else {
             cursor = bson::deserialize_from_slice(after).map_err(|_| {
                 Status::invalid_argument("`after` is not the `next` of an earlier page")
             })?;
         }
-        self.export(&scope, person, cursor)
+        self.export(&call.scope, person, cursor)
             .await
             .map(Response::new)
             .map_err(failed)
@@ -368,24 +349,25 @@ impl PersonalData for PersonalDataService {
             keep,
             dry_run,
         } = request.get_ref();
-        let (scope, origin) = self
-            .admit(&request, ("EraseUser", Action::UserChange), env)
+        // The roles with this permission also have it on documents.
+        let call = self
+            .authenticator
+            .begin(&request, "PersonalData/EraseUser", Action::UserChange, env)
             .await?;
         if self.map.lifecycle().level() < FEATURE_LEVEL {
             return Err(Status::failed_precondition(format!(
                 "erasing a user needs feature level {FEATURE_LEVEL}; finalize the upgrade first"
             )));
         }
-        let request_id = scope.request_id.clone();
-        let failed = |failure| status_of(failure, &request_id);
-        let mut person = self.person(&scope, user).await.map_err(failed)?;
+        let failed = |failure| call.status(failure);
+        let mut person = self.person(&call.scope, user).await.map_err(failed)?;
         person.erasure.keep.clone_from(keep);
-        let collections = self.survey(&scope, user, &person).await?;
+        let collections = self.survey(&call.scope, user, &person).await?;
         let mut response = proto::EraseUserResponse {
             uid: person.uid.clone().unwrap_or_default(),
             owners: person.erasure.subject.owners.clone(),
             collections: collections.into_iter().map(described).collect(),
-            functions: self.notified_functions(&scope).await.map_err(failed)?,
+            functions: self.notified_functions(&call.scope).await.map_err(failed)?,
             silent_nodes: Vec::new(),
         };
         if !dry_run {
@@ -393,18 +375,12 @@ impl PersonalData for PersonalDataService {
             let service = self.clone();
             let erased = tokio::spawn(async move {
                 let act = person.act("user.erase");
-                let outcome = service.erase(&scope, person).await;
-                let code = outcome.as_ref().err().map(|failure| failure.code.as_ref());
-                service
-                    .authenticator
-                    .audit(&scope.env, &origin, act, code)
-                    .await;
-                outcome
+                let outcome = service.erase(&call.scope, person).await;
+                call.finish(act, outcome).await
             });
-            let erased = erased
+            response.silent_nodes = erased
                 .await
-                .map_err(|error| Status::internal(error.to_string()))?;
-            response.silent_nodes = erased.map_err(failed)?;
+                .map_err(|error| Status::internal(error.to_string()))??;
         }
         Ok(Response::new(response))
     }

@@ -64,20 +64,19 @@ impl TraceService {
         method: &str,
         env: &str,
     ) -> Result<(SpansRequest, Scope), Status> {
-        let method = format!("/yunbase.v1.Traces/{method}");
-        let authorized =
-            (self.authenticator).authorize_in(request, &method, Action::DataRead, env, status_of);
-        let (admitted, origin) = authorized.await?;
+        let call = self
+            .authenticator
+            .begin(request, method, Action::DataRead, env)
+            .await?;
         let query = SpansRequest {
             env: env.to_owned(),
-            with_unplaced: admitted.access.allows(Action::DataRead, Place::Cluster),
+            with_unplaced: call
+                .admitted
+                .access
+                .allows(Action::DataRead, Place::Cluster),
             ids: Vec::new(),
         };
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: origin.request_id,
-        };
-        Ok((query, scope))
+        Ok((query, call.scope))
     }
 
     /// The spans of all nodes, one for each request.
@@ -230,7 +229,7 @@ impl Traces for TraceService {
         request: Request<GetTraceRequest>,
     ) -> Result<Response<Trace>, Status> {
         let (query, scope) = self
-            .admit(&request, "GetTrace", &request.get_ref().env)
+            .admit(&request, "Traces/GetTrace", &request.get_ref().env)
             .await?;
         let id = request.get_ref().request_id.trim();
         if id.is_empty() {
@@ -251,7 +250,9 @@ impl Traces for TraceService {
         request: Request<SearchFunctionLogsRequest>,
     ) -> Result<Response<Self::SearchFunctionLogsStream>, Status> {
         let env = &request.get_ref().env;
-        let (_, scope) = self.admit(&request, "SearchFunctionLogs", env).await?;
+        let (_, scope) = self
+            .admit(&request, "Traces/SearchFunctionLogs", env)
+            .await?;
         let args = request.into_inner();
         if args.until_ms < 0 || (args.until_ms > 0 && args.until_ms < args.since_ms) {
             return Err(Status::invalid_argument(
@@ -287,7 +288,9 @@ impl Traces for TraceService {
         request: Request<ListFailedRequestsRequest>,
     ) -> Result<Response<ListFailedRequestsResponse>, Status> {
         let ListFailedRequestsRequest { env, limit } = request.get_ref();
-        let (query, _) = self.admit(&request, "ListFailedRequests", env).await?;
+        let (query, _) = self
+            .admit(&request, "Traces/ListFailedRequests", env)
+            .await?;
         let Trace {
             mut spans,
             silent_nodes,

@@ -3,9 +3,7 @@
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::roles::Action;
-use yunbase_base::system_store::Scope;
 use yunbase_faas::{Alone, NodeFunctions};
-use yunbase_net::status::status_of;
 use yunbase_proto::workers_server::{Workers, WorkersServer};
 use yunbase_proto::{FunctionSharing, ListSharingRequest, ListSharingResponse};
 
@@ -30,17 +28,13 @@ impl Workers for WorkersService {
         request: Request<ListSharingRequest>,
     ) -> Result<Response<ListSharingResponse>, Status> {
         let ListSharingRequest { env, name } = request.get_ref();
-        let (method, action) = ("/yunbase.v1.Workers/ListSharing", Action::SchemaView);
-        let authorized =
-            (self.authenticator).authorize_in(&request, method, action, env, status_of);
-        let (_, origin) = authorized.await?;
-        let scope = Scope {
-            env: env.clone(),
-            request_id: origin.request_id,
-        };
+        let call = self
+            .authenticator
+            .begin(&request, "Workers/ListSharing", Action::SchemaView, env)
+            .await?;
         let only = Some(name.as_str()).filter(|name| !name.is_empty());
-        let listed = self.functions.sharing(&scope, only).await;
-        let listed = listed.map_err(|failure| status_of(failure, &scope.request_id))?;
+        let listed = self.functions.sharing(&call.scope, only).await;
+        let listed = listed.map_err(|failure| call.status(failure))?;
         let functions = listed.into_iter().map(|(name, alone)| {
             let (reason, detail) = alone.map(Alone::described).unwrap_or_default();
             FunctionSharing {

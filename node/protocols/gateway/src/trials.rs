@@ -4,16 +4,15 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use tonic::{Request, Response, Status};
-use yunbase_auth::grpc::{Admitted, Authenticator};
+use yunbase_auth::grpc::{Authenticator, Call as Trial};
 use yunbase_auth::operators::access::Access;
 use yunbase_auth::operators::gate::Gate;
 use yunbase_auth::{Auth, Reason};
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::roles::Action as Permission;
-use yunbase_net::status::status_of;
 use yunbase_proto::trials_server::{Trials, TrialsServer};
 use yunbase_proto::{CallAsUserRequest, CallAsUserResponse, RunScriptRequest, RunScriptResponse};
 use yunbase_script::{Action, Statement};
@@ -52,13 +51,6 @@ pub fn trial_routes(
 /// Refuses every operation that writes, such as a pipeline with `$out`.
 struct ReadOnly(Gate);
 
-/// An authorized request.
-struct Trial {
-    admitted: Admitted,
-    origin: Origin,
-    env: String,
-}
-
 impl Service {
     async fn admit<T>(
         &self,
@@ -66,21 +58,15 @@ impl Service {
         method: &str,
         (env, user): (&str, &str),
     ) -> Result<Trial, Status> {
-        let method = format!("/yunbase.v1.Trials/{method}");
         // The gate checks each operation of an administrator. Acting as a user needs the right to reset that user's password.
         let permission = if user.is_empty() {
             Permission::DataRead
         } else {
             Permission::UserChange
         };
-        let authorized =
-            (self.authenticator).authorize_in(request, &method, permission, env, status_of);
-        let (admitted, origin) = authorized.await?;
-        Ok(Trial {
-            admitted,
-            origin,
-            env: env.to_owned(),
-        })
+        self.authenticator
+            .begin(request, method, permission, env)
+            .await
     }
 
     /// Begins a session as the user `name`. The audit entry is written first, so that it exists whatever happens next.
@@ -100,9 +86,7 @@ impl Service {
             Failure::new(code, error.message, Retry::Never)
         })?;
         let act = Act::new("user.impersonate", &user.uid).with(purpose);
-        self.authenticator
-            .audit(&trial.env, &trial.origin, act, None)
-            .await;
+        trial.audit(act).await;
         Ok(Caller::User(Arc::new(user)))
     }
 
@@ -110,7 +94,7 @@ impl Service {
         if let (Caller::User(user), Ok(scope)) = (caller, self.scope(trial))
             && let Err(error) = self.auth.end_impersonation(&scope, user).await
         {
-            tracing::warn!(env = trial.env, %error, "failed to end the session of a trial; it expires by itself");
+            tracing::warn!(env = trial.scope.env, %error, "failed to end the session of a trial; it expires by itself");
         }
     }
 
@@ -118,7 +102,7 @@ impl Service {
         let timeout = self.state.limits.request_deadline;
         Ok(self
             .auth
-            .scope(&trial.env, &trial.origin.request_id, timeout, None)?)
+            .scope(&trial.scope.env, &trial.origin.request_id, timeout, None)?)
     }
 
     async fn script(
@@ -155,7 +139,7 @@ impl Service {
             }
         };
         let trace = Trace {
-            env: trial.env.clone(),
+            env: trial.scope.env.clone(),
             action: format!("database.{verb}"),
             target: statement.collection.clone(),
             identified: Some(caller.clone()),
@@ -174,7 +158,7 @@ impl Service {
             execute: if request.dry_run { &read_only } else { &gate },
             transactions: &gate,
             caller,
-            env: trial.env.clone(),
+            env: trial.scope.env.clone(),
             deadline: Instant::now() + state.limits.request_deadline,
             request_id: &trial.origin.request_id,
         };
@@ -209,7 +193,7 @@ impl Service {
             let (execute, transactions) = (state.execute.clone(), state.transactions.clone());
             let gate = Gate::new(execute, transactions, None, Access::User, address);
             let callee = Callee {
-                env: &trial.env,
+                env: &trial.scope.env,
                 name: &request.function,
                 request_id: &trial.origin.request_id,
                 deadline: Instant::now() + state.limits.request_deadline,
@@ -281,7 +265,7 @@ impl Trials for Service {
     ) -> Result<Response<RunScriptResponse>, Status> {
         let message = request.get_ref();
         let trial = self
-            .admit(&request, "RunScript", (&message.env, &message.user))
+            .admit(&request, "Trials/RunScript", (&message.env, &message.user))
             .await?;
         let mut response = RunScriptResponse {
             request_id: trial.origin.request_id.clone(),
@@ -306,7 +290,7 @@ impl Trials for Service {
     ) -> Result<Response<CallAsUserResponse>, Status> {
         let message = request.get_ref();
         let trial = self
-            .admit(&request, "CallAsUser", (&message.env, &message.user))
+            .admit(&request, "Trials/CallAsUser", (&message.env, &message.user))
             .await?;
         if message.user.is_empty() {
             return Err(Status::invalid_argument(

@@ -57,19 +57,6 @@ struct Service {
 }
 
 impl Service {
-    async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-    ) -> Result<Origin, Status> {
-        let method = format!("/yunbase.v1.Alerts/{method}");
-        let authorized = self
-            .authenticator
-            .authorize(request, &method, action, Place::Cluster);
-        Ok(authorized.await?.1)
-    }
-
     /// The current receivers or, without a quorum, the last known ones.
     async fn receivers(&self, origin: &Origin) -> Result<Vec<Receiver>, Status> {
         self.authenticator.catch_up().await;
@@ -157,7 +144,8 @@ impl alerts_server::Alerts for Service {
         request: Request<SetAlertReceiverRequest>,
     ) -> Result<Response<AlertReceiver>, Status> {
         let origin = self
-            .authorize(&request, "SetAlertReceiver", Action::ClusterChange)
+            .authenticator
+            .authorize_on_cluster(&request, "Alerts/SetAlertReceiver", Action::ClusterChange)
             .await?;
         let (request, store) = (request.get_ref(), &self.alerts.receivers);
         let (webhook, language) = parse(request).map_err(Status::invalid_argument)?;
@@ -188,7 +176,8 @@ impl alerts_server::Alerts for Service {
         request: Request<ListAlertReceiversRequest>,
     ) -> Result<Response<ListAlertReceiversResponse>, Status> {
         let origin = self
-            .authorize(&request, "ListAlertReceivers", Action::ClusterView)
+            .authenticator
+            .authorize_on_cluster(&request, "Alerts/ListAlertReceivers", Action::ClusterView)
             .await?;
         let receivers = self.receivers(&origin).await?;
         let receivers = receivers.iter().map(|one| self.describe(one)).collect();
@@ -199,8 +188,10 @@ impl alerts_server::Alerts for Service {
         &self,
         request: Request<RemoveAlertReceiverRequest>,
     ) -> Result<Response<RemoveAlertReceiverResponse>, Status> {
+        let method = "Alerts/RemoveAlertReceiver";
         let origin = self
-            .authorize(&request, "RemoveAlertReceiver", Action::ClusterChange)
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::ClusterChange)
             .await?;
         let RemoveAlertReceiverRequest { name, dry_run } = request.into_inner();
         let act = Act::new("alert.remove", &name);
@@ -214,7 +205,8 @@ impl alerts_server::Alerts for Service {
         request: Request<TestAlertReceiverRequest>,
     ) -> Result<Response<TestAlertReceiverResponse>, Status> {
         let origin = self
-            .authorize(&request, "TestAlertReceiver", Action::ClusterChange)
+            .authenticator
+            .authorize_on_cluster(&request, "Alerts/TestAlertReceiver", Action::ClusterChange)
             .await?;
         let _permit = self.tests.try_acquire().map_err(|_| {
             Status::resource_exhausted(format!(
@@ -238,7 +230,8 @@ impl alerts_server::Alerts for Service {
         &self,
         request: Request<ListAlertsRequest>,
     ) -> Result<Response<ListAlertsResponse>, Status> {
-        self.authorize(&request, "ListAlerts", Action::ClusterView)
+        self.authenticator
+            .authorize_on_cluster(&request, "Alerts/ListAlerts", Action::ClusterView)
             .await?;
         let language =
             Language::parse(&request.get_ref().language).map_err(Status::invalid_argument)?;
@@ -271,11 +264,18 @@ impl Jobs for Service {
         request: Request<ListJobsRequest>,
     ) -> Result<Response<ListJobsResponse>, Status> {
         let method = "/yunbase.v1.Jobs/ListJobs";
-        self.authenticator
+        let (caller, _) = self
+            .authenticator
             .authorize(&request, method, Action::ClusterView, Place::Anywhere)
             .await?;
         let mut nodes = self.alerts.peers.jobs().await;
         nodes.push(own_jobs(&self.alerts));
+        if !caller.access.allows(Action::ClusterView, Place::Cluster) {
+            // An error may name another environment.
+            for job in nodes.iter_mut().flat_map(|node| &mut node.jobs) {
+                job.last_error = None;
+            }
+        }
         nodes.sort_by_key(|jobs| jobs.node);
         Ok(Response::new(ListJobsResponse { nodes }))
     }

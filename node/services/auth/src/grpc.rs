@@ -1,5 +1,7 @@
 //! Authentication and authorization of gRPC calls, for all public services. A stream is authenticated when it opens.
 
+mod call;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -19,6 +21,9 @@ use crate::lease::{self, Holder, Lapse, Lease, Leases};
 use crate::operators::access::Access;
 use crate::operators::{Operators, is_access_token};
 use crate::{AuthError, Reason};
+
+#[doc(hidden)]
+pub use call::{Call, CallError};
 
 /// Longest that a call waits for this node to catch up with the cluster.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -75,12 +80,17 @@ impl Admitted {
 pub struct Authenticator {
     keys: Arc<dyn KeyDirectory>,
     operators: Arc<Operators>,
+    status_of: call::StatusOf,
 }
 
 impl Authenticator {
     /// An authenticator for `keys` and `operators`.
     pub fn new(keys: Arc<dyn KeyDirectory>, operators: Arc<Operators>) -> Self {
-        Self { keys, operators }
+        Self {
+            keys,
+            operators,
+            status_of: yunbase_net::status::status_of,
+        }
     }
 
     /// The operators.
@@ -176,6 +186,10 @@ impl Authenticator {
         action: Action,
         place: Place<'_>,
     ) -> Result<(Admitted, Origin), Status> {
+        // Another node may have created it a moment ago.
+        if matches!(place, Place::Environment(env) if !self.keys.has_env(env)) {
+            self.catch_up().await;
+        }
         let admitted = self.admit(request, method).await?;
         let origin = admitted.origin(&yunbase_base::ids::request_id());
         if let Err(failure) = admitted.access.check(action, place) {
@@ -203,10 +217,6 @@ impl Authenticator {
         env: &str,
         status_of: fn(Failure, &str) -> Status,
     ) -> Result<(Admitted, Origin), Status> {
-        // Another node may have created it a moment ago.
-        if !self.keys.has_env(env) {
-            self.catch_up().await;
-        }
         let (admitted, origin) = self
             .authorize(request, method, action, Place::Environment(env))
             .await?;

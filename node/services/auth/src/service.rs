@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tonic::{Code, Request, Response, Status};
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::Failure;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
@@ -13,7 +13,7 @@ use yunbase_protocol::proto::auth_server::{Auth as AuthRpc, AuthServer};
 
 use crate::admin::Named;
 use crate::error::{AuthError, Reason};
-use crate::grpc::Authenticator;
+use crate::grpc::{Authenticator, Call, CallError};
 use crate::records::{self, UserRecord};
 use crate::sign_in::NewUser;
 use crate::store::Scope;
@@ -36,7 +36,7 @@ impl AuthService {
     pub fn new(auth: Arc<Auth>, authenticator: Authenticator, timeout: Duration) -> Self {
         Self {
             auth,
-            authenticator,
+            authenticator: authenticator.with_status(|failure, _| refused(failure)),
             timeout,
         }
     }
@@ -53,34 +53,17 @@ impl AuthService {
         method: &str,
         action: Action,
         env: &str,
-    ) -> Result<Admitted, Status> {
-        let method = format!("/yunbase.v1.Auth/{method}");
-        let (_, origin) = self
+    ) -> Result<(Scope, Call), Status> {
+        let method = format!("Auth/{method}");
+        let call = self
             .authenticator
-            .authorize_in(request, &method, action, env, |failure, _| refused(failure))
+            .begin(request, &method, action, env)
             .await?;
         let scope = self
             .auth
-            .scope(env, &origin.request_id, self.timeout, None)
+            .scope(env, &call.origin.request_id, self.timeout, None)
             .map_err(status_of)?;
-        Ok(Admitted { scope, origin })
-    }
-
-    /// Records the outcome of a change in the audit log, and returns it.
-    async fn audited<T>(
-        &self,
-        admitted: &Admitted,
-        act: Act,
-        outcome: AuthResult<T>,
-    ) -> Result<T, Status> {
-        let error_code = outcome
-            .as_ref()
-            .err()
-            .map(|error| error.reason.action_code());
-        self.authenticator
-            .audit(&admitted.scope.env, &admitted.origin, act, error_code)
-            .await;
-        outcome.map_err(status_of)
+        Ok((scope, call))
     }
 
     /// The user whom a request names by `uid`, or else by any id in `username`.
@@ -95,27 +78,38 @@ impl AuthService {
     /// and nothing of a name that found nobody.
     async fn subject(
         &self,
-        admitted: &Admitted,
+        scope: &Scope,
+        call: &Call,
         action: &'static str,
         (uid, username): (&str, &str),
     ) -> Result<(UserRecord, Act), Status> {
-        match self.user(&admitted.scope, uid, username).await {
+        match self.user(scope, uid, username).await {
             Ok(user) => {
                 let act = Act::new(action, &user.uid);
                 Ok((user, act))
             }
-            Err(error) => {
-                self.audited(admitted, Act::new(action, ""), Err(error))
-                    .await
-            }
+            Err(error) => call.finish(Act::new(action, ""), Err(error)).await,
         }
     }
 }
 
-/// Who was let in.
-struct Admitted {
-    scope: Scope,
-    origin: Origin,
+impl Auth {
+    /// The scope of an authorized call, with the default deadline.
+    pub(crate) fn scope_of(&self, call: &Call) -> Result<Scope, Status> {
+        let timeout = self.limits.request_deadline;
+        self.scope(&call.scope.env, &call.scope.request_id, timeout, None)
+            .map_err(status_of)
+    }
+}
+
+impl CallError for AuthError {
+    fn audit_code(&self) -> String {
+        self.reason.action_code().to_owned()
+    }
+
+    fn into_status(self, _: &Call) -> Status {
+        status_of(self)
+    }
 }
 
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
@@ -170,7 +164,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::ListUsersRequest>,
     ) -> Result<Response<proto::ListUsersResponse>, Status> {
         let env = &request.get_ref().env;
-        let Admitted { scope, .. } = self
+        let (scope, _) = self
             .admit(&request, "ListUsers", Action::UserView, env)
             .await?;
         let asked = request.into_inner();
@@ -206,10 +200,9 @@ impl AuthRpc for AuthService {
         request: Request<proto::CreateUserRequest>,
     ) -> Result<Response<proto::CreateUserResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "CreateUser", Action::UserChange, env)
             .await?;
-        let scope = &admitted.scope;
         let asked = request.into_inner();
         let new = NewUser {
             username: asked.username,
@@ -219,10 +212,10 @@ impl AuthRpc for AuthService {
                 ..records::Profile::default()
             },
         };
-        let outcome = self.auth.create_user(scope, new).await;
+        let outcome = self.auth.create_user(&scope, new).await;
         let uid = outcome.as_ref().map_or("", |user| user.uid.as_str());
         let act = Act::new("user.create", uid);
-        let user = self.audited(&admitted, act, outcome).await?;
+        let user = call.finish(act, outcome).await?;
         Ok(Response::new(proto::CreateUserResponse {
             user: Some(shown(user)),
         }))
@@ -233,10 +226,9 @@ impl AuthRpc for AuthService {
         request: Request<proto::SetUserDisabledRequest>,
     ) -> Result<Response<proto::SetUserDisabledResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "SetUserDisabled", Action::UserChange, env)
             .await?;
-        let scope = &admitted.scope;
         let asked = request.into_inner();
         let action = if asked.disabled {
             "user.disable"
@@ -244,9 +236,9 @@ impl AuthRpc for AuthService {
             "user.enable"
         };
         let named = (&*asked.uid, &*asked.username);
-        let (user, act) = self.subject(&admitted, action, named).await?;
-        let outcome = self.auth.set_disabled(scope, &user.uid, asked.disabled);
-        let user = self.audited(&admitted, act, outcome.await).await?;
+        let (user, act) = self.subject(&scope, &call, action, named).await?;
+        let outcome = self.auth.set_disabled(&scope, &user.uid, asked.disabled);
+        let user = call.finish(act, outcome.await).await?;
         Ok(Response::new(proto::SetUserDisabledResponse {
             user: Some(shown(user)),
         }))
@@ -257,15 +249,14 @@ impl AuthRpc for AuthService {
         request: Request<proto::DeleteUserRequest>,
     ) -> Result<Response<proto::DeleteUserResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "DeleteUser", Action::UserChange, env)
             .await?;
-        let scope = &admitted.scope;
         let asked = request.into_inner();
         let named = (&*asked.uid, &*asked.username);
-        let (user, act) = self.subject(&admitted, "user.delete", named).await?;
-        let outcome = self.auth.delete_user(scope, &user.uid).await;
-        self.audited(&admitted, act, outcome).await?;
+        let (user, act) = self.subject(&scope, &call, "user.delete", named).await?;
+        let outcome = self.auth.delete_user(&scope, &user.uid).await;
+        call.finish(act, outcome).await?;
         Ok(Response::new(proto::DeleteUserResponse { uid: user.uid }))
     }
 
@@ -274,20 +265,19 @@ impl AuthRpc for AuthService {
         request: Request<proto::ResetPasswordRequest>,
     ) -> Result<Response<proto::ResetPasswordResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "ResetPassword", Action::UserChange, env)
             .await?;
-        let scope = &admitted.scope;
         let asked = request.into_inner();
         let named = (&*asked.uid, &*asked.username);
         let (user, act) = self
-            .subject(&admitted, "user.reset_password", named)
+            .subject(&scope, &call, "user.reset_password", named)
             .await?;
         let outcome = self
             .auth
-            .reset_password(scope, &user, &asked.password)
+            .reset_password(&scope, &user, &asked.password)
             .await;
-        self.audited(&admitted, act, outcome).await?;
+        call.finish(act, outcome).await?;
         Ok(Response::new(proto::ResetPasswordResponse {
             uid: user.uid,
         }))
@@ -298,7 +288,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::ListSessionsRequest>,
     ) -> Result<Response<proto::ListSessionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let Admitted { scope, .. } = self
+        let (scope, _) = self
             .admit(&request, "ListSessions", Action::UserView, env)
             .await?;
         let asked = request.into_inner();
@@ -319,18 +309,17 @@ impl AuthRpc for AuthService {
         request: Request<proto::RevokeSessionsRequest>,
     ) -> Result<Response<proto::RevokeSessionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "RevokeSessions", Action::UserChange, env)
             .await?;
-        let scope = &admitted.scope;
         let asked = request.into_inner();
         let named = (&*asked.uid, &*asked.username);
         let (user, act) = self
-            .subject(&admitted, "user.revoke_sessions", named)
+            .subject(&scope, &call, "user.revoke_sessions", named)
             .await?;
         let one = Some(asked.session.as_str()).filter(|id| !id.is_empty());
-        let outcome = self.auth.revoke_sessions(scope, &user.uid, one).await;
-        let revoked = self.audited(&admitted, act, outcome).await?;
+        let outcome = self.auth.revoke_sessions(&scope, &user.uid, one).await;
+        let revoked = call.finish(act, outcome).await?;
         Ok(Response::new(proto::RevokeSessionsResponse { revoked }))
     }
 
@@ -339,14 +328,13 @@ impl AuthRpc for AuthService {
         request: Request<proto::CreateTicketKeyRequest>,
     ) -> Result<Response<proto::CreateTicketKeyResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "CreateTicketKey", Action::LoginChange, env)
             .await?;
-        let scope = &admitted.scope;
-        let outcome = self.auth.create_ticket_key(scope).await;
+        let outcome = self.auth.create_ticket_key(&scope).await;
         let id = outcome.as_ref().map_or("", |key| key.id.as_str());
         let act = Act::new("login.create_ticket_key", id);
-        let key = self.audited(&admitted, act, outcome).await?;
+        let key = call.finish(act, outcome).await?;
         Ok(Response::new(proto::CreateTicketKeyResponse {
             private_key_id: key.id,
             private_key: key.private_key,
@@ -358,7 +346,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::ListTicketKeysRequest>,
     ) -> Result<Response<proto::ListTicketKeysResponse>, Status> {
         let env = &request.get_ref().env;
-        let Admitted { scope, .. } = self
+        let (scope, _) = self
             .admit(&request, "ListTicketKeys", Action::UserView, env)
             .await?;
         let keys = self.auth.ticket_keys(&scope).await.map_err(status_of)?;
@@ -376,14 +364,13 @@ impl AuthRpc for AuthService {
         request: Request<proto::DeleteTicketKeyRequest>,
     ) -> Result<Response<proto::DeleteTicketKeyResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "DeleteTicketKey", Action::LoginChange, env)
             .await?;
-        let scope = &admitted.scope;
         let id = request.into_inner().private_key_id;
-        let outcome = self.auth.delete_ticket_key(scope, &id).await;
+        let outcome = self.auth.delete_ticket_key(&scope, &id).await;
         let act = Act::new("login.delete_ticket_key", id);
-        let deleted = self.audited(&admitted, act, outcome).await?;
+        let deleted = call.finish(act, outcome).await?;
         Ok(Response::new(proto::DeleteTicketKeyResponse { deleted }))
     }
 
@@ -392,14 +379,13 @@ impl AuthRpc for AuthService {
         request: Request<proto::SetWechatRequest>,
     ) -> Result<Response<proto::SetWechatResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "SetWechat", Action::LoginChange, env)
             .await?;
-        let scope = &admitted.scope;
         let asked = request.into_inner();
         let outcome = self
             .auth
-            .set_wechat(scope, &asked.appid, &asked.secret, &asked.base_url)
+            .set_wechat(&scope, &asked.appid, &asked.secret, &asked.base_url)
             .await;
         let action = if asked.secret.is_empty() {
             "login.remove_wechat"
@@ -407,7 +393,7 @@ impl AuthRpc for AuthService {
             "login.set_wechat"
         };
         let act = Act::new(action, &asked.appid);
-        self.audited(&admitted, act, outcome).await?;
+        call.finish(act, outcome).await?;
         Ok(Response::new(proto::SetWechatResponse {}))
     }
 
@@ -416,7 +402,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::ListWechatRequest>,
     ) -> Result<Response<proto::ListWechatResponse>, Status> {
         let env = &request.get_ref().env;
-        let Admitted { scope, .. } = self
+        let (scope, _) = self
             .admit(&request, "ListWechat", Action::UserView, env)
             .await?;
         let apps = self.auth.wechat_apps(&scope).await.map_err(status_of)?;
@@ -435,14 +421,13 @@ impl AuthRpc for AuthService {
         request: Request<proto::RotateSigningKeyRequest>,
     ) -> Result<Response<proto::RotateSigningKeyResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
+        let (scope, call) = self
             .admit(&request, "RotateSigningKey", Action::LoginChange, env)
             .await?;
-        let scope = &admitted.scope;
-        let outcome = self.auth.rotate_signing_key(scope).await;
+        let outcome = self.auth.rotate_signing_key(&scope).await;
         let kid = outcome.as_ref().map_or("", String::as_str);
         let act = Act::new("login.rotate_signing_key", kid);
-        let kid = self.audited(&admitted, act, outcome).await?;
+        let kid = call.finish(act, outcome).await?;
         Ok(Response::new(proto::RotateSigningKeyResponse { kid }))
     }
 }

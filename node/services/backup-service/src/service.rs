@@ -12,7 +12,7 @@ use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::KeyDirectory as _;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::records::CLUSTER_ENV;
-use yunbase_base::roles::{Action, Place};
+use yunbase_base::roles::Action;
 use yunbase_base::system_store::{Changes, or_empty};
 use yunbase_proto::restore_data_server::RestoreDataServer;
 use yunbase_proto::restores_server::RestoresServer;
@@ -61,9 +61,9 @@ impl BackupService {
         request: &Request<T>,
         method: &str,
     ) -> Result<Origin, Status> {
-        let (method, action) = (format!("/yunbase.v1.{method}"), Action::ClusterChange);
-        let authorized = (self.authenticator).authorize(request, &method, action, Place::Cluster);
-        Ok(authorized.await?.1)
+        self.authenticator
+            .authorize_on_cluster(request, method, Action::ClusterChange)
+            .await
     }
 
     pub(super) async fn audit(&self, origin: &Origin, act: Act) {

@@ -16,7 +16,7 @@ use yunbase_base::cluster::lifecycle::{DELETED, DeletedEnv, Deletion};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord};
 use yunbase_base::cluster::store::ClusterStore;
-use yunbase_base::roles::{Action, Place};
+use yunbase_base::roles::Action;
 use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore, unexpected};
 use yunbase_docdb_core::limits::DROPPED_LIFE_MS;
 use yunbase_docdb_core::manage::{Dropped, Management, dropped_area};
@@ -63,28 +63,6 @@ impl DeletionService {
     /// The service as tonic mounts it.
     pub fn into_server(self) -> DeletionsServer<Self> {
         DeletionsServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
-    }
-
-    async fn authorize_in<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<Origin, Status> {
-        let method = format!("/yunbase.v1.Deletions/{method}");
-        let authorized =
-            (self.authenticator).authorize_in(request, &method, action, env, status_of);
-        Ok(authorized.await?.1)
-    }
-
-    async fn authorize<T>(&self, request: &Request<T>, method: &str) -> Result<Origin, Status> {
-        let (method, action) = (
-            format!("/yunbase.v1.Deletions/{method}"),
-            Action::EnvironmentChange,
-        );
-        let authorized = (self.authenticator).authorize(request, &method, action, Place::Cluster);
-        Ok(authorized.await?.1)
     }
 
     /// The dropped collections, newest first, each with its name in the dropped area.
@@ -171,10 +149,12 @@ impl Deletions for DeletionService {
         request: Request<proto::ListDroppedCollectionsRequest>,
     ) -> Result<Response<proto::ListDroppedCollectionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let origin = self
-            .authorize_in(&request, "ListDroppedCollections", Action::SchemaView, env)
+        let method = "Deletions/ListDroppedCollections";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::SchemaView, env)
             .await?;
-        let dropped = self.dropped(env, &origin).await?.into_iter();
+        let dropped = self.dropped(env, &call.origin).await?.into_iter();
         let collections = dropped.map(|(_, collection)| collection).collect();
         Ok(Response::new(proto::ListDroppedCollectionsResponse {
             collections,
@@ -186,10 +166,12 @@ impl Deletions for DeletionService {
         request: Request<proto::RestoreCollectionRequest>,
     ) -> Result<Response<proto::RestoreCollectionResponse>, Status> {
         let proto::RestoreCollectionRequest { env, id, name } = request.get_ref();
-        let origin = self
-            .authorize_in(&request, "RestoreCollection", Action::SchemaChange, env)
+        let method = "Deletions/RestoreCollection";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::SchemaChange, env)
             .await?;
-        let (stored, former) = self.find_dropped(env, id, &origin).await?;
+        let (stored, former) = self.find_dropped(env, id, &call.origin).await?;
         let to = if name.is_empty() {
             former
         } else {
@@ -201,10 +183,10 @@ impl Deletions for DeletionService {
         }
         let act = Act::new("collection.restore", &to);
         let undrop = Management::Undrop { stored, to }.into_op();
-        let undrop = undrop.map_err(|error| failed(&origin)(error.into()))?;
-        let restored = self.documents.run(&scope(env, &origin), undrop).await;
-        restored.map_err(failed(&origin))?;
-        self.authenticator.audit(env, &origin, act, None).await;
+        let undrop = undrop.map_err(|error| failed(&call.origin)(error.into()))?;
+        let restored = self.documents.run(&call.scope, undrop).await;
+        restored.map_err(failed(&call.origin))?;
+        call.audit(act).await;
         Ok(Response::new(proto::RestoreCollectionResponse {}))
     }
 
@@ -213,19 +195,19 @@ impl Deletions for DeletionService {
         request: Request<proto::PurgeCollectionRequest>,
     ) -> Result<Response<proto::PurgeCollectionResponse>, Status> {
         let proto::PurgeCollectionRequest { env, id } = request.get_ref();
-        let origin = self
-            .authorize_in(&request, "PurgeCollection", Action::SchemaChange, env)
+        let method = "Deletions/PurgeCollection";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::SchemaChange, env)
             .await?;
-        let (collection, former) = self.find_dropped(env, id, &origin).await?;
-        let area = scope(&dropped_area(env), &origin);
+        let (collection, former) = self.find_dropped(env, id, &call.origin).await?;
+        let area = scope(&dropped_area(env), &call.origin);
         let purged = self
             .documents
             .run(&area, Op::DropCollection { collection })
             .await;
-        purged.map_err(failed(&origin))?;
-        self.authenticator
-            .audit(env, &origin, Act::new("collection.purge", former), None)
-            .await;
+        purged.map_err(failed(&call.origin))?;
+        call.audit(Act::new("collection.purge", former)).await;
         Ok(Response::new(proto::PurgeCollectionResponse {}))
     }
 
@@ -233,7 +215,11 @@ impl Deletions for DeletionService {
         &self,
         request: Request<proto::DeleteEnvironmentRequest>,
     ) -> Result<Response<DeletedEnvironment>, Status> {
-        let origin = self.authorize(&request, "DeleteEnvironment").await?;
+        let method = "Deletions/DeleteEnvironment";
+        let origin = self
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
+            .await?;
         let name = &request.get_ref().name;
         let kept = self.store.kept_one::<EnvRecord>(ENVIRONMENTS, name).await;
         let missing = || Status::not_found(format!("environment `{name}` does not exist"));
@@ -260,7 +246,10 @@ impl Deletions for DeletionService {
         &self,
         request: Request<proto::ListDeletedEnvironmentsRequest>,
     ) -> Result<Response<proto::ListDeletedEnvironmentsResponse>, Status> {
-        self.authorize(&request, "ListDeletedEnvironments").await?;
+        let method = "Deletions/ListDeletedEnvironments";
+        self.authenticator
+            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
+            .await?;
         self.authenticator.catch_up().await;
         let lifecycle = self.map.lifecycle();
         let retained = lifecycle
@@ -277,7 +266,11 @@ impl Deletions for DeletionService {
         &self,
         request: Request<proto::RestoreEnvironmentRequest>,
     ) -> Result<Response<proto::RestoreEnvironmentResponse>, Status> {
-        let origin = self.authorize(&request, "RestoreEnvironment").await?;
+        let method = "Deletions/RestoreEnvironment";
+        let origin = self
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
+            .await?;
         let name = &request.get_ref().name;
         let kept = self.deleted(name, &[Deletion::Retained], &origin).await?;
         let mut changes = Changes::default();
@@ -295,7 +288,11 @@ impl Deletions for DeletionService {
         &self,
         request: Request<proto::PurgeEnvironmentRequest>,
     ) -> Result<Response<proto::PurgeEnvironmentResponse>, Status> {
-        let origin = self.authorize(&request, "PurgeEnvironment").await?;
+        let method = "Deletions/PurgeEnvironment";
+        let origin = self
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
+            .await?;
         let name = &request.get_ref().name;
         let kept = self
             .deleted(name, &[Deletion::Retained, Deletion::Purging], &origin)

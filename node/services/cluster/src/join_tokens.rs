@@ -17,7 +17,7 @@ use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
 use yunbase_base::master_key::JOIN_PLACE;
-use yunbase_base::roles::{Action, Place};
+use yunbase_base::roles::Action;
 use yunbase_base::system_store::{Changes, or_empty};
 use yunbase_net::status::status_of;
 use yunbase_net::tls::JoinToken;
@@ -109,15 +109,6 @@ impl JoinTokenService {
     /// The service as tonic mounts it.
     pub fn into_server(self) -> JoinTokensServer<Self> {
         JoinTokensServer::new(self)
-    }
-
-    async fn authorize<T>(&self, request: &Request<T>, method: &str) -> Result<Origin, Status> {
-        let (method, action) = (
-            format!("/yunbase.v1.JoinTokens/{method}"),
-            Action::ClusterChange,
-        );
-        let authorized = (self.authenticator).authorize(request, &method, action, Place::Cluster);
-        Ok(authorized.await?.1)
     }
 
     async fn unexpired(&self) -> Result<Vec<TokenRecord>, Failure> {
@@ -222,7 +213,11 @@ impl JoinTokens for JoinTokenService {
         &self,
         request: Request<proto::CreateJoinTokenRequest>,
     ) -> Result<Response<proto::CreateJoinTokenResponse>, Status> {
-        let origin = self.authorize(&request, "CreateJoinToken").await?;
+        let method = "JoinTokens/CreateJoinToken";
+        let origin = self
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::ClusterChange)
+            .await?;
         let created = self.create(&origin, request.get_ref().lifetime_s).await;
         let created = created.map_err(|failure| status_of(failure, &origin.request_id))?;
         Ok(Response::new(created))
@@ -232,7 +227,10 @@ impl JoinTokens for JoinTokenService {
         &self,
         request: Request<proto::ListJoinTokensRequest>,
     ) -> Result<Response<proto::ListJoinTokensResponse>, Status> {
-        let origin = self.authorize(&request, "ListJoinTokens").await?;
+        let origin = self
+            .authenticator
+            .authorize_on_cluster(&request, "JoinTokens/ListJoinTokens", Action::ClusterChange)
+            .await?;
         let failed = |failure| status_of(failure, &origin.request_id);
         let mut tokens = vec![permanent(&self.store).await.map_err(failed)?];
         let others = self.unexpired().await.map_err(failed)?;
@@ -245,7 +243,11 @@ impl JoinTokens for JoinTokenService {
         &self,
         request: Request<proto::RevokeJoinTokenRequest>,
     ) -> Result<Response<proto::RevokeJoinTokenResponse>, Status> {
-        let origin = self.authorize(&request, "RevokeJoinToken").await?;
+        let method = "JoinTokens/RevokeJoinToken";
+        let origin = self
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::ClusterChange)
+            .await?;
         let id = &request.get_ref().id;
         match self.revoke(&origin, id).await {
             Ok(true) => Ok(Response::new(proto::RevokeJoinTokenResponse {})),

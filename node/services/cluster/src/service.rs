@@ -10,7 +10,7 @@ use yunbase_auth::audit::{Audit, OK};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_auth::operators::access::Access;
 use yunbase_auth::{Auth, keys};
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, KeyDirectory, REASON, REASON_UNSAFE};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::CLUSTER_ENV;
@@ -95,19 +95,6 @@ impl ClusterService {
             .map_err(|_| "timed out".to_owned())?
     }
 
-    /// Authorizes `action` on the cluster.
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-    ) -> Result<Origin, Status> {
-        let admitted = self
-            .authorize(request, method, action, Place::Cluster)
-            .await?;
-        Ok(admitted.1)
-    }
-
     /// Authorizes a partial view.
     async fn admit_to_see<T>(
         &self,
@@ -115,25 +102,11 @@ impl ClusterService {
         method: &str,
         action: Action,
     ) -> Result<Access, Status> {
-        let admitted = self
-            .authorize(request, method, action, Place::Anywhere)
-            .await?;
-        Ok(admitted.0)
-    }
-
-    async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        place: Place<'_>,
-    ) -> Result<(Access, Origin), Status> {
         let method = format!("/yunbase.v1.Cluster/{method}");
-        let (admitted, origin) = self
+        let authorized = self
             .authenticator
-            .authorize(request, &method, action, place)
-            .await?;
-        Ok((admitted.access, origin))
+            .authorize(request, &method, action, Place::Anywhere);
+        Ok(authorized.await?.0.access)
     }
 
     fn audit(&self) -> &Audit {
@@ -202,7 +175,8 @@ impl Cluster for ClusterService {
         request: Request<JoinTokenRequest>,
     ) -> Result<Response<JoinTokenResponse>, Status> {
         let origin = self
-            .admit(&request, "JoinToken", Action::ClusterChange)
+            .authenticator
+            .authorize_on_cluster(&request, "Cluster/JoinToken", Action::ClusterChange)
             .await?;
         // Another node may just have replaced the token.
         self.authenticator.catch_up().await;
@@ -228,8 +202,10 @@ impl Cluster for ClusterService {
         &self,
         request: Request<CreateEnvironmentRequest>,
     ) -> Result<Response<CreateEnvironmentResponse>, Status> {
+        let method = "Cluster/CreateEnvironment";
         let origin = self
-            .admit(&request, "CreateEnvironment", Action::EnvironmentChange)
+            .authenticator
+            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
             .await?;
         let name = request.into_inner().name;
         let entry = self
@@ -271,7 +247,10 @@ impl Cluster for ClusterService {
         &self,
         request: Request<CreateKeyRequest>,
     ) -> Result<Response<CreateKeyResponse>, Status> {
-        let origin = self.admit(&request, "CreateKey", Action::KeyChange).await?;
+        let origin = self
+            .authenticator
+            .authorize_on_cluster(&request, "Cluster/CreateKey", Action::KeyChange)
+            .await?;
         let CreateKeyRequest {
             env,
             temporary_hours,
@@ -336,7 +315,10 @@ impl Cluster for ClusterService {
         &self,
         request: Request<DeleteKeyRequest>,
     ) -> Result<Response<DeleteKeyResponse>, Status> {
-        let origin = self.admit(&request, "DeleteKey", Action::KeyChange).await?;
+        let origin = self
+            .authenticator
+            .authorize_on_cluster(&request, "Cluster/DeleteKey", Action::KeyChange)
+            .await?;
         let id = request.into_inner().secret_id;
         let deleted = keys::delete(&self.store, self.audit(), &origin, &id)
             .await
@@ -353,7 +335,8 @@ impl Cluster for ClusterService {
         request: Request<TransferLeaderRequest>,
     ) -> Result<Response<TransferLeaderResponse>, Status> {
         let origin = self
-            .admit(&request, "TransferLeader", Action::ClusterChange)
+            .authenticator
+            .authorize_on_cluster(&request, "Cluster/TransferLeader", Action::ClusterChange)
             .await?;
         let TransferLeaderRequest { group, node } = request.into_inner();
         let runtime = self.peers.router().group(GroupId(group)).ok_or_else(|| {
@@ -394,7 +377,8 @@ impl Cluster for ClusterService {
         request: Request<RemoveNodeRequest>,
     ) -> Result<Response<RemoveNodeResponse>, Status> {
         let origin = self
-            .admit(&request, "RemoveNode", Action::ClusterChange)
+            .authenticator
+            .authorize_on_cluster(&request, "Cluster/RemoveNode", Action::ClusterChange)
             .await?;
         let RemoveNodeRequest { node, dry_run } = request.into_inner();
         let entry = match dry_run {
@@ -429,7 +413,9 @@ impl Cluster for ClusterService {
         &self,
         request: Request<DigestRequest>,
     ) -> Result<Response<DigestResponse>, Status> {
-        self.admit(&request, "Digest", Action::ClusterView).await?;
+        self.authenticator
+            .authorize_on_cluster(&request, "Cluster/Digest", Action::ClusterView)
+            .await?;
         let group = request.into_inner().group;
         let statements = self.peers.inspect_all().await;
         let members: Vec<u64> = match best_views(&statements).get(&group) {

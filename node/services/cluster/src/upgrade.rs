@@ -65,21 +65,6 @@ impl UpgradeService {
         UpgradesServer::new(self)
     }
 
-    async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        place: Place<'_>,
-    ) -> Result<Origin, Status> {
-        let method = format!("/yunbase.v1.Upgrades/{method}");
-        Ok(self
-            .authenticator
-            .authorize(request, &method, action, place)
-            .await?
-            .1)
-    }
-
     async fn status(&self) -> Result<UpgradeStatus, Failure> {
         self.authenticator.catch_up().await;
         let map = self.map.get();
@@ -132,13 +117,10 @@ impl Upgrades for UpgradeService {
         &self,
         request: Request<proto::GetUpgradeStatusRequest>,
     ) -> Result<Response<UpgradeStatus>, Status> {
-        let origin = self
-            .authorize(
-                &request,
-                "GetUpgradeStatus",
-                Action::ClusterView,
-                Place::Anywhere,
-            )
+        let method = "/yunbase.v1.Upgrades/GetUpgradeStatus";
+        let (_, origin) = self
+            .authenticator
+            .authorize(&request, method, Action::ClusterView, Place::Anywhere)
             .await?;
         let status = self.status().await;
         Ok(Response::new(status.map_err(|failure| {
@@ -151,12 +133,8 @@ impl Upgrades for UpgradeService {
         request: Request<proto::FinalizeUpgradeRequest>,
     ) -> Result<Response<UpgradeStatus>, Status> {
         let origin = self
-            .authorize(
-                &request,
-                "FinalizeUpgrade",
-                Action::ClusterChange,
-                Place::Cluster,
-            )
+            .authenticator
+            .authorize_on_cluster(&request, "Upgrades/FinalizeUpgrade", Action::ClusterChange)
             .await?;
         let failed = |failure| status_of(failure, &origin.request_id);
         let mut status = self.status().await.map_err(failed)?;

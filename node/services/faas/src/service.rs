@@ -15,9 +15,9 @@ use futures::Stream;
 use futures::stream::{self, StreamExt as _};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
-use yunbase_auth::grpc::{Authenticator, address_of};
-use yunbase_base::audit::record::{Act, Origin};
-use yunbase_base::call::{Caller, Failure};
+use yunbase_auth::grpc::{Authenticator, Call, address_of};
+use yunbase_base::audit::record::Act;
+use yunbase_base::call::Failure;
 use yunbase_base::functions::call::{CallFunctions as _, FunctionCall, Source};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
 use yunbase_base::functions::platform::PLATFORM_HEADER;
@@ -38,8 +38,7 @@ use wire::{show_timers_ahead, shown_call, shown_version, status_of};
 
 /// Largest message: an event, a result or a zipped function, plus overhead.
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
-/// Acts that make another version live.
-const MAKE_LIVE: [&str; 2] = ["function.deploy", "function.rollback"];
+
 /// Maximum and default number of calls per log query.
 const LOG_CALLS_MAX: usize = 1000;
 const LOG_CALLS: usize = 100;
@@ -58,15 +57,10 @@ pub struct FunctionService {
     platform: LocalPlatform,
 }
 
-/// An authorized caller.
-struct Admitted {
-    scope: Scope,
-    origin: Origin,
-    caller: Caller,
-    /// Can read the values that functions receive, such as their variables.
-    reads_data: bool,
-    /// For rechecks during a stream.
-    standing: yunbase_auth::grpc::Admitted,
+/// Whether the caller may read the values that functions receive, such as their variables.
+fn reads_data(call: &Call) -> bool {
+    let place = Place::Environment(&call.scope.env);
+    call.admitted.access.allows(Action::DataRead, place)
 }
 
 impl FunctionService {
@@ -75,7 +69,7 @@ impl FunctionService {
         Self {
             calls,
             deployer,
-            authenticator,
+            authenticator: authenticator.with_status(status_of),
             platform: LocalPlatform::default(),
         }
     }
@@ -87,50 +81,20 @@ impl FunctionService {
             .max_encoding_message_size(MESSAGE_BYTES_MAX)
     }
 
-    /// Authorizes `action` in `env`.
-    async fn admit<T>(
+    /// Finishes a call that makes another version live.
+    async fn finish_deployment<T>(
         &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<Admitted, Status> {
-        let method = format!("/yunbase.v1.Functions/{method}");
-        let place = Place::Environment(env);
-        let (admitted, origin) = self
-            .authenticator
-            .authorize_in(request, &method, action, env, status_of)
-            .await?;
-        Ok(Admitted {
-            scope: Scope {
-                env: env.to_owned(),
-                request_id: origin.request_id.clone(),
-            },
-            reads_data: admitted.access.allows(Action::DataRead, place),
-            caller: admitted.caller.clone(),
-            origin,
-            standing: admitted,
-        })
-    }
-
-    /// Records the outcome of an action in the audit log, and returns it.
-    async fn audited<T>(
-        &self,
-        admitted: &Admitted,
+        call: &Call,
         act: Act,
         outcome: Result<T, Failure>,
     ) -> Result<T, Status> {
-        let error_code = outcome.as_ref().err().map(|failure| &*failure.code);
-        if outcome.is_ok() && MAKE_LIVE.contains(&act.action) {
+        if outcome.is_ok() {
             let Parts {
                 recorder, clock, ..
             } = self.calls.parts();
-            recorder.deployed(&admitted.scope.env, &act.target, clock.now_unix_ms());
+            recorder.deployed(&call.scope.env, &act.target, clock.now_unix_ms());
         }
-        self.authenticator
-            .audit(&admitted.scope.env, &admitted.origin, act, error_code)
-            .await;
-        outcome.map_err(|failure| status_of(failure, &admitted.scope.request_id))
+        call.finish(act, outcome).await
     }
 
     async fn timers_ahead(&self, scope: &Scope, now_ms: i64) -> Result<Vec<TimerAhead>, Status> {
@@ -246,26 +210,27 @@ impl Functions for FunctionService {
         request: Request<proto::DeployFunctionsRequest>,
     ) -> Result<Response<proto::DeployFunctionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
-            .admit(&request, "Deploy", Action::FunctionChange, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Functions/Deploy", Action::FunctionChange, env)
             .await?;
         let args = request.into_inner();
         let names: Vec<String> = args.functions.iter().map(|one| one.name.clone()).collect();
         let deployed = async {
             let deployments = args.functions.into_iter().map(wire::deployment);
             let deployments = deployments.collect::<Result<_, _>>()?;
-            let by = &admitted.origin.by;
+            let by = &call.origin.by;
             let deployer = &self.deployer;
             deployer
-                .deploy(&admitted.scope, deployments, by, args.dry_run)
+                .deploy(&call.scope, deployments, by, args.dry_run)
                 .await
         };
         let deployed = deployed.await;
         let (lives, warnings) = match args.dry_run {
-            true => deployed.map_err(|failure| status_of(failure, &admitted.scope.request_id))?,
+            true => deployed.map_err(|failure| call.status(failure))?,
             false => {
                 let act = Act::new("function.deploy", names.join(","));
-                self.audited(&admitted, act, deployed).await?
+                self.finish_deployment(&call, act, deployed).await?
             }
         };
         let shown = lives.into_iter().map(|live| self.shown(live, true));
@@ -280,15 +245,16 @@ impl Functions for FunctionService {
         request: Request<proto::ListFunctionsRequest>,
     ) -> Result<Response<proto::ListFunctionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
-            .admit(&request, "List", Action::SchemaView, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Functions/List", Action::SchemaView, env)
             .await?;
-        let lives = self.deployer.list(&admitted.scope).await;
-        let lives = lives.map_err(|failure| status_of(failure, &admitted.scope.request_id))?;
+        let lives = self.deployer.list(&call.scope).await;
+        let lives = lives.map_err(|failure| call.status(failure))?;
         let now_ms = self.calls.parts().clock.now_unix_ms();
-        let ahead = self.timers_ahead(&admitted.scope, now_ms).await?;
+        let ahead = self.timers_ahead(&call.scope, now_ms).await?;
         let shown = lives.into_iter().map(|live| {
-            let mut function = Self::shown_at(live, admitted.reads_data, now_ms);
+            let mut function = Self::shown_at(live, reads_data(&call), now_ms);
             show_timers_ahead(&mut function, &ahead);
             function
         });
@@ -309,23 +275,24 @@ impl Functions for FunctionService {
         request: Request<proto::DescribeFunctionRequest>,
     ) -> Result<Response<proto::DescribeFunctionResponse>, Status> {
         let args = request.get_ref();
-        let admitted = self
-            .admit(&request, "Describe", Action::SchemaView, &args.env)
+        let method = "Functions/Describe";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::SchemaView, &args.env)
             .await?;
         let described = async {
-            let live = self.deployer.live(&admitted.scope, &args.name).await?;
+            let live = self.deployer.live(&call.scope, &args.name).await?;
             let (function, version) =
                 live.ok_or_else(|| crate::registry::no_function(&args.name))?;
-            let versions = self.deployer.versions(&admitted.scope, &args.name).await?;
+            let versions = self.deployer.versions(&call.scope, &args.name).await?;
             let function = function.record;
             Ok((Live { function, version }, versions))
         };
         let described = described.await;
-        let (live, versions) =
-            described.map_err(|failure| status_of(failure, &admitted.scope.request_id))?;
+        let (live, versions) = described.map_err(|failure| call.status(failure))?;
         let now_ms = self.calls.parts().clock.now_unix_ms();
-        let ahead = self.timers_ahead(&admitted.scope, now_ms).await?;
-        let mut function = Self::shown_at(live, admitted.reads_data, now_ms);
+        let ahead = self.timers_ahead(&call.scope, now_ms).await?;
+        let mut function = Self::shown_at(live, reads_data(&call), now_ms);
         show_timers_ahead(&mut function, &ahead);
         // These keep the times of the schedule. `deploy` finds a timer that is ahead by the difference.
         let versions = versions
@@ -343,11 +310,12 @@ impl Functions for FunctionService {
     ) -> Result<Response<proto::FunctionSourceResponse>, Status> {
         let args = request.get_ref();
         // Code can be as sensitive as documents, and may contain hard-coded keys.
-        let admitted = self
-            .admit(&request, "Source", Action::DataRead, &args.env)
+        let call = self
+            .authenticator
+            .begin(&request, "Functions/Source", Action::DataRead, &args.env)
             .await?;
         let number = i64::try_from(args.number).unwrap_or(i64::MAX);
-        let scope = &admitted.scope;
+        let scope = &call.scope;
         let read = self.deployer.source(scope, &args.name, number).await;
         let (number, source) = read.map_err(|failure| status_of(failure, &scope.request_id))?;
         Ok(Response::new(wire::shown_source(number, source)))
@@ -358,17 +326,19 @@ impl Functions for FunctionService {
         request: Request<proto::DeploySourceRequest>,
     ) -> Result<Response<proto::DeployFunctionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
-            .admit(&request, "DeploySource", Action::FunctionChange, env)
+        let method = "Functions/DeploySource";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::FunctionChange, env)
             .await?;
         let args = request.into_inner();
         let act = Act::new("function.deploy", &args.name);
         let deployed = async {
-            let (scope, by) = (&admitted.scope, &admitted.origin.by);
+            let (scope, by) = (&call.scope, &call.origin.by);
             let deployment = wire::source_deployment(args)?;
             self.deployer.deploy_source(scope, deployment, by).await
         };
-        let (live, warnings) = self.audited(&admitted, act, deployed.await).await?;
+        let (live, warnings) = self.finish_deployment(&call, act, deployed.await).await?;
         Ok(Response::new(proto::DeployFunctionsResponse {
             functions: vec![self.shown(live, true)],
             warnings,
@@ -380,17 +350,18 @@ impl Functions for FunctionService {
         request: Request<proto::RollbackFunctionRequest>,
     ) -> Result<Response<proto::RollbackFunctionResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
-            .admit(&request, "Rollback", Action::FunctionChange, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Functions/Rollback", Action::FunctionChange, env)
             .await?;
         let args = request.into_inner();
         let number = i64::try_from(args.number).unwrap_or(i64::MAX);
         let rolled = self
             .deployer
-            .rollback(&admitted.scope, &args.name, number)
+            .rollback(&call.scope, &args.name, number)
             .await;
         let act = Act::new("function.rollback", &args.name);
-        let live = self.audited(&admitted, act, rolled).await?;
+        let live = self.finish_deployment(&call, act, rolled).await?;
         Ok(Response::new(proto::RollbackFunctionResponse {
             function: Some(self.shown(live, true)),
         }))
@@ -401,13 +372,14 @@ impl Functions for FunctionService {
         request: Request<proto::DeleteFunctionRequest>,
     ) -> Result<Response<proto::DeleteFunctionResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
-            .admit(&request, "Delete", Action::FunctionChange, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Functions/Delete", Action::FunctionChange, env)
             .await?;
         let name = request.into_inner().name;
-        let deleted = self.deployer.delete(&admitted.scope, &name).await;
+        let deleted = self.deployer.delete(&call.scope, &name).await;
         let act = Act::new("function.delete", &name);
-        let existed = self.audited(&admitted, act, deleted).await?;
+        let existed = call.finish(act, deleted).await?;
         Ok(Response::new(proto::DeleteFunctionResponse { existed }))
     }
 
@@ -416,8 +388,9 @@ impl Functions for FunctionService {
         request: Request<proto::ConfigureFunctionRequest>,
     ) -> Result<Response<proto::ConfigureFunctionResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
-            .admit(&request, "Configure", Action::FunctionChange, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Functions/Configure", Action::FunctionChange, env)
             .await?;
         let args = request.into_inner();
         let variables: BTreeMap<String, String> = args.variables.into_iter().collect();
@@ -426,14 +399,10 @@ impl Functions for FunctionService {
         let named = variables.keys().chain(secrets.keys()).chain(&args.removed);
         let named: Vec<&str> = named.map(String::as_str).collect();
         let act = Act::new("function.configure", &args.name).with(named.join(","));
-        let configured = self.deployer.configure(
-            &admitted.scope,
-            &args.name,
-            variables,
-            &secrets,
-            &args.removed,
-        );
-        let live = self.audited(&admitted, act, configured.await).await?;
+        let configured =
+            self.deployer
+                .configure(&call.scope, &args.name, variables, &secrets, &args.removed);
+        let live = call.finish(act, configured.await).await?;
         Ok(Response::new(proto::ConfigureFunctionResponse {
             function: Some(self.shown(live, true)),
         }))
@@ -444,15 +413,15 @@ impl Functions for FunctionService {
         request: Request<proto::InvokeFunctionRequest>,
     ) -> Result<Response<proto::InvokeFunctionResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self
-            .admit(&request, "Invoke", Action::DataWrite, env)
+        let call = self
+            .authenticator
+            .begin(&request, "Functions/Invoke", Action::DataWrite, env)
             .await?;
         let address = address_of(&request);
         let args = request.into_inner();
         let request_id = match args.request_id.is_empty() {
-            true => admitted.scope.request_id.clone(),
-            false => wire::request_id(&args.request_id)
-                .map_err(|failure| status_of(failure, &admitted.scope.request_id))?,
+            true => call.scope.request_id.clone(),
+            false => wire::request_id(&args.request_id).map_err(|failure| call.status(failure))?,
         };
         let checked = match args.event.trim_ascii() {
             b"" => Ok(()),
@@ -462,14 +431,14 @@ impl Functions for FunctionService {
         };
         checked.map_err(|failure| status_of(failure, &request_id))?;
         let outcome = self.calls.call(FunctionCall {
-            env: admitted.scope.env.clone(),
+            env: call.scope.env.clone(),
             function: args.name.clone(),
             qualifier: Some(args.number)
                 .filter(|number| *number > 0)
                 .map(|n| n.to_string()),
             event: args.event,
             source: Source::Invoke,
-            caller: admitted.caller.clone(),
+            caller: call.admitted.caller.clone(),
             depth: 0,
             address,
             request_id: request_id.clone(),
@@ -480,7 +449,7 @@ impl Functions for FunctionService {
             .await
             .map_err(crate::peer_client::without_waiting)
             .map_err(|failure| status_of(failure, &request_id))?;
-        let entry = self.entry(&admitted.scope, &args.name, &request_id).await;
+        let entry = self.entry(&call.scope, &args.name, &request_id).await;
         Ok(Response::new(proto::InvokeFunctionResponse {
             result: answer.result,
             entry: entry.map(shown_call),
@@ -494,11 +463,14 @@ impl Functions for FunctionService {
         request: Request<proto::FunctionLogsRequest>,
     ) -> Result<Response<Self::LogsStream>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self.admit(&request, "Logs", Action::DataRead, env).await?;
+        let call = self
+            .authenticator
+            .begin(&request, "Functions/Logs", Action::DataRead, env)
+            .await?;
         let args = request.into_inner();
         let follows = args.follow;
         let (query, limit) = log_query(args, 0);
-        let (log, scope) = (self.calls.parts().log.clone(), admitted.scope);
+        let (log, scope) = (self.calls.parts().log.clone(), call.scope);
         let mut cursor = LogCursor::default();
         let first = log.last(&scope, &query, limit, &mut cursor).await;
         let first = first.map_err(|failure| status_of(failure, &scope.request_id))?;
@@ -509,7 +481,7 @@ impl Functions for FunctionService {
         if !follows {
             return Ok(Response::new(Box::pin(shown(first))));
         }
-        let (authenticator, begun) = (self.authenticator.clone(), (admitted.standing, cursor));
+        let (authenticator, begun) = (self.authenticator.clone(), (call.admitted, cursor));
         let rest = stream::unfold(Some(begun), move |state| {
             let (log, scope, query) = (log.clone(), scope.clone(), query.clone());
             let authenticator = authenticator.clone();

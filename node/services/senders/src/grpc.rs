@@ -6,11 +6,10 @@ use bson::doc;
 use tonic::{Request, Response, Status};
 use yunbase_auth::Contact;
 use yunbase_auth::grpc::Authenticator;
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::Failure;
-use yunbase_base::roles::{Action, Place};
+use yunbase_base::roles::Action;
 use yunbase_base::system_store::{Scope, or_empty};
-use yunbase_net::status::status_of;
 use yunbase_proto as proto;
 use yunbase_proto::code_senders_server::{CodeSenders, CodeSendersServer};
 
@@ -37,49 +36,6 @@ pub fn grpc_routes(senders: Arc<Senders>, authenticator: Authenticator) -> axum:
     });
     let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
     routes.into_axum_router().reset_fallback()
-}
-
-impl Rpc {
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<(Scope, Origin), Status> {
-        let method = format!("/yunbase.v1.CodeSenders/{method}");
-        let (caller, origin) = (self.authenticator)
-            .authorize_in(request, &method, action, env, status_of)
-            .await?;
-        // Otherwise a function could have the node connect to what its sandbox may not.
-        if action == Action::ClusterChange && !caller.access.allows(action, Place::Cluster) {
-            return Err(Status::permission_denied(
-                "a key of one environment cannot set or test a sender; use `yunbase login` as an owner, or a key of the whole cluster",
-            ));
-        }
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: origin.request_id.clone(),
-        };
-        Ok((scope, origin))
-    }
-
-    async fn finish<T>(
-        &self,
-        (scope, origin): &(Scope, Origin),
-        act: Option<Act>,
-        outcome: Result<T, Failure>,
-    ) -> Reply<T> {
-        if let Some(act) = act {
-            let code = outcome.as_ref().err().map(|failure| &*failure.code);
-            self.authenticator
-                .audit(&scope.env, origin, act, code)
-                .await;
-        }
-        outcome
-            .map(Response::new)
-            .map_err(|failure| status_of(failure, &scope.request_id))
-    }
 }
 
 impl Senders {
@@ -143,43 +99,35 @@ impl CodeSenders for Rpc {
         &self,
         request: Request<proto::SetCodeSenderRequest>,
     ) -> Reply<proto::CodeSender> {
+        let env = &request.get_ref().env;
+        let method = "CodeSenders/SetCodeSender";
         let call = self
-            .admit(
-                &request,
-                "SetCodeSender",
-                Action::ClusterChange,
-                &request.get_ref().env,
-            )
+            .authenticator
+            .begin(&request, method, Action::ClusterChange, env)
             .await?;
+        call.check_outbound("set or test a sender")?;
         let asked = request.into_inner();
         let act = (asked.sender.as_ref().filter(|_| !asked.dry_run))
             .map(|sender| Act::new("login.set_sender", &sender.channel).with(&*sender.provider));
-        let outcome = self.senders.set(&call.0, asked).await;
-        self.finish(&call, act, outcome).await
+        let outcome = self.senders.set(&call.scope, asked).await;
+        call.finish(act, outcome).await.map(Response::new)
     }
 
     async fn list_code_senders(
         &self,
         request: Request<proto::ListCodeSendersRequest>,
     ) -> Reply<proto::ListCodeSendersResponse> {
+        let env = &request.get_ref().env;
+        let method = "CodeSenders/ListCodeSenders";
         let call = self
-            .admit(
-                &request,
-                "ListCodeSenders",
-                Action::UserView,
-                &request.get_ref().env,
-            )
+            .authenticator
+            .begin(&request, method, Action::UserView, env)
             .await?;
         let page = (self.senders.store)
-            .page::<Sender>(&call.0, SENDERS, doc! {}, &[], Vec::new(), 10)
+            .page::<Sender>(&call.scope, SENDERS, doc! {}, &[], Vec::new(), 10)
             .await;
         let senders = page.map(|page| page.records.into_iter().map(Into::into).collect());
-        self.finish(
-            &call,
-            None,
-            senders.map(|senders| proto::ListCodeSendersResponse { senders }),
-        )
-        .await
+        call.reply(senders.map(|senders| proto::ListCodeSendersResponse { senders }))
     }
 
     async fn remove_code_sender(
@@ -187,13 +135,15 @@ impl CodeSenders for Rpc {
         request: Request<proto::RemoveCodeSenderRequest>,
     ) -> Reply<proto::CodeSenderResponse> {
         let proto::RemoveCodeSenderRequest { env, channel } = request.get_ref();
+        let method = "CodeSenders/RemoveCodeSender";
         let call = self
-            .admit(&request, "RemoveCodeSender", Action::LoginChange, env)
+            .authenticator
+            .begin(&request, method, Action::LoginChange, env)
             .await?;
         let removed = or_empty(
             self.senders
                 .store
-                .remove(&call.0, SENDERS, &doc! { "_id": channel }, false)
+                .remove(&call.scope, SENDERS, &doc! { "_id": channel }, false)
                 .await,
         );
         let outcome = removed.and_then(|count| {
@@ -201,12 +151,8 @@ impl CodeSenders for Rpc {
                 .then_some(proto::CodeSenderResponse {})
                 .ok_or_else(|| no_sender(channel))
         });
-        self.finish(
-            &call,
-            Some(Act::new("login.remove_sender", channel)),
-            outcome,
-        )
-        .await
+        let act = Act::new("login.remove_sender", channel);
+        call.finish(act, outcome).await.map(Response::new)
     }
 
     async fn test_code_sender(
@@ -215,16 +161,19 @@ impl CodeSenders for Rpc {
     ) -> Reply<proto::CodeSenderResponse> {
         let proto::TestCodeSenderRequest { env, to } = request.get_ref();
         // It is outside the limits on sending, so a function must not reach it.
+        let method = "CodeSenders/TestCodeSender";
         let call = self
-            .admit(&request, "TestCodeSender", Action::ClusterChange, env)
+            .authenticator
+            .begin(&request, method, Action::ClusterChange, env)
             .await?;
+        call.check_outbound("set or test a sender")?;
         let to = Contact::parse(to).map_err(|error| Status::invalid_argument(error.message))?;
-        let outcome = self.senders.deliver(&call.0, &to, Some(TEST_CODE)).await;
-        self.finish(
-            &call,
-            Some(Act::new("login.test_sender", to.channel())),
-            outcome.map(|()| proto::CodeSenderResponse {}),
-        )
-        .await
+        let outcome = self
+            .senders
+            .deliver(&call.scope, &to, Some(TEST_CODE))
+            .await;
+        let act = Act::new("login.test_sender", to.channel());
+        call.finish(act, outcome).await?;
+        Ok(Response::new(proto::CodeSenderResponse {}))
     }
 }

@@ -7,12 +7,11 @@ use axum::middleware::map_request;
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
-use yunbase_base::system_store::Scope;
-use yunbase_files::{StorageError, StorageResult};
+use yunbase_files::StorageResult;
 use yunbase_net::head;
 use yunbase_protocol::proto::{self, sites_server};
 use yunbase_protocol::status::failed;
@@ -32,19 +31,12 @@ pub struct SiteService {
     authenticator: Authenticator,
 }
 
-/// An authorized call.
-struct Admitted {
-    scope: Scope,
-    origin: Origin,
-    url: Option<String>,
-}
-
 impl SiteService {
     /// A service for the callers that `authenticator` admits.
     pub fn new(sites: Arc<Sites>, authenticator: Authenticator) -> Self {
         Self {
             sites,
-            authenticator,
+            authenticator: authenticator.with_status(status_of),
         }
     }
 
@@ -56,60 +48,25 @@ impl SiteService {
             .layer(map_request(note_origin))
     }
 
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<Admitted, Status> {
-        let method = format!("/yunbase.v1.Sites/{method}");
-        let (_, origin) = (self.authenticator)
-            .authorize_in(request, &method, action, env, status_of)
-            .await?;
-        let has_env = |name: &str| self.authenticator.keys().has_env(name);
-        let cluster = request.extensions().get::<ClusterOrigin>();
-        Ok(Admitted {
-            scope: Scope {
-                env: env.to_owned(),
-                request_id: origin.request_id.clone(),
-            },
-            origin,
-            url: cluster.and_then(|cluster| cluster.site_url(env, has_env)),
-        })
-    }
-
-    /// Records the outcome of a change in the audit log. `detail` describes a success.
-    async fn audit<T>(
-        &self,
-        admitted: &Admitted,
-        action: &'static str,
-        outcome: &StorageResult<T>,
-        detail: fn(&T) -> String,
-    ) {
-        let Admitted { scope, origin, .. } = admitted;
-        let detail = outcome.as_ref().map(detail).unwrap_or_default();
-        let act = Act::new(action, "site").with(detail);
-        let code = outcome.as_ref().err().map(StorageError::code);
-        self.authenticator
-            .audit(&scope.env, origin, act, code)
-            .await;
+    /// The URL of the site, if the request shows the cluster's host name.
+    fn url<T>(&self, request: &Request<T>, env: &str) -> Option<String> {
+        let cluster = request.extensions().get::<ClusterOrigin>()?;
+        cluster.site_url(env, |name: &str| self.authenticator.keys().has_env(name))
     }
 }
 
-impl Admitted {
-    fn status(&self, error: StorageError) -> Status {
-        status_of(error.into(), &self.scope.request_id)
-    }
+/// The audit entry of a change. `detail` describes a success.
+fn act<T>(action: &'static str, outcome: &StorageResult<T>, detail: fn(&T) -> String) -> Act {
+    Act::new(action, "site").with(outcome.as_ref().map(detail).unwrap_or_default())
+}
 
-    fn info(&self, site: Option<Site>) -> Option<proto::SiteInfo> {
-        let (live, versions) = site.map_or((0, Vec::new()), |site| (site.live, site.versions));
-        Some(proto::SiteInfo {
-            url: self.url.clone().unwrap_or_default(),
-            live: live as u64,
-            versions: versions.into_iter().map(version_info).collect(),
-        })
-    }
+fn info(site: Option<Site>, url: Option<String>) -> Option<proto::SiteInfo> {
+    let (live, versions) = site.map_or((0, Vec::new()), |site| (site.live, site.versions));
+    Some(proto::SiteInfo {
+        url: url.unwrap_or_default(),
+        live: live as u64,
+        versions: versions.into_iter().map(version_info).collect(),
+    })
 }
 
 #[tonic::async_trait]
@@ -119,30 +76,32 @@ impl sites_server::Sites for SiteService {
         request: Request<proto::DeploySiteRequest>,
     ) -> Result<Response<proto::DeploySiteResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self.admit(&request, "Deploy", CHANGE, env).await?;
+        let call = self
+            .authenticator
+            .begin(&request, "Sites/Deploy", CHANGE, env)
+            .await?;
+        let url = self.url(&request, env);
         let request = request.into_inner();
         let dry_run = request.dry_run;
-        let deploying = (self.sites).deploy(&admitted.scope, request, &admitted.origin.by);
+        let deploying = (self.sites).deploy(&call.scope, request, &call.origin.by);
         let outcome = deploying.await;
-        if !dry_run {
-            self.audit(&admitted, "site.deploy", &outcome, |deployed| {
-                let live = deployed.site.as_ref().map(live_text).unwrap_or_default();
-                match deployed.is_unchanged {
-                    true => format!("{live}, unchanged"),
-                    false => live,
-                }
-            })
-            .await;
-        }
-        let mut deployed = outcome.map_err(|error| admitted.status(error))?;
-        if admitted.url.is_none() {
+        let act = act("site.deploy", &outcome, |deployed| {
+            let live = deployed.site.as_ref().map(live_text).unwrap_or_default();
+            match deployed.is_unchanged {
+                true => format!("{live}, unchanged"),
+                false => live,
+            }
+        });
+        let act = (!dry_run).then_some(act);
+        let mut deployed = call.finish(act, outcome.map_err(Failure::from)).await?;
+        if url.is_none() {
             deployed.warnings.push(format!(
                 "the site's URL is unknown; point a host name such as `{}.example.com` at the nodes, and set `public_url`",
-                admitted.scope.env
+                call.scope.env
             ));
         }
         Ok(Response::new(proto::DeploySiteResponse {
-            site: admitted.info(deployed.site),
+            site: info(deployed.site, url),
             unchanged: deployed.is_unchanged,
             added: deployed.difference.added,
             changed: deployed.difference.changed,
@@ -156,11 +115,14 @@ impl sites_server::Sites for SiteService {
         request: Request<proto::DescribeSiteRequest>,
     ) -> Result<Response<proto::DescribeSiteResponse>, Status> {
         let (action, env) = (Action::SchemaView, &request.get_ref().env);
-        let admitted = self.admit(&request, "Describe", action, env).await?;
-        let site = self.sites.site(&admitted.scope).await;
-        let site = site.map_err(|error| admitted.status(error))?;
+        let call = self
+            .authenticator
+            .begin(&request, "Sites/Describe", action, env)
+            .await?;
+        let site = self.sites.site(&call.scope).await;
+        let site = site.map_err(|error| call.status(error.into()))?;
         Ok(Response::new(proto::DescribeSiteResponse {
-            site: admitted.info(site.map(|kept| kept.record)),
+            site: info(site.map(|kept| kept.record), self.url(&request, env)),
         }))
     }
 
@@ -169,14 +131,16 @@ impl sites_server::Sites for SiteService {
         request: Request<proto::RollbackSiteRequest>,
     ) -> Result<Response<proto::RollbackSiteResponse>, Status> {
         let proto::RollbackSiteRequest { env, number } = request.get_ref();
-        let admitted = self.admit(&request, "Rollback", CHANGE, env).await?;
+        let call = self
+            .authenticator
+            .begin(&request, "Sites/Rollback", CHANGE, env)
+            .await?;
         let to = (*number != 0).then_some(*number);
-        let outcome = self.sites.rollback(&admitted.scope, to).await;
-        self.audit(&admitted, "site.rollback", &outcome, live_text)
-            .await;
-        let site = outcome.map_err(|error| admitted.status(error))?;
+        let outcome = self.sites.rollback(&call.scope, to).await;
+        let act = act("site.rollback", &outcome, live_text);
+        let site = call.finish(act, outcome.map_err(Failure::from)).await?;
         Ok(Response::new(proto::RollbackSiteResponse {
-            site: admitted.info(Some(site)),
+            site: info(Some(site), self.url(&request, env)),
         }))
     }
 
@@ -185,11 +149,13 @@ impl sites_server::Sites for SiteService {
         request: Request<proto::DeleteSiteRequest>,
     ) -> Result<Response<proto::DeleteSiteResponse>, Status> {
         let env = &request.get_ref().env;
-        let admitted = self.admit(&request, "Delete", CHANGE, env).await?;
-        let outcome = self.sites.delete(&admitted.scope).await;
-        self.audit(&admitted, "site.delete", &outcome, |_| String::new())
-            .await;
-        let existed = outcome.map_err(|error| admitted.status(error))?;
+        let call = self
+            .authenticator
+            .begin(&request, "Sites/Delete", CHANGE, env)
+            .await?;
+        let outcome = self.sites.delete(&call.scope).await;
+        let act = Act::new("site.delete", "site");
+        let existed = call.finish(act, outcome.map_err(Failure::from)).await?;
         Ok(Response::new(proto::DeleteSiteResponse { existed }))
     }
 }

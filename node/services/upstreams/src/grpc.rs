@@ -6,12 +6,11 @@ use bson::{Document, doc};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tonic::{Request, Response, Status};
-use yunbase_auth::grpc::Authenticator;
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_auth::grpc::{Authenticator, Call};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::Failure;
-use yunbase_base::roles::{Action, Place};
+use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
-use yunbase_net::status::status_of;
 use yunbase_proto as proto;
 use yunbase_proto::upstreams_server::{Upstreams as UpstreamsRpc, UpstreamsServer};
 
@@ -28,25 +27,13 @@ const DEFAULT_DAYS: u32 = 30;
 const FEATURE_LEVEL: u32 = 2;
 /// A node of release 0.3.0 would ignore a provider's dialect.
 const DIALECT_LEVEL: u32 = 3;
+const SET_ADDRESS: &str = "set the address of a service or an AI provider";
 
 type Reply<T> = Result<Response<T>, Status>;
 
 struct Rpc {
     upstreams: Arc<Upstreams>,
     authenticator: Authenticator,
-}
-
-/// An authorized call.
-struct Admitted {
-    scope: Scope,
-    origin: Origin,
-}
-
-impl Admitted {
-    fn reply<T>(&self, outcome: Result<T, Failure>) -> Reply<T> {
-        let failed = |failure| status_of(failure, &self.scope.request_id);
-        outcome.map(Response::new).map_err(failed)
-    }
 }
 
 /// The routes of the gRPC service.
@@ -60,30 +47,6 @@ pub fn grpc_routes(upstreams: Arc<Upstreams>, authenticator: Authenticator) -> a
 }
 
 impl Rpc {
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<Admitted, Status> {
-        let method = format!("/yunbase.v1.Upstreams/{method}");
-        let authorized =
-            (self.authenticator).authorize_in(request, &method, action, env, status_of);
-        let (caller, origin) = authorized.await?;
-        // Otherwise a function, with the key of its environment, could have the node connect to what its sandbox may not.
-        if action == Action::ClusterChange && !caller.access.allows(action, Place::Cluster) {
-            return Err(Status::permission_denied(
-                "a key of one environment cannot set the address of a service or an AI provider; use `yunbase login` as an owner, or a key of the whole cluster",
-            ));
-        }
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: origin.request_id.clone(),
-        };
-        Ok(Admitted { scope, origin })
-    }
-
     async fn list<T: DeserializeOwned>(
         &self,
         scope: &Scope,
@@ -104,7 +67,7 @@ impl Rpc {
     /// Checks that there is room for `record`, and unless `act` is `None`, stores it.
     async fn put(
         &self,
-        call: &Admitted,
+        call: &Call,
         (collection, name): (&str, &str),
         record: &impl Serialize,
         act: Option<Act>,
@@ -132,9 +95,7 @@ impl Rpc {
             true,
         ))
         .await?;
-        (self.authenticator)
-            .audit(&call.scope.env, &call.origin, act, None)
-            .await;
+        call.audit(act).await;
         Ok(())
     }
 
@@ -146,7 +107,8 @@ impl Rpc {
     ) -> Reply<proto::RemoveUpstreamResponse> {
         let proto::RemoveUpstreamRequest { env, name, dry_run } = request.get_ref();
         let call = self
-            .admit(request, method, Action::FunctionChange, env)
+            .authenticator
+            .begin(request, method, Action::FunctionChange, env)
             .await?;
         let (store, scope) = (&self.upstreams.store, &call.scope);
         let removed = async {
@@ -161,8 +123,7 @@ impl Rpc {
                 store
                     .remove_all(scope, collection, doc! { "_id": name })
                     .await?;
-                let act = Act::new(action, name);
-                self.authenticator.audit(env, &call.origin, act, None).await;
+                call.audit(Act::new(action, name)).await;
             }
             Ok(proto::RemoveUpstreamResponse {})
         };
@@ -232,8 +193,10 @@ impl UpstreamsRpc for Rpc {
             dry_run,
         } = request.get_ref();
         let call = self
-            .admit(&request, "SetService", Action::ClusterChange, env)
+            .authenticator
+            .begin(&request, "Upstreams/SetService", Action::ClusterChange, env)
             .await?;
+        call.check_outbound(SET_ADDRESS)?;
         let set = async {
             let now_ms = self.upstreams.clock.now_unix_ms();
             let service = Service::checked(service.clone().unwrap_or_default(), now_ms)?;
@@ -251,7 +214,8 @@ impl UpstreamsRpc for Rpc {
     ) -> Reply<proto::ListServicesResponse> {
         let env = &request.get_ref().env;
         let call = self
-            .admit(&request, "ListServices", Action::DataRead, env)
+            .authenticator
+            .begin(&request, "Upstreams/ListServices", Action::DataRead, env)
             .await?;
         let services = self.list::<Service>(&call.scope, SERVICES).await;
         call.reply(services.map(|services| proto::ListServicesResponse {
@@ -265,7 +229,7 @@ impl UpstreamsRpc for Rpc {
     ) -> Reply<proto::RemoveUpstreamResponse> {
         self.remove(
             &request,
-            ("RemoveService", "service.remove"),
+            ("Upstreams/RemoveService", "service.remove"),
             (SERVICES, "service"),
         )
         .await
@@ -276,9 +240,12 @@ impl UpstreamsRpc for Rpc {
         request: Request<proto::SetAiProviderRequest>,
     ) -> Reply<proto::AiProvider> {
         let proto::SetAiProviderRequest { env, dry_run, .. } = request.get_ref();
+        let method = "Upstreams/SetAiProvider";
         let call = self
-            .admit(&request, "SetAiProvider", Action::ClusterChange, env)
+            .authenticator
+            .begin(&request, method, Action::ClusterChange, env)
             .await?;
+        call.check_outbound(SET_ADDRESS)?;
         let set = async {
             let provider = self.provider(&call.scope, request.get_ref()).await?;
             let act =
@@ -296,7 +263,8 @@ impl UpstreamsRpc for Rpc {
     ) -> Reply<proto::ListAiProvidersResponse> {
         let env = &request.get_ref().env;
         let call = self
-            .admit(&request, "ListAiProviders", Action::DataRead, env)
+            .authenticator
+            .begin(&request, "Upstreams/ListAiProviders", Action::DataRead, env)
             .await?;
         let providers = self.list::<Provider>(&call.scope, PROVIDERS).await;
         call.reply(providers.map(|providers| proto::ListAiProvidersResponse {
@@ -310,7 +278,7 @@ impl UpstreamsRpc for Rpc {
     ) -> Reply<proto::RemoveUpstreamResponse> {
         self.remove(
             &request,
-            ("RemoveAiProvider", "ai.remove"),
+            ("Upstreams/RemoveAiProvider", "ai.remove"),
             (PROVIDERS, "AI provider"),
         )
         .await
@@ -322,7 +290,8 @@ impl UpstreamsRpc for Rpc {
     ) -> Reply<proto::GetAiUsageResponse> {
         let proto::GetAiUsageRequest { env, days } = request.get_ref();
         let call = self
-            .admit(&request, "GetAiUsage", Action::UserView, env)
+            .authenticator
+            .begin(&request, "Upstreams/GetAiUsage", Action::UserView, env)
             .await?;
         call.reply(match *days {
             0 => self.upstreams.usage(&call.scope, DEFAULT_DAYS).await,

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use bson::{Document, doc};
 use serde::de::DeserializeOwned;
 use tonic::{Code, Request, Response, Status};
-use yunbase_auth::grpc::Authenticator;
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_auth::grpc::{Authenticator, Call, CallError};
+use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
@@ -49,10 +49,14 @@ pub fn grpc_routes(
     authenticator: Authenticator,
     timeout: Duration,
 ) -> axum::Router {
+    let refused = |failure: Failure, _: &str| match failure.known_code() {
+        Some(ErrorCode::InvalidEnv) => Status::not_found(failure.message),
+        _ => Status::permission_denied(failure.message),
+    };
     let service = Service {
         name: "Wechat",
         wechat,
-        authenticator,
+        authenticator: authenticator.with_status(refused),
         timeout,
     };
     let payments = PaymentsServer::new(Service {
@@ -79,19 +83,17 @@ impl Service {
         method: &str,
         action: Action,
         env: &str,
-    ) -> std::result::Result<(Context, Origin), Status> {
-        let method = format!("/yunbase.v1.{}/{method}", self.name);
-        let refused = |failure: Failure, _: &str| match failure.known_code() {
-            Some(ErrorCode::InvalidEnv) => Status::not_found(failure.message),
-            _ => Status::permission_denied(failure.message),
-        };
-        let authorized = (self.authenticator).authorize_in(request, &method, action, env, refused);
-        let (_, origin) = authorized.await?;
+    ) -> std::result::Result<(Context, Call), Status> {
+        let method = format!("{}/{method}", self.name);
+        let call = self
+            .authenticator
+            .begin(request, &method, action, env)
+            .await?;
         let context = Context {
-            request_id: origin.request_id.clone(),
+            request_id: call.origin.request_id.clone(),
             ..Context::of_node(env, Instant::now() + self.timeout)
         };
-        Ok((context, origin))
+        Ok((context, call))
     }
 
     /// A page of the records that match `filter`, as messages, and whether another page follows.
@@ -114,19 +116,15 @@ impl Service {
         let more = records.len() > limit;
         Ok((records.into_iter().take(limit).map(M::from).collect(), more))
     }
+}
 
-    /// Records the outcome of a change in the audit log, and returns it.
-    async fn audited<T>(
-        &self,
-        context: &Context,
-        origin: &Origin,
-        act: Act,
-        outcome: Result<T>,
-    ) -> std::result::Result<T, Status> {
-        let failure = outcome.as_ref().err().cloned().map(Failure::from);
-        let code = failure.as_ref().map(|failure| &*failure.code);
-        (self.authenticator.audit(&context.env, origin, act, code)).await;
-        Ok(outcome?)
+impl CallError for Error {
+    fn audit_code(&self) -> String {
+        Failure::from(self.clone()).code.to_string()
+    }
+
+    fn into_status(self, _: &Call) -> Status {
+        self.into()
     }
 }
 
@@ -186,11 +184,11 @@ impl WechatRpc for Service {
     ) -> Reply<proto::SetPayMerchantResponse> {
         let env = &request.get_ref().env;
         let admitted = self.admit(&request, "SetPayMerchant", Action::LoginChange, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let request = request.into_inner();
         let act = Act::new("wechat.set_merchant", &request.mch_id);
         let outcome = self.wechat.set_merchant(&context, request).await;
-        self.audited(&context, &origin, act, outcome).await?;
+        call.finish(act, outcome).await?;
         Ok(Response::new(proto::SetPayMerchantResponse {}))
     }
 
@@ -221,10 +219,10 @@ impl WechatRpc for Service {
     ) -> Reply<proto::RemovePayMerchantResponse> {
         let proto::RemovePayMerchantRequest { env, mch_id } = request.get_ref();
         let admitted = self.admit(&request, "RemovePayMerchant", Action::LoginChange, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let outcome = self.wechat.remove_merchant(&context, mch_id).await;
         let act = Act::new("wechat.remove_merchant", mch_id);
-        let removed = self.audited(&context, &origin, act, outcome).await?;
+        let removed = call.finish(act, outcome).await?;
         Ok(Response::new(proto::RemovePayMerchantResponse { removed }))
     }
 
@@ -234,7 +232,7 @@ impl WechatRpc for Service {
     ) -> Reply<proto::SetOpenApiMethodResponse> {
         let env = &request.get_ref().env;
         let admitted = self.admit(&request, "SetOpenApiMethod", Action::FunctionChange, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let given = request.into_inner().method.unwrap_or_default();
         let act = Act::new("wechat.set_method", &given.name).with(&given.path);
         let work = async {
@@ -247,7 +245,7 @@ impl WechatRpc for Service {
             };
             self.wechat.set_method(&context, &method).await
         };
-        self.audited(&context, &origin, act, work.await).await?;
+        call.finish(act, work.await).await?;
         Ok(Response::new(proto::SetOpenApiMethodResponse {}))
     }
 
@@ -276,10 +274,10 @@ impl WechatRpc for Service {
     ) -> Reply<proto::RemoveOpenApiMethodResponse> {
         let proto::RemoveOpenApiMethodRequest { env, name } = request.get_ref();
         let admitted = self.admit(&request, "RemoveOpenApiMethod", Action::FunctionChange, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let outcome = self.wechat.remove_method(&context, name).await;
         let act = Act::new("wechat.remove_method", name);
-        let removed = self.audited(&context, &origin, act, outcome).await?;
+        let removed = call.finish(act, outcome).await?;
         Ok(Response::new(proto::RemoveOpenApiMethodResponse {
             removed,
         }))
@@ -307,10 +305,10 @@ impl WechatRpc for Service {
     ) -> Reply<proto::RetryPayNoticeResponse> {
         let proto::RetryPayNoticeRequest { env, id } = request.get_ref();
         let admitted = self.admit(&request, "RetryPayNotice", Action::DataWrite, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let outcome = self.wechat.retry_notice(&context, id).await;
         let act = Act::new("wechat.retry_notice", id);
-        let found = self.audited(&context, &origin, act, outcome).await?;
+        let found = call.finish(act, outcome).await?;
         Ok(Response::new(proto::RetryPayNoticeResponse { found }))
     }
 
@@ -320,10 +318,10 @@ impl WechatRpc for Service {
     ) -> Reply<proto::DiscardPayNoticeResponse> {
         let proto::DiscardPayNoticeRequest { env, id } = request.get_ref();
         let admitted = self.admit(&request, "DiscardPayNotice", Action::DataWrite, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let outcome = self.wechat.discard_notice(&context, id).await;
         let act = Act::new("wechat.discard_notice", id);
-        let found = self.audited(&context, &origin, act, outcome).await?;
+        let found = call.finish(act, outcome).await?;
         Ok(Response::new(proto::DiscardPayNoticeResponse { found }))
     }
 }

@@ -56,9 +56,6 @@ impl Watches {
     ) -> Result<Response<Events>, Status> {
         let env = request.get_ref().env.clone();
         let keys = self.authenticator.keys();
-        if !keys.has_env(&env) {
-            self.authenticator.catch_up().await;
-        }
         let place = Place::Environment(&env);
         let (admitted, origin) = self
             .authenticator

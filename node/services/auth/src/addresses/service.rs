@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tonic::{Request, Response, Status};
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
 use yunbase_proto as proto;
 use yunbase_proto::user_addresses_server::{UserAddresses, UserAddressesServer};
@@ -36,35 +36,6 @@ pub fn grpc_routes(auth: Arc<Auth>, authenticator: Authenticator) -> axum::Route
 }
 
 impl Rpc {
-    async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        (method, action): (&str, Action),
-        env: &str,
-    ) -> Result<(Scope, Origin), Status> {
-        let method = format!("/yunbase.v1.UserAddresses/{method}");
-        let refusal = yunbase_net::status::status_of;
-        let (_, origin) = self
-            .authenticator
-            .authorize_in(request, &method, action, env, refusal)
-            .await?;
-        let timeout = self.auth.limits.request_deadline;
-        let scope = self.auth.scope(env, &origin.request_id, timeout, None);
-        Ok((scope.map_err(status_of)?, origin))
-    }
-
-    /// Returns the uid of `user` too.
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: (&str, Action),
-        (env, user): (&str, &str),
-    ) -> Result<(Scope, Origin, String), Status> {
-        let (scope, origin) = self.authorize(request, method, env).await?;
-        let user = self.auth.resolve_user(&scope, user).await;
-        Ok((scope, origin, user.map_err(status_of)?.uid))
-    }
-
     async fn list(&self, scope: &Scope, uid: String) -> Reply {
         let identities = self.auth.identities(scope, &uid).await;
         let identities = identities.map_err(status_of)?;
@@ -95,9 +66,14 @@ impl UserAddresses for Rpc {
         request: Request<proto::ListUserAddressesRequest>,
     ) -> Reply {
         let asked = request.get_ref();
-        let method = ("ListUserAddresses", Action::UserView);
-        let named = (&*asked.env, &*asked.user);
-        let (scope, _, uid) = self.admit(&request, method, named).await?;
+        let method = "UserAddresses/ListUserAddresses";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::UserView, &asked.env)
+            .await?;
+        let scope = self.auth.scope_of(&call)?;
+        let user = self.auth.resolve_user(&scope, &asked.user).await;
+        let uid = user.map_err(status_of)?.uid;
         self.list(&scope, uid).await
     }
 
@@ -106,8 +82,12 @@ impl UserAddresses for Rpc {
         request: Request<proto::ListUserContactsRequest>,
     ) -> Result<Response<proto::ListUserContactsResponse>, Status> {
         let proto::ListUserContactsRequest { env, uids } = request.get_ref();
-        let method = ("ListUserContacts", Action::UserView);
-        let (scope, _) = self.authorize(&request, method, env).await?;
+        let method = "UserAddresses/ListUserContacts";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::UserView, env)
+            .await?;
+        let scope = self.auth.scope_of(&call)?;
         if uids.len() as u64 > PAGE_MAX {
             let message = format!(
                 "the request names {} users; name at most {PAGE_MAX}",
@@ -131,9 +111,14 @@ impl UserAddresses for Rpc {
 
     async fn set_user_address(&self, request: Request<proto::SetUserAddressRequest>) -> Reply {
         let asked = request.get_ref();
-        let method = ("SetUserAddress", Action::UserChange);
-        let named = (&*asked.env, &*asked.user);
-        let (scope, origin, uid) = self.admit(&request, method, named).await?;
+        let method = "UserAddresses/SetUserAddress";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::UserChange, &asked.env)
+            .await?;
+        let scope = self.auth.scope_of(&call)?;
+        let user = self.auth.resolve_user(&scope, &asked.user).await;
+        let uid = user.map_err(status_of)?.uid;
         if asked.remove
             && self
                 .auth
@@ -142,9 +127,7 @@ impl UserAddresses for Rpc {
                 .map_err(status_of)?
         {
             let act = Act::new("user.remove_address", &uid).with("link");
-            self.authenticator
-                .audit(&scope.env, &origin, act, None)
-                .await;
+            call.audit(act).await;
             return self.list(&scope, uid).await;
         }
         let contact = Contact::parse(&asked.address).map_err(status_of)?;
@@ -156,12 +139,7 @@ impl UserAddresses for Rpc {
             ("user.set_address", outcome)
         };
         let act = Act::new(action, &uid).with(contact.channel());
-        let refusal = outcome.as_ref().err();
-        let code = refusal.map(|error| error.reason.action_code());
-        self.authenticator
-            .audit(&scope.env, &origin, act, code)
-            .await;
-        outcome.map_err(status_of)?;
+        call.finish(act, outcome).await?;
         self.list(&scope, uid).await
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tonic::{Request, Response, Status};
-use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
 use yunbase_proto as proto;
 use yunbase_proto::publishable_keys_server::{PublishableKeys, PublishableKeysServer};
@@ -38,33 +38,6 @@ fn shown(scope: &Scope, session: &SessionRecord) -> proto::PublishableKey {
     }
 }
 
-impl Rpc {
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<(Scope, Origin), Status> {
-        let method = format!("/yunbase.v1.PublishableKeys/{method}");
-        let authorized = (self.authenticator).authorize_in(
-            request,
-            &method,
-            action,
-            env,
-            yunbase_net::status::status_of,
-        );
-        let (_, origin) = authorized.await?;
-        let scope = (self.auth).scope(
-            env,
-            &origin.request_id,
-            self.auth.limits.request_deadline,
-            None,
-        );
-        Ok((scope.map_err(status_of)?, origin))
-    }
-}
-
 #[tonic::async_trait]
 impl PublishableKeys for Rpc {
     async fn create_publishable_key(
@@ -72,13 +45,16 @@ impl PublishableKeys for Rpc {
         request: Request<proto::CreatePublishableKeyRequest>,
     ) -> Result<Response<proto::PublishableKey>, Status> {
         let env = &request.get_ref().env;
-        let (scope, origin) = self
-            .admit(&request, "CreatePublishableKey", Action::LoginChange, env)
+        let method = "PublishableKeys/CreatePublishableKey";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::LoginChange, env)
             .await?;
+        let scope = self.auth.scope_of(&call)?;
         let session = self.auth.create_publishable_key(&scope).await;
         let key = shown(&scope, &session.map_err(status_of)?);
         let act = Act::new("login.create_publishable_key", &key.key);
-        self.authenticator.audit(env, &origin, act, None).await;
+        call.audit(act).await;
         Ok(Response::new(key))
     }
 
@@ -87,9 +63,12 @@ impl PublishableKeys for Rpc {
         request: Request<proto::ListPublishableKeysRequest>,
     ) -> Result<Response<proto::ListPublishableKeysResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, _) = self
-            .admit(&request, "ListPublishableKeys", Action::UserView, env)
+        let method = "PublishableKeys/ListPublishableKeys";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::UserView, env)
             .await?;
+        let scope = self.auth.scope_of(&call)?;
         let sessions = self
             .auth
             .publishable_keys(&scope)
@@ -107,13 +86,16 @@ impl PublishableKeys for Rpc {
         request: Request<proto::DeletePublishableKeyRequest>,
     ) -> Result<Response<proto::DeletePublishableKeyResponse>, Status> {
         let proto::DeletePublishableKeyRequest { env, key } = request.get_ref();
-        let (scope, origin) = self
-            .admit(&request, "DeletePublishableKey", Action::LoginChange, env)
+        let method = "PublishableKeys/DeletePublishableKey";
+        let call = self
+            .authenticator
+            .begin(&request, method, Action::LoginChange, env)
             .await?;
+        let scope = self.auth.scope_of(&call)?;
         let deleted = self.auth.delete_publishable_key(&scope, key).await;
         deleted.map_err(status_of)?;
         let act = Act::new("login.delete_publishable_key", key);
-        self.authenticator.audit(env, &origin, act, None).await;
+        call.audit(act).await;
         Ok(Response::new(proto::DeletePublishableKeyResponse {}))
     }
 }

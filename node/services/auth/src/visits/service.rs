@@ -11,7 +11,7 @@ use super::DAYS_KEPT;
 use crate::Auth;
 use crate::grpc::Authenticator;
 use crate::service::status_of;
-use crate::store::{PAGE_MAX, Scope};
+use crate::store::PAGE_MAX;
 
 const MESSAGE_BYTES_MAX: usize = 128 << 10;
 const DAYS_DEFAULT: u32 = 30;
@@ -31,26 +31,6 @@ pub fn grpc_routes(auth: Arc<Auth>, authenticator: Authenticator) -> axum::Route
     routes.into_axum_router().reset_fallback()
 }
 
-impl Rpc {
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        env: &str,
-    ) -> Result<Scope, Status> {
-        let method = format!("/yunbase.v1.Visits/{method}");
-        let refusal = yunbase_net::status::status_of;
-        let (_, origin) = self
-            .authenticator
-            .authorize_in(request, &method, Action::UserView, env, refusal)
-            .await?;
-        let timeout = self.auth.limits.request_deadline;
-        self.auth
-            .scope(env, &origin.request_id, timeout, None)
-            .map_err(status_of)
-    }
-}
-
 #[tonic::async_trait]
 impl Visits for Rpc {
     async fn get_last_visits(
@@ -58,7 +38,11 @@ impl Visits for Rpc {
         request: Request<proto::GetLastVisitsRequest>,
     ) -> Result<Response<proto::GetLastVisitsResponse>, Status> {
         let proto::GetLastVisitsRequest { env, uids } = request.get_ref();
-        let scope = self.admit(&request, "GetLastVisits", env).await?;
+        let call = self
+            .authenticator
+            .begin(&request, "Visits/GetLastVisits", Action::UserView, env)
+            .await?;
+        let scope = self.auth.scope_of(&call)?;
         if uids.len() as u64 > PAGE_MAX {
             let message = format!(
                 "the request names {} users; name at most {PAGE_MAX}",
@@ -85,7 +69,11 @@ impl Visits for Rpc {
         request: Request<proto::ListActiveUsersRequest>,
     ) -> Result<Response<proto::ListActiveUsersResponse>, Status> {
         let proto::ListActiveUsersRequest { env, days } = request.get_ref();
-        let scope = self.admit(&request, "ListActiveUsers", env).await?;
+        let call = self
+            .authenticator
+            .begin(&request, "Visits/ListActiveUsers", Action::UserView, env)
+            .await?;
+        let scope = self.auth.scope_of(&call)?;
         let count = match *days {
             0 => DAYS_DEFAULT,
             days @ ..=DAYS_KEPT => days,

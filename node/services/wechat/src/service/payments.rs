@@ -111,20 +111,20 @@ impl Payments for Service {
     ) -> Reply<PayItemResponse> {
         let PayItemRequest { env, id } = request.get_ref();
         let admitted = self.admit(&request, "RedeliverPayNotice", Action::DataWrite, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let outcome = self.wechat.redeliver_notice(&context, id).await;
         let act = Act::new("wechat.redeliver_notice", id);
-        let found = self.audited(&context, &origin, act, outcome).await?;
+        let found = call.finish(act, outcome).await?;
         Ok(Response::new(PayItemResponse { found }))
     }
 
     async fn look_up_pay_order(&self, request: Request<PayItemRequest>) -> Reply<PayItemResponse> {
         let PayItemRequest { env, id } = request.get_ref();
         let admitted = self.admit(&request, "LookUpPayOrder", Action::DataWrite, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let outcome = self.wechat.retry_lookup(&context, id).await;
         let act = Act::new("wechat.look_up_order", id);
-        let found = self.audited(&context, &origin, act, outcome).await?;
+        let found = call.finish(act, outcome).await?;
         Ok(Response::new(PayItemResponse { found }))
     }
 
@@ -134,24 +134,24 @@ impl Payments for Service {
     ) -> Reply<PayItemResponse> {
         let PayItemRequest { env, id } = request.get_ref();
         let admitted = self.admit(&request, "AcknowledgePayRefusal", Action::DataWrite, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let outcome = self
             .wechat
             .collection(&context, REFUSALS)
             .remove(doc! { "_id": id })
             .await;
         let act = Act::new("wechat.acknowledge_refusal", id);
-        let found = self.audited(&context, &origin, act, outcome).await?;
+        let found = call.finish(act, outcome).await?;
         Ok(Response::new(PayItemResponse { found }))
     }
 
     async fn discard_pay_order(&self, request: Request<PayItemRequest>) -> Reply<PayItemResponse> {
         let PayItemRequest { env, id } = request.get_ref();
         let admitted = self.admit(&request, "DiscardPayOrder", Action::DataWrite, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let outcome = self.wechat.discard_lookup(&context, id).await;
         let act = Act::new("wechat.discard_order", id);
-        let found = self.audited(&context, &origin, act, outcome).await?;
+        let found = call.finish(act, outcome).await?;
         Ok(Response::new(PayItemResponse { found }))
     }
 }

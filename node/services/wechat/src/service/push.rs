@@ -32,11 +32,11 @@ impl MessagePush for Service {
     ) -> Reply<proto::SetPushAppResponse> {
         let env = &request.get_ref().env;
         let admitted = self.admit(&request, "SetPushApp", Action::LoginChange, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let request = request.into_inner();
         let act = Act::new("wechat.set_push", &request.appid);
         let outcome = self.wechat.set_push_app(&context, request).await;
-        self.audited(&context, &origin, act, outcome).await?;
+        call.finish(act, outcome).await?;
         Ok(Response::new(proto::SetPushAppResponse {}))
     }
 
@@ -60,11 +60,11 @@ impl MessagePush for Service {
     ) -> Reply<proto::RemovePushAppResponse> {
         let proto::RemovePushAppRequest { env, appid } = request.get_ref();
         let admitted = self.admit(&request, "RemovePushApp", Action::LoginChange, env);
-        let (context, origin) = admitted.await?;
+        let (context, call) = admitted.await?;
         let apps = self.wechat.collection(&context, PUSH_APPS);
         let outcome = apps.remove(doc! { "_id": appid }).await;
         let act = Act::new("wechat.remove_push", appid);
-        let removed = self.audited(&context, &origin, act, outcome).await?;
+        let removed = call.finish(act, outcome).await?;
         Ok(Response::new(proto::RemovePushAppResponse { removed }))
     }
 }

@@ -1,10 +1,12 @@
 //! Tests of the service on one node, with peers that respond, are unreachable, or never respond.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use tokio::net::TcpListener;
 use tonic::transport::{Endpoint, Server};
 use yunbase_auth::operators::testing;
+use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::cluster::records::{KeyRecord, NodeRecord};
@@ -215,4 +217,37 @@ async fn a_stranger_learns_nothing_and_of_no_environment_there_is_nothing_to_lea
         .await
         .unwrap_err();
     assert_eq!(refused.code(), tonic::Code::InvalidArgument);
+}
+
+/// Knows no environment until it has caught up.
+struct Lagging(SharedMap, AtomicBool);
+
+impl KeyDirectory for Lagging {
+    fn find(&self, id: &str) -> Option<SecretKey> {
+        self.0.find(id)
+    }
+
+    fn has_env(&self, env: &str) -> bool {
+        self.1.load(Ordering::Relaxed) && self.0.has_env(env)
+    }
+
+    fn catch_up(&self, _: Instant) -> futures::future::BoxFuture<'_, ()> {
+        Box::pin(async { self.1.store(true, Ordering::Relaxed) })
+    }
+}
+
+#[tokio::test]
+async fn an_environment_that_another_node_just_created_is_found() {
+    let bed = Fixture::new();
+    let keys = Arc::new(Lagging(map(&bed), AtomicBool::new(false)));
+    let authenticator = Authenticator::new(keys, testing::node(&bed));
+    let others = InsightPeers::new(1, SharedMap::default(), Arc::new(|_| Err(String::new())));
+    let recorder = Arc::new(Recorder::new(1));
+    let service = InsightService::new(recorder, others, map(&bed), authenticator, now_ms);
+    let request = authorized(proto::SlowQueriesRequest {
+        env: ENV.to_owned(),
+        limit: 0,
+    });
+    let response = service.slow_queries(request).await.unwrap();
+    assert_eq!(response.into_inner().queries, []);
 }

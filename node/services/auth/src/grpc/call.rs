@@ -1,0 +1,132 @@
+//! The steps that gRPC handlers share: [`Authenticator::begin`] authorizes a call, and [`Call::finish`] audits its outcome
+//! and converts its error. Methods are named as in `Aliases/AddAlias`; a request's signature covers that name.
+
+use tonic::{Request, Response, Status};
+use yunbase_base::audit::record::{Act, Origin};
+use yunbase_base::call::Failure;
+use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::Scope;
+
+use super::{Admitted, Authenticator};
+
+/// Converts a failure and its request id to a status.
+pub(super) type StatusOf = fn(Failure, &str) -> Status;
+
+/// An authorized call in an environment.
+#[non_exhaustive]
+pub struct Call {
+    /// The caller.
+    pub admitted: Admitted,
+    /// The caller as the audit log names it.
+    pub origin: Origin,
+    /// The environment and the request id.
+    pub scope: Scope,
+    authenticator: Authenticator,
+}
+
+/// An error that ends a [`Call`].
+pub trait CallError {
+    /// The outcome in the audit log.
+    fn audit_code(&self) -> String;
+    /// The status that the caller receives.
+    fn into_status(self, call: &Call) -> Status;
+}
+
+impl CallError for Failure {
+    fn audit_code(&self) -> String {
+        self.code.to_string()
+    }
+
+    fn into_status(self, call: &Call) -> Status {
+        call.status(self)
+    }
+}
+
+impl Authenticator {
+    /// Replaces the conversion of failures, for a service that has its own status codes.
+    #[doc(hidden)]
+    pub fn with_status(self, status_of: StatusOf) -> Self {
+        Self { status_of, ..self }
+    }
+
+    /// Authorizes `action` in `env`, which must exist.
+    #[doc(hidden)]
+    pub async fn begin<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> Result<Call, Status> {
+        let path = format!("/yunbase.v1.{method}");
+        let authorized = self.authorize_in(request, &path, action, env, self.status_of);
+        let (admitted, origin) = authorized.await?;
+        Ok(Call {
+            scope: Scope {
+                env: env.to_owned(),
+                request_id: origin.request_id.clone(),
+            },
+            admitted,
+            origin,
+            authenticator: self.clone(),
+        })
+    }
+
+    /// Authorizes `action` on the cluster. There is no [`Call`], because such a change usually commits its own audit entry.
+    #[doc(hidden)]
+    pub async fn authorize_on_cluster<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+    ) -> Result<Origin, Status> {
+        let path = format!("/yunbase.v1.{method}");
+        let authorized = self.authorize(request, &path, action, Place::Cluster);
+        Ok(authorized.await?.1)
+    }
+}
+
+impl Call {
+    /// Checks that the caller may choose an address that the node connects to. Otherwise a function, with a key of its
+    /// environment, could reach what its sandbox forbids.
+    pub fn check_outbound(&self, operation: &str) -> Result<(), Status> {
+        let access = &self.admitted.access;
+        if access.allows(Action::ClusterChange, Place::Cluster) {
+            return Ok(());
+        }
+        Err(Status::permission_denied(format!(
+            "a key of one environment cannot {operation}; use `yunbase login` as an owner, or a key of the whole cluster"
+        )))
+    }
+
+    /// Records `act`, if there is one, with its success or failure in the audit log, and returns the outcome.
+    pub async fn finish<T, E: CallError>(
+        &self,
+        act: impl Into<Option<Act>>,
+        outcome: Result<T, E>,
+    ) -> Result<T, Status> {
+        if let Some(act) = act.into() {
+            let code = outcome.as_ref().err().map(E::audit_code);
+            self.authenticator
+                .audit(&self.scope.env, &self.origin, act, code.as_deref())
+                .await;
+        }
+        outcome.map_err(|error| error.into_status(self))
+    }
+
+    /// Records a successful action in the audit log.
+    pub async fn audit(&self, act: Act) {
+        let env = &self.scope.env;
+        self.authenticator.audit(env, &self.origin, act, None).await;
+    }
+
+    /// The response for an outcome, without an audit entry.
+    pub fn reply<T>(&self, outcome: Result<T, Failure>) -> Result<Response<T>, Status> {
+        Ok(Response::new(outcome.map_err(|error| self.status(error))?))
+    }
+
+    /// The status for a failure.
+    pub fn status(&self, failure: Failure) -> Status {
+        (self.authenticator.status_of)(failure, &self.scope.request_id)
+    }
+}
