@@ -75,6 +75,11 @@ pub(crate) fn id_of(call: &FunctionCall) -> String {
     format!("{who}/{}/{}", call.function, call.request_id)
 }
 
+/// Whether [`Runs::keep`] stored this record. One that was claimed keeps its last lease.
+pub(crate) fn ran_unclaimed(run: &RunRecord) -> bool {
+    run.outcome.is_some() && run.lease_ms == FREE
+}
+
 impl Runs {
     pub(crate) fn new(store: SystemStore, clock: Arc<dyn Clock>, node: u64) -> Self {
         Self {
@@ -136,6 +141,7 @@ impl Runs {
     ) -> Result<(), Failure> {
         let record = RunRecord {
             outcome: stored(outcome),
+            lease_ms: FREE,
             ..self.record(&id_of(call), 1)
         };
         if record.outcome.is_some() {
@@ -290,7 +296,7 @@ fn taken_over() -> Failure {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
 
     use yunbase_base::call::{Call, CallFuture, EndUser, Execute, LoginType};
@@ -332,14 +338,14 @@ mod tests {
         }
     }
 
-    fn scope() -> Scope {
+    pub(crate) fn scope() -> Scope {
         Scope {
             env: ENV.into(),
             request_id: "test".into(),
         }
     }
 
-    fn call(request_id: &str) -> FunctionCall {
+    pub(crate) fn call(request_id: &str) -> FunctionCall {
         FunctionCall {
             env: ENV.into(),
             function: "pay".into(),
@@ -355,7 +361,7 @@ mod tests {
         }
     }
 
-    fn answer(text: &str) -> FunctionAnswer {
+    pub(crate) fn answer(text: &str) -> FunctionAnswer {
         FunctionAnswer {
             result: text.to_owned().into(),
             version: 1,
