@@ -2,6 +2,8 @@
 
 pub mod aliases;
 pub mod balance;
+#[doc(hidden)]
+pub mod drills;
 pub mod layout;
 pub mod lifecycle;
 pub mod map;

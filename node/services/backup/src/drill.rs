@@ -15,6 +15,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use tonic::Code;
 use yunbase_base::clock::now_ms;
+use yunbase_base::cluster::drills::SCRATCH_PREFIX;
+pub use yunbase_base::cluster::drills::is_scratch;
 use yunbase_proto::{CancelRestoreRequest, DrillResult, RecordDrillRequest, RunRestoreRequest};
 
 use self::sample::Sample;
@@ -25,7 +27,6 @@ use crate::repository::Repository;
 use crate::restore::Restore;
 use crate::restore::room::object_sizes;
 
-const SCRATCH_PREFIX: &str = "backup-drill-";
 /// The plan of a drill that renews the record of its area has this length. Those of earlier releases are longer.
 const RENEWED_PLAN_DIGITS: usize = 32;
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
@@ -36,13 +37,6 @@ pub fn scratch_life(plan: &str) -> Duration {
         true => RENEWAL_INTERVAL * 4,
         false => Duration::from_secs(12 * 3600),
     }
-}
-
-/// Whether a restore with this target belongs to a drill.
-pub fn is_scratch(target: &str) -> bool {
-    target
-        .strip_prefix(SCRATCH_PREFIX)
-        .is_some_and(|hash| hash.len() == 16 && hex::decode(hash).is_ok())
 }
 
 /// Drills the backup that `request` selects. A drill of the last restorable moment is recorded in the cluster. An error means

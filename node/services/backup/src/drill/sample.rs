@@ -8,6 +8,8 @@ use crate::format::Id;
 
 /// What a drill downloads of files unless it is told otherwise.
 pub const SAMPLE_BYTES: u64 = 256 << 20;
+/// Each block costs a request and a synced write, whatever its size. This limits the default sample to about 4,000 blocks.
+const BYTES_PER_BLOCK: u64 = 64 << 10;
 
 #[derive(Default)]
 struct State {
@@ -37,10 +39,14 @@ pub(crate) fn hash_of_chunks<'a>(chunks: impl Iterator<Item = &'a [u8]>) -> Hash
 impl Sample {
     pub(super) fn new(sizes: HashMap<Id, u64>, bytes_max: u64) -> Self {
         let all: u64 = sizes.values().sum();
+        let blocks_max = bytes_max.max(SAMPLE_BYTES) / BYTES_PER_BLOCK;
+        let by_count = blocks_max as f64 / sizes.len().max(1) as f64;
         Self {
             sizes,
             bytes_max,
-            chance: (bytes_max as f64 / all.max(1) as f64).min(1.0),
+            chance: (bytes_max as f64 / all.max(1) as f64)
+                .min(by_count)
+                .min(1.0),
             state: Mutex::default(),
         }
     }
@@ -104,6 +110,16 @@ mod tests {
         assert_eq!(sample.unread(), (2000 - 10 * first.len() as u64, 0));
         assert_ne!(first, taken(500).0);
         assert_eq!(taken(u64::MAX).0.len(), 200);
+    }
+
+    #[test]
+    fn small_files_are_sampled_although_their_bytes_would_fit() {
+        let ids: Vec<Id> = (0..40_000).map(|_| rand::random()).collect();
+        for (bytes_max, expected) in [(SAMPLE_BYTES, 3500..=4700), (u64::MAX, 40_000..=40_000)] {
+            let sample = Sample::new(ids.iter().map(|id| (*id, 1000)).collect(), bytes_max);
+            let count = ids.iter().filter(|id| sample.takes(**id, false)).count();
+            assert!(expected.contains(&count), "{count}");
+        }
     }
 
     #[test]

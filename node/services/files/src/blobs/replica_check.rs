@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use yunbase_base::cluster::drills::is_scratch_area;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::leadership::Lead;
 use yunbase_chunkstore::ChunkHash;
@@ -176,8 +177,15 @@ impl Auditor {
         })
     }
 
+    /// The environments and areas whose files must be whole.
+    fn audited(&self) -> Vec<(String, GroupId)> {
+        let mut all = self.map.with_chunks();
+        all.retain(|(name, _)| !is_scratch_area(name));
+        all
+    }
+
     async fn circumstances(&self, lead: &dyn Lead) -> Circumstances {
-        let mut envs = self.map.with_chunks();
+        let mut envs = self.audited();
         envs.retain(|(_, group)| lead.leads_group(*group));
         let reports = self.blobs.reports(&self.map, false).await.into_iter();
         let incidents = reports.map(|(node, report)| (node, report.map(|one| one.incidents)));
@@ -289,7 +297,7 @@ impl Auditor {
                 .entry(GroupId(open.to))
                 .and_modify(|unmade| *unmade = None);
         }
-        for (env, group) in self.map.with_chunks() {
+        for (env, group) in self.audited() {
             let Some(unmade) = unmade.get_mut(&group) else {
                 continue;
             };
