@@ -221,7 +221,8 @@ impl Blobs {
                             match got {
                                 ChunkRead::Bytes(bytes) => {
                                     if wanted.remove(&hash).is_some() {
-                                        inner.cache.insert(hash, bytes.clone());
+                                        // A slice would keep the peer's whole reply in memory.
+                                        inner.cache.insert(hash, Bytes::copy_from_slice(&bytes));
                                         found.insert(hash, bytes);
                                     }
                                 }
