@@ -14,7 +14,7 @@ use yunbase_client::proto::{
 };
 use yunbase_proto::restores_client::RestoresClient;
 use yunbase_proto::{
-    GetTransferSettingsRequest, ListDrillsRequest, SetDrillIntervalRequest,
+    GetTransferSettingsRequest, ListDrillsRequest, ListDrillsResponse, SetDrillIntervalRequest,
     SetTransferSettingsRequest, TransferSettings,
 };
 
@@ -137,6 +137,11 @@ impl Verb {
                 client
                     .set_backup_schedule(management.signed("Backups/SetBackupSchedule", request)?)
                     .await?;
+                if drill_every.is_none() && drills(&management).await?.every_s > 0 {
+                    eprintln!(
+                        "warning: the new schedule has no drills, unlike the one that it replaces; repeat the command with --drill-every to keep them"
+                    );
+                }
                 let every_s = drill_every.unwrap_or(0);
                 let request = management.signed(
                     "Restores/SetDrillInterval",
@@ -242,15 +247,16 @@ pub(crate) async fn resume(
     Ok(())
 }
 
+async fn drills(management: &Management) -> Result<ListDrillsResponse, CliError> {
+    let request = management.signed("Restores/ListDrills", ListDrillsRequest {})?;
+    let mut client = RestoresClient::new(management.channel());
+    Ok(or_default(client.list_drills(request).await)?)
+}
+
 async fn show(management: &Management) -> Result<Printed, CliError> {
     let response = stored(management).await?;
     let schedule = response.schedule.ok_or_else(none)?;
-    let request = management.signed("Restores/ListDrills", ListDrillsRequest {})?;
-    let drills = or_default(
-        RestoresClient::new(management.channel())
-            .list_drills(request)
-            .await,
-    )?;
+    let drills = drills(management).await?;
     let request = management.signed(
         "Restores/GetTransferSettings",
         GetTransferSettingsRequest {},
