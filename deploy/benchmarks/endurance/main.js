@@ -14,7 +14,7 @@ const { cyclesOf, runEvents } = require('./events');
 const { meter } = require('./meter');
 const { Network } = require('./network');
 const { plot } = require('./plot');
-const { report } = require('./report');
+const { DRIFT_SECONDS_MIN, report } = require('./report');
 const { APP, OpenShop, waitFor } = require('./shop');
 
 /** @typedef {{now: () => number, reach: (second: number) => Promise<void>}} Clock Seconds since the load began. */
@@ -104,6 +104,11 @@ const finalChecks = ({ shop, ledger, devices }, beganMs) => ({
   async timer() {
     const times = [beganMs, Date.now(), ...(await shop.find('ticks')).map(({ ms }) => ms).filter((ms) => ms > beganMs)].sort((a, b) => a - b);
     return times.slice(1).map((ms, at) => ms - times[at]).filter((gap) => gap > TIMER_GAP_MS_MAX).map((gap) => `it did not run for ${gap} ms`);
+  },
+  async pruning() {
+    const backups = (await shop.backup('list')).trim().split('\n').map((line) => JSON.parse(line));
+    // A drill locks the repository, and drills can fill a short run.
+    return seconds >= DRIFT_SECONDS_MIN && backups.some(({ from }) => Date.parse(from) < beganMs) ? ['the first backup still exists'] : [];
   },
   async 'balance in a restore'() {
     await shop.archived();

@@ -31,7 +31,8 @@ const BODIES = {
   const overdue = await db.collection('orders').where({ status: 'open', createdAt: db.command.lt(new Date(Date.now() - ${CANCEL_AFTER_MS})) }).get();
   for (const { _id, item, count } of overdue.data) {
     const closed = await cloud.cloudPay.closeOrder({ outTradeNo: _id });
-    if (closed.resultCode !== 'SUCCESS' && !/ORDER_?NOT_?EXIST/.test(JSON.stringify(closed))) continue;
+    // The SDK overwrites errCode with 0. An order does not exist at WeChat Pay if an outage interrupted its call.
+    if (closed.resultCode !== 'SUCCESS' && closed.errCodeDes !== 'no such order') continue;
     await db.runTransaction(async (transaction) => {
       const order = transaction.collection('orders').doc(_id);
       if ((await order.get()).data.status !== 'open') return;

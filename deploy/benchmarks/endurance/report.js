@@ -64,4 +64,4 @@ function report({ caption, seconds, samples, events, spared, kinds, checks }) {
   return { text, passed: results.every(([, problems]) => problems.length === 0) };
 }
 
-module.exports = { report };
+module.exports = { DRIFT_SECONDS_MIN, report };
