@@ -10,12 +10,13 @@ use tracing::{Event, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
 const TARGET: &str = "openraft::raft::raft_inner";
+const HEARTBEAT_TARGET: &str = "openraft::core::heartbeat::worker";
 
 pub(super) struct OrderlyStopFilter;
 
 impl<S: Subscriber> Layer<S> for OrderlyStopFilter {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
-        if event.metadata().target() != TARGET {
+        if ![TARGET, HEARTBEAT_TARGET].contains(&event.metadata().target()) {
             return true;
         }
         let mut message = String::new();
@@ -24,8 +25,9 @@ impl<S: Subscriber> Layer<S> for OrderlyStopFilter {
                 message = format!("{value:?}");
             }
         });
-        // This one has no cause, and always follows a message that has.
-        let is_repetition = message.starts_with("failed to receive from RaftCore");
+        // These name no cause. If the group failed, another message does.
+        let is_repetition = message.starts_with("failed to receive from RaftCore")
+            || message.contains(" to RaftCore; when:");
         !is_repetition && !message.ends_with(" error: raft stopped")
     }
 }
@@ -45,6 +47,7 @@ mod tests {
             ("failed to send RaftMsg: Vote, error: raft stopped", false),
             ("recv_msg: error: raft stopped", false),
             ("failed to receive from RaftCore: None", false),
+            ("failed to send Progress to RaftCore; when:(send)", false),
             ("failed to send RaftMsg: Vote, error: panicked", true),
             ("recv_msg: response dropped without a reply", true),
         ] {
