@@ -3,8 +3,9 @@
 //     ./run screenshots FOLDER [--few | --readme] [part of a view's name ...]
 //
 // Of the cluster of YUNBASE_DEV_JSON, else with made-up answers. `--few` takes two pictures of a view instead of eight, in
-// which each theme, language and width is seen once. `--readme` takes the pictures of the README; it needs the
-// cluster of `deploy/quickstart` with the `cities` collection of docs/database.md, a backup schedule and an alert receiver.
+// which each theme, language and width is seen once. `--readme` takes the pictures of the README and the manual, as NAME.png
+// and NAME.zh-CN.png. It needs the cluster of `deploy/quickstart` with the `cities` collection of docs/database.md, a backup
+// schedule and an alert receiver. `first-app` and `trace` need the steps of docs/first-app.md up to the failed call.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -26,6 +27,10 @@ const ALL = (['wide', 'narrow'] as const).flatMap((size) =>
   (['light', 'dark'] as const).flatMap((theme) => (['en', 'zh'] as const).map((language): Look => [size, theme, language])),
 );
 
+const README_LOOKS: Look[] = [
+  ['wide', 'light', 'en'],
+  ['wide', 'light', 'zh'],
+];
 const README: View[] = [
   { name: 'home', path: '{env}/home' },
   { name: 'documents', path: '{env}/data/cities' },
@@ -35,6 +40,12 @@ const README: View[] = [
   { name: 'alerts', path: '{env}/alerts' },
   { name: 'policy', path: '{env}/policy' },
   { name: 'doctor', path: '{env}/doctor' },
+  {
+    name: 'first-app',
+    path: '{env}/functions/summary/code',
+    prepare: (page) => page.setViewportSize({ ...SIZES.wide, height: 462 }),
+  },
+  { name: 'trace', path: '{env}/logs/trace/first-like' },
 ];
 
 const { values: options, positionals } = parseArgs({
@@ -80,13 +91,14 @@ async function picture(view: View, [size, theme, language]: Look): Promise<void>
   // On a busy machine answers do so, too. Some views are about nothing but waiting.
   const waiting = page.locator('[class*=skeleton]').first();
   await waiting.waitFor({ state: 'detached', timeout: 10_000 }).catch(() => undefined);
-  const name = options.readme ? view.name : `${view.name}-${size}-${theme}-${language}`;
+  const suffix = language === 'zh' ? '.zh-CN' : '';
+  const name = options.readme ? view.name + suffix : `${view.name}-${size}-${theme}-${language}`;
   await page.screenshot({ path: join(folder ?? '', `${name}.png`) });
   await context.close();
 }
 
 const known = options.readme ? README : await allViews();
-const looks = options.readme ? FEW.slice(0, 1) : options.few ? FEW : ALL;
+const looks = options.readme ? README_LOOKS : options.few ? FEW : ALL;
 const views = known.filter(({ name }) => !parts.length || parts.some((part) => name.includes(part)));
 for (const view of views) {
   for (const look of looks) {
