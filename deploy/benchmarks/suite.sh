@@ -11,6 +11,8 @@ warmup_seconds=${BENCH_WARMUP_SECONDS:-1}
 rounds=${BENCH_ROUNDS:-2}
 port=${YUNBASE_BENCH_PORT:-23100}
 yunbase=$YUNBASE_BIN
+# The cache that MongoDB chooses on a machine of 2 GiB.
+mongodb_cache_gib=0.5
 work=$(mktemp -d)
 dev=$work/yunbase
 # One JSON object per line: the runs of load generators, and notes.
@@ -26,6 +28,20 @@ start_yunbase() {
     return "$status"
   }
   read -ra pids <<<"$(dev_pids "$dev")"
+}
+
+# Starts a new cluster with the settings that `yunbase setup` gives a machine of 2 GiB, and notes them for the caption.
+# A larger cache is added to the memory budget: start_small_servers <nodes> [database cache in MiB] [shared_workers (true)]
+start_small_servers() {
+  local -x YUNBASE_TOTAL_MEMORY_MIB=$((1536 + ${2:-0}))
+  local caches='default caches' shared=${3:-true}
+  if [[ ${2:-} ]]; then
+    local -x YUNBASE_BLOCK_CACHE_MIB=$2
+    caches="a database cache of $2 MiB"
+  fi
+  start_yunbase "$1"
+  "$yunbase" policy set "shared_workers=$shared" --target "$dev" >/dev/null
+  note settings "\"a memory budget of $YUNBASE_TOTAL_MEMORY_MIB MiB, $caches and \`shared_workers=$shared\`\""
 }
 
 stop_yunbase() { "$yunbase" dev stop --dir "$dev" >/dev/null 2>&1 || true; }

@@ -9,10 +9,13 @@ export NODE_PATH
 timing=(--seconds 3 --warmup-seconds 0)
 common=(--dev "$dev" --file "$work/orders.bson" --yunbase "$yunbase" --rounds 1 "${timing[@]}")
 
-say "functions"
-start_yunbase 3
-"$yunbase" deploy "$benchmarks/shop/functions" --target "$dev"
-node "$benchmarks/load/apps.js" "${common[@]}" --rounds 2
+for shared in true false; do
+  say "functions with shared_workers=$shared"
+  start_yunbase 3
+  "$yunbase" policy set "shared_workers=$shared" --target "$dev"
+  "$yunbase" deploy "$benchmarks/shop/functions" --target "$dev"
+  node "$benchmarks/load/apps.js" "${common[@]}" --rounds 2
+done
 
 say "documents and files"
 start_yunbase 3

@@ -3,7 +3,7 @@
 
 const fs = require('node:fs');
 const { chart } = require('./chart');
-const { paragraphs, replaceSection } = require('./markdown');
+const { hasSection, paragraphs, replaceSection } = require('./markdown');
 const { Results } = require('./results');
 const { summaryTable } = require('./summary');
 
@@ -16,9 +16,9 @@ const readReport = (folder, suite) =>
 
 /** @param {string} folder */
 function readAll(folder) {
-  const reports = SUITES.filter((suite) => fs.existsSync(`${folder}/${suite}.json`)).map((suite) => readReport(folder, suite));
-  if (!reports.length) throw new Error(`there are no results in ${folder}`);
-  return { rows: reports.flatMap(({ rows }) => rows), sections: reports.flatMap(({ sections }) => Object.entries(sections)) };
+  const saved = SUITES.filter((suite) => fs.existsSync(`${folder}/${suite}.json`));
+  if (!saved.length) throw new Error(`there are no results in ${folder}`);
+  return saved.map((suite) => ({ suite, ...readReport(folder, suite) }));
 }
 
 /** @type {Record<string, (...parameters: string[]) => void>} */
@@ -30,7 +30,7 @@ const COMMANDS = {
   },
 
   summary(folder) {
-    const { rows } = readAll(folder);
+    const rows = readAll(folder).flatMap((report) => report.rows);
     fs.writeFileSync(`${folder}/summary.md`, `${summaryTable(rows)}\n`);
     fs.writeFileSync(`${folder}/${CHART_FILE}`, chart(rows));
     if (rows.length) console.log(`\n${summaryTable(rows)}\n`);
@@ -38,11 +38,18 @@ const COMMANDS = {
   },
 
   publish(folder, docs) {
-    const { rows, sections } = readAll(folder);
-    if (rows.length) sections.push(['summary', paragraphs(`![Bar chart of the ratios in the table below](${CHART_FILE})`, summaryTable(rows))]);
+    const reports = readAll(folder);
     const file = `${docs}/benchmarks.md`;
     let page = fs.readFileSync(file, 'utf8');
-    for (const [name, text] of sections) if (text) page = replaceSection(page, name, text);
+    for (const [name, text] of reports.flatMap(({ sections }) => Object.entries(sections))) {
+      if (!text) continue;
+      if (hasSection(page, name)) page = replaceSection(page, name, text);
+      else console.error(`skipped ${name}: the page has no block for it`);
+    }
+    // Without a block, the page would give neither the build nor the method of a suite's rows.
+    const rows = reports.filter(({ suite }) => hasSection(page, suite)).flatMap((report) => report.rows);
+    const summary = paragraphs(`![Bar chart of the ratios in the table below](${CHART_FILE})`, summaryTable(rows));
+    if (rows.length) page = replaceSection(page, 'summary', summary);
     fs.writeFileSync(file, page);
     if (rows.length) fs.writeFileSync(`${docs}/${CHART_FILE}`, chart(rows));
     console.error(`updated ${file}`);

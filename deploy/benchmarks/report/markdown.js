@@ -17,6 +17,11 @@ const list = (lines) => lines.map((line) => `* ${line[0].toUpperCase()}${line.sl
 /** @param {number} value */
 const integer = (value) => Math.round(value).toLocaleString('en-US');
 
+/** @param {string} name */
+const markers = (name) => [`<!-- benchmark:${name} -->`, `<!-- /benchmark:${name} -->`];
+/** @type {(page: string, name: string) => boolean} One marker is enough, so that `replaceSection` reports the missing one. */
+const hasSection = (page, name) => markers(name).some((marker) => page.includes(marker));
+
 /**
  * Replaces the text between the markers of a section.
  * @param {string} page
@@ -24,10 +29,10 @@ const integer = (value) => Math.round(value).toLocaleString('en-US');
  * @param {string} text
  */
 function replaceSection(page, name, text) {
-  const [open, close] = [`<!-- benchmark:${name} -->`, `<!-- /benchmark:${name} -->`];
+  const [open, close] = markers(name);
   const [start, end] = [page.indexOf(open), page.indexOf(close)];
   if (start < 0 || end < start || page.lastIndexOf(open) !== start) throw new Error(`the page needs one ${open}, followed by ${close}`);
   return paragraphs(page.slice(0, start) + open, text, page.slice(end));
 }
 
-module.exports = { integer, list, paragraphs, replaceSection, table };
+module.exports = { hasSection, integer, list, paragraphs, replaceSection, table };

@@ -2,7 +2,7 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { execFileSync } = require('node:child_process');
+const { spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');
 const { test } = require('node:test');
@@ -16,6 +16,7 @@ const run = (rate, errors = 0) => ({ ops_per_s: rate, server_cpu_us_per_op: 100,
 const row = (ours = [run(2000), run(4000)]) => comparison('A & B', { work: 'Get', ours, theirs: [run(1000), run(1000)] });
 /** @type {(name: string, text: string) => string} */
 const section = (name, text) => `<!-- benchmark:${name} -->\n\n${text}\n\n<!-- /benchmark:${name} -->\n`;
+const notes = (values) => Object.entries(values).map(([name, value]) => ({ name, value }));
 
 test('the summary has one heading per group', () => {
   const line = '| Get | 3,000/s | 1,000/s | 3.00 (2.00, 4.00) | 100 / 100 |';
@@ -42,30 +43,58 @@ test('missing, unclosed and repeated markers are errors', () => {
   for (const page of ['', '<!-- benchmark:a -->', section('a', 'x').repeat(2)]) assert.throws(() => replaceSection(page, 'a', 'y'), /needs one/);
 });
 
-test('publishing saved results writes each figure once and keeps other sections', (t) => {
+/** Publishes a result of the suite `memory` into a page. */
+function publish(t, page) {
   const folder = fs.mkdtempSync(`${os.tmpdir()}/benchmark-`);
   t.after(() => fs.rmSync(folder, { recursive: true }));
-  const notes = { idle_mib: 51.5, idle_anonymous_mib: 21.5, peak_mib: 601.5 };
-  fs.writeFileSync(`${folder}/memory.json`, JSON.stringify(Object.entries(notes).map(([name, value]) => ({ name, value }))));
-  fs.writeFileSync(`${folder}/benchmarks.md`, section('summary', 'old') + section('memory', 'old') + section('http', 'kept'));
-  execFileSync(process.execPath, [`${__dirname}/main.js`, 'publish', folder, folder], { stdio: 'pipe' });
-  const page = fs.readFileSync(`${folder}/benchmarks.md`, 'utf8');
+  fs.writeFileSync(`${folder}/memory.json`, JSON.stringify(notes({ idle_mib: 51.5, idle_anonymous_mib: 21.5, peak_mib: 601.5 })));
+  fs.writeFileSync(`${folder}/benchmarks.md`, page);
+  const { status, stderr } = spawnSync(process.execPath, [`${__dirname}/main.js`, 'publish', folder, folder], { encoding: 'utf8' });
+  return { status, stderr, page: fs.readFileSync(`${folder}/benchmarks.md`, 'utf8'), hasChart: fs.existsSync(`${folder}/benchmarks.svg`) };
+}
+
+test('publishing saved results writes each figure once and keeps other sections', (t) => {
+  const { status, page, hasChart } = publish(t, section('summary', 'old') + section('memory', 'old') + section('http', 'kept'));
+  assert.equal(status, 0);
   assert.deepEqual(page.match(/\d+\.5|old|kept/g), ['51.5', '601.5', '21.5', 'kept']);
-  assert.ok(fs.existsSync(`${folder}/benchmarks.svg`));
+  assert.ok(hasChart);
+});
+
+test('a suite without a block is named, and stays out of the page and its summary', (t) => {
+  const page = section('summary', 'kept');
+  const { stderr, ...result } = publish(t, page);
+  assert.deepEqual(result, { status: 0, page, hasChart: false });
+  assert.match(stderr, /^skipped memory: /);
+});
+
+test('a block that has lost a marker fails the publishing', (t) => {
+  const page = `${section('summary', 'kept')}<!-- /benchmark:memory -->`;
+  const { stderr, ...result } = publish(t, page);
+  assert.deepEqual(result, { status: 1, page, hasChart: false });
+  assert.match(stderr, /needs one <!-- benchmark:memory -->/);
+});
+
+test('a caption names the settings that the suite noted', () => {
+  const caption = (more) => new Results(notes({ version: 'yunbase 1.0.0', seconds: 3, ...more })).caption();
+  const first = 'Measured with yunbase 1.0.0, in runs of 3 s.';
+  assert.equal(caption({}), first);
+  assert.equal(caption({ settings: 'default caches', mongodb_cache_gib: 0.5 }),
+    `${first} Each node had default caches. Each MongoDB member had a cache of 0.5 GiB.`);
 });
 
 test('a busy day compares each mode with the same run of the peer, and shows failures', () => {
   const steady = { nodes: 1, row: 'thirty', rate: 100, calls: 800, errors: 0, retried: 0, p99_us: 20_000, peak_mib: 400 };
-  const { sections } = require('../suites/busy-day').report(new Results([
+  const { printed, sections } = require('../suites/busy-day').report(new Results([
     { name: 'peer', ...steady },
     { name: 'yunbase', mode: 'shared', ...steady, p99_us: 5000, peak_mib: 300 },
     { name: 'yunbase', mode: 'processes', ...steady, errors: 800, warmup_errors: 3, retried: 700, p99_us: null },
     { name: 'yunbase', mode: 'shared', nodes: 3, row: 'capacity', highest_rate: 500, served_per_s: 450, peak_mib: 900 },
   ]));
-  const lines = sections['busy-day'].split('\n');
+  const lines = printed.split('\n');
   assert.deepEqual(lines.filter((line) => line.startsWith('| 30')), [
     '| 30 functions, warm | 100 | 0 / 0 | 0 / 0 | 5.0 / 20 (0.25) | 300 / 400 (0.75) |',
     '| 30 functions, warm | 100 | 800 of 800 (3 in the warm-up) / 0 | 700 / 0 | none / 20 | 400 / 400 (1.00) |',
   ]);
   assert.ok(lines.includes('* Served at three times that rate: 450/s (90%)'));
+  assert.deepEqual(sections['busy-day'].match(/^\*\*.*/gm), ['**One node, with `shared_workers`**', '**Three nodes, with `shared_workers`**']);
 });

@@ -43,7 +43,12 @@ class Results {
   }
 
   caption() {
-    return `Measured with ${this.note('version')}, in runs of ${this.note('seconds')} s.`;
+    const [settings, cache] = [this.note('settings'), this.note('mongodb_cache_gib')];
+    return [
+      `Measured with ${this.note('version')}, in runs of ${this.note('seconds')} s.`,
+      settings && `Each node had ${settings}.`,
+      cache && `Each MongoDB member had a cache of ${cache} GiB.`,
+    ].filter(Boolean).join(' ');
   }
 
   /**

@@ -1,5 +1,7 @@
 # Compares backup and restore with mongodump and mongorestore, and measures what a continuous backup costs. Prints markdown
 # tables. Builds what it needs, and installs MongoDB from conda-forge with micromamba.
+# Both systems have three nodes, and orders of about 450 bytes with one index. A backup is compressed, encrypted and synced; the
+# output of plain mongodump is neither compressed nor encrypted. A saturated disk hides the cost of the continuous backup in noise.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 # shellcheck source=deploy/benchmarks/replica-set.sh

@@ -65,10 +65,14 @@ function report(results) {
     results.runs('peer').length ? 'Figures are yunbase / peer, with their ratio in parentheses.' : '',
     functions < 100 ? `No row called more than ${functions} functions.` : '',
   ].filter(Boolean).join(' ');
-  const text = paragraphs(legend, ...[1, 3].flatMap((nodes) => Object.keys(MODES).map((mode) => section(results, nodes, mode))));
+  /** @param {string[]} modes */
+  const tables = (modes) => paragraphs(...[1, 3].flatMap((nodes) => modes.map((mode) => section(results, nodes, mode))));
+  // The page shows the mode that `yunbase setup` turns on.
+  const shared = tables(['shared']);
   const failures = results.all.flatMap(({ name, nodes, mode = name, row, failures = {} }) =>
     Object.entries(failures).map(([code, { count, example }]) => `row ${row}, ${mode}, cluster of ${nodes}: ${count} × ${code}: ${example}`));
-  return { printed: paragraphs(text, list(failures)), rows: [], sections: { 'busy-day': text } };
+  const printed = paragraphs(legend, tables(Object.keys(MODES)), list(failures));
+  return { printed, rows: [], sections: { 'busy-day': shared && paragraphs(legend, shared) } };
 }
 
 module.exports = { report };

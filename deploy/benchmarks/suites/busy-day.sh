@@ -1,4 +1,12 @@
 # An app with many functions whose calls arrive regardless of earlier ones, compared with a plain Node.js server on MongoDB.
+# * Every answer must name its caller, its function and only that function's secret, and have the right orders. Each buyer must see
+#   a different stock, and the final stock must match. A wrong answer counts as a failed call, and fails the suite.
+# * The nodes and the peer's Node.js server are restarted for each row, and the nodes forget which functions were in use. MongoDB
+#   keeps running. Memory is sampled up to twice a second from the warm-up on.
+# * The row `capacity` searches in steps of 4 s, to within 9%. It limits the p99, because a server with an unbounded queue fails no
+#   call in a short run.
+# * The first run installs packages with npm. After --prepare, runs with the same YUNBASE_BENCH_DATA need no network. A run replaces
+#   the saved results with the rows that it measured.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 
@@ -20,8 +28,7 @@ for nodes in "${sizes[@]}"; do
   folder=$(mktemp -d -p "$work")
   peer=()
   if [[ ! ${BENCH_NO_PEER:-}${BENCH_PREPARE:-} ]]; then
-    # The cache that MongoDB chooses on a machine of 2 GiB.
-    start_mongodb "$folder" $((port + 100)) 0.5 "$nodes"
+    start_mongodb "$folder" $((port + 100)) "$mongodb_cache_gib" "$nodes"
     peer=(--uri "$mongodb_uri" --mongorestore "$mongo/mongorestore" --mongodb-pids "${members[*]}" --node "$(worker_node)" --peer-port $((port + 110)))
   fi
   node "$benchmarks/busy-day/main.js" --yunbase "$yunbase" --dev "$dev" --work "$folder" --nodes "$nodes" --port "$port" \

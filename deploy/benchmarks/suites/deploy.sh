@@ -1,4 +1,6 @@
 # Deploys one function and twenty functions that pin the same wx-server-sdk, on one and three nodes.
+# The first deploy goes to a new cluster and includes `npm install`, with npm's download cache filled. The second follows a change
+# to every function. Every node loads every function.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

@@ -1,4 +1,15 @@
 # Large and small objects over S3, compared with Garage.
+# * Both keep three copies. 3 clients transfer large objects, and 64 small ones. The example program `s3_load` sends both whole
+#   objects over HTTP/1.1, signed without a payload hash and spread over the nodes. Transfers that outlast a run are completed and
+#   counted, with their time.
+# * Each object is unique random data, so compression and deduplication have no effect. The objects that are read fit in the
+#   machine's memory.
+# * Garage has default settings, apart from less logging and `data_fsync`, so it syncs content but not metadata. yunbase
+#   acknowledges when the content is synced on two nodes and its document on a majority. deploy/bench-files leaves `data_fsync` off.
+# * Three parallel plain writes give the upper bound for three copies on the disk. A put also crosses loopback three times, and is
+#   hashed for its ETag and its chunk ids.
+# * --sdk measures the Rust SDK, which sends only missing chunks: transfers, the time to first byte of a temporary URL, and how much
+#   of an edited file is sent and stored again. --full measures memory during a transfer of 10 GiB.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 # shellcheck source=deploy/benchmarks/garage.sh

@@ -1,5 +1,6 @@
 # Imports the same rows as JSON lines and as CSV in four encodings into three nodes, then a tenth of them. Prints a markdown
 # table. Builds what it needs, unless YUNBASE_BIN names a binary.
+# Set TMPDIR=/dev/shm to take the disk out of the comparison.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

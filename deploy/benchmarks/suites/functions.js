@@ -29,7 +29,7 @@ function report(results) {
     rows,
     sections: {
       functions: paragraphs(results.caption(), latencies, 'On one connection, with `yunbase bench invoke`:', invokeTable(results, { clients: 1 })),
-      hostile: hostile && paragraphs(results.caption(), hostile),
+      hostile: hostile && paragraphs(`Measured with ${results.note('version')}, without \`shared_workers\`.`, hostile),
     },
   };
 }

@@ -1,4 +1,8 @@
 # Warm function calls on one and three nodes, compared with a bare Node.js HTTP server.
+# --hostile also calls the echo function through @cloudbase/node-sdk while a second function on its node hangs, crashes or exhausts
+# a resource, at most 20 times a second. It fails if the median p99 of three rounds more than doubles. Both callers run in one
+# process. Two cases call continuously; they show the cost of any busy client, and are exempt. The first round includes the two
+# processes that start before crash loops are throttled.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 
@@ -13,7 +17,7 @@ echo 'exports.main = async (event) => event' >"$work/echo/index.js"
 
 for nodes in 1 3; do
   say "cluster of $nodes"
-  start_yunbase "$nodes"
+  start_small_servers "$nodes"
   for clients in 1 8; do bench invoke --clients "$clients" "${timing[@]}" | record "invoke_$nodes"; done
   "$yunbase" fn deploy "$work/echo" --target "$dev" >/dev/null
   node "$benchmarks/load/calls.js" --dev "$dev" --echo-port $((port + 100)) --echo-pid "$echo_pid" --rounds "$rounds" "${timing[@]}" >>"$results"
@@ -22,6 +26,8 @@ done
 status=0
 if [[ ${BENCH_HOSTILE:-} ]]; then
   say "misbehaving functions"
+  # The limit holds between processes: functions in a shared worker delay each other.
+  start_yunbase 3
   YUNBASE_DEV_JSON=$dev/dev.json YUNBASE_FUNCTIONS_DIR=$packages node "$root/node/tests/functions/neighbour.bench.js" "$seconds" \
     >"$work/hostile" || status=$?
   note hostile "$(node -p 'JSON.stringify(fs.readFileSync(0, "utf8").trim())' <"$work/hostile")"

@@ -4,14 +4,15 @@ source "$(dirname "$0")/../suite.sh"
 # shellcheck source=deploy/benchmarks/replica-set.sh
 source "$root/deploy/benchmarks/replica-set.sh"
 
-cache_gib=2
+[[ ! ${BENCH_CACHE_MIB:-} ]] || mongodb_cache_gib=$(node -p "$BENCH_CACHE_MIB / 1024")
+note mongodb_cache_gib "$mongodb_cache_gib"
 packages=$(npm_packages "$root/deploy/benchmarks/query-benchmark")
 # The end user has the same 50 orders at every size, so one size is enough.
 end_user=yes
 for orders in ${BENCH_ORDERS:-100000 1000000}; do
   say "$orders orders"
-  start_mongodb "$work" $((port + 100)) "$cache_gib"
-  YUNBASE_BLOCK_CACHE_MIB=$((cache_gib << 10)) start_yunbase 3
+  start_mongodb "$work" $((port + 100)) "$mongodb_cache_gib"
+  start_small_servers 3 "${BENCH_CACHE_MIB:-}"
   NODE_PATH=$packages/node_modules node "$benchmarks/load/orders.js" --orders "$orders" --end-user "$end_user" \
     --seconds "$seconds" --warmup-seconds "$warmup_seconds" --rounds "$rounds" --dev "$dev" --file "$work/orders.bson" \
     --yunbase "$yunbase" --mongorestore "$mongo/mongorestore" --uri "$mongodb_uri" --mongod-pids "${members[*]}" >>"$results"

@@ -1,4 +1,6 @@
 # An import into three nodes, and index builds with and without concurrent writers.
+# The input is JSON lines of 300 bytes with unordered ids, sent in eight concurrent exactly-once requests of up to 1,000 documents.
+# All three replicas build the index, in steps of 2,000 documents with two steps in flight.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

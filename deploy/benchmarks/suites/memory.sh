@@ -2,11 +2,9 @@
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 
-budget_mib=512
 seconds=${BENCH_SECONDS:-8}
-YUNBASE_MEMORY_MIB=$budget_mib start_yunbase 3
+start_small_servers 3
 sleep 5
-note budget_mib "$budget_mib"
 note idle_mib "$(largest_mib VmRSS "${pids[@]}")"
 note idle_anonymous_mib "$(largest_mib RssAnon "${pids[@]}")"
 # Reads come first, on more data than the block cache holds, so that the inserts run with a full cache.

@@ -1,4 +1,6 @@
 # Moves an environment between two groups, again and again, while 64 clients read and update it.
+# The documents have 1 KiB, and their retained changes move too. Reads and updates are equally frequent. The pause is the one that
+# the move reports; the slowest request is measured by the clients, and includes every other delay.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

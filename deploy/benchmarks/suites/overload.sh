@@ -1,5 +1,7 @@
 # Measures one environment's latency while another floods the cluster, and the memory of idle connections. Prints markdown
 # tables. Builds what it needs.
+# One client reads and updates documents, alone and then beside each flood. The limit on open files bounds the number of idle
+# connections. The HTTP library reserves 16 KiB of buffers for each.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

@@ -1,6 +1,8 @@
 # Runs everyday queries on one yunbase node and one mongod with the same orders, indexes and cache size, and checks that
 # the answers are equal. Prints a markdown table for each size. Builds what it needs, unless YUNBASE_BIN names a binary,
 # and installs MongoDB from conda-forge with micromamba. Fails if an answer differs or yunbase refuses a query.
+# Times are medians and include the Node.js client; a ratio below 1 means that yunbase is faster. The keys of `$sample` are those of
+# its first run on a node, which is not timed.
 #   --orders N     orders in the collection, at least 2000; may be repeated (100000 and 1000000)
 #   --cache-mib N  cache size of each database, at least 256 (2048)
 #   --only TEXT    only the shapes whose name contains this text

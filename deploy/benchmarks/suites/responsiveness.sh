@@ -1,5 +1,7 @@
 # Checks the speed targets that the tests leave out, because a busy machine misses them: the console's load time and
 # frame times, and the latency of a client while others send hostile queries. Run it on an idle machine.
+# The console must load within a second on a throttled CPU, and its tables must scroll without long frames. Two clients that send
+# the queries of node/tests/hostile may raise the p99 of a third at most threefold.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

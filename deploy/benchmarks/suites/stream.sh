@@ -1,4 +1,10 @@
 # Inserts and reads on the Rust SDK's stream, compared with etcd.
+# An insert stores 1 KiB durably on a quorum, and a read by id is linearizable in both. Clients are spread over the three nodes.
+# * etcd is Debian's, with default settings apart from a larger quota and less logging. It keeps the history of every key, so its
+#   memory grows with the number of puts.
+# * etcd receives one gRPC call per request, and yunbase batches of requests on one stream. This difference is part of the ratio.
+# * --full also times the start of three loaded nodes after a clean shutdown, and the catch-up of a node that missed as many
+#   inserts, with its effect on the insert p99 of 64 clients.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 # shellcheck source=deploy/benchmarks/etcd.sh

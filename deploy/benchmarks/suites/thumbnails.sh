@@ -3,7 +3,7 @@
 source "$(dirname "$0")/../suite.sh"
 
 packages=$(npm_packages "$root/node/tests/web-apps")
-start_yunbase 1
+start_small_servers 1
 node "$benchmarks/load/thumbnails.js" --dev "$dev" --yunbase "$yunbase" --packages "$packages" --rounds "$rounds" \
   --seconds "$seconds" --warmup-seconds "${BENCH_WARMUP_SECONDS:-1}" >>"$results"
 finish

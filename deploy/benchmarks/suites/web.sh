@@ -12,7 +12,7 @@ echo 'exec node app.js' >"$app/scf_bootstrap"
 echo '{"triggers": [{"type": "http", "path": "/web/*"}]}' >"$app/config.json"
 PORT=$((port + 100)) "$(worker_node)" "$app/app.js" &
 direct=$!
-start_yunbase 1
+start_small_servers 1
 "$yunbase" fn deploy "$app" --target "$dev" >/dev/null
 node "$benchmarks/load/web.js" --dev "$dev" --direct-port $((port + 100)) --direct-pid "$direct" --rounds "$rounds" \
   --seconds "$seconds" --warmup-seconds "${BENCH_WARMUP_SECONDS:-$seconds}" >>"$results"
