@@ -7,11 +7,49 @@
 
 #![allow(unsafe_code)]
 
+pub(crate) use os::CpuTime;
 pub use os::Thread;
 
 #[cfg(target_os = "linux")]
 mod os {
     use std::io;
+    use std::time::Duration;
+
+    /// Measures the processor time of one thread. Any thread may read it while that one exists.
+    #[derive(Clone, Copy)]
+    pub(crate) struct CpuTime {
+        clock: libc::clockid_t,
+        began: Duration,
+    }
+
+    impl CpuTime {
+        /// Starts to measure the calling thread.
+        pub(crate) fn start() -> Self {
+            // If the call fails, elapsed time stands in for processor time.
+            let mut clock = libc::CLOCK_MONOTONIC;
+            // SAFETY: the calling thread exists, and the function writes only `clock`.
+            unsafe { libc::pthread_getcpuclockid(libc::pthread_self(), &raw mut clock) };
+            let began = read(clock);
+            Self { clock, began }
+        }
+
+        /// The time since the start. It excludes waits for a core or the disk.
+        pub(crate) fn used(self) -> Duration {
+            read(self.clock).saturating_sub(self.began)
+        }
+    }
+
+    /// Returns zero for the clock of a thread that has ended.
+    fn read(clock: libc::clockid_t) -> Duration {
+        let mut time = libc::timespec {
+            tv_sec: 0,
+            tv_nsec: 0,
+        };
+        // SAFETY: the function accepts any clock id, and writes only `time`.
+        unsafe { libc::clock_gettime(clock, &raw mut time) };
+        Duration::from_secs(time.tv_sec.unsigned_abs())
+            + Duration::from_nanos(time.tv_nsec.unsigned_abs())
+    }
 
     /// A thread of this process that has not ended.
     #[derive(Clone, Copy)]
@@ -49,6 +87,22 @@ mod os {
 /// Elsewhere all threads stay equal.
 #[cfg(not(target_os = "linux"))]
 mod os {
+    use std::time::{Duration, Instant};
+
+    /// Elapsed time stands in for the processor time of a thread.
+    #[derive(Clone, Copy)]
+    pub(crate) struct CpuTime(Instant);
+
+    impl CpuTime {
+        pub(crate) fn start() -> Self {
+            Self(Instant::now())
+        }
+
+        pub(crate) fn used(self) -> Duration {
+            self.0.elapsed()
+        }
+    }
+
     /// A thread of this process that has not ended.
     #[derive(Clone, Copy)]
     pub struct Thread;

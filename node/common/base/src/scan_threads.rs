@@ -1,7 +1,7 @@
 //! Threads for reads that may run long, so that they delay neither each other nor short requests.
 //!
-//! A scan starts at normal priority, so the many short scans stay fast. A scan that does not finish soon continues at
-//! the lowest priority and uses only CPU time that nothing else needs. This is a multilevel feedback queue (Corbató et
+//! A scan starts at normal priority, so the many short scans stay fast. A scan that has used its share of the
+//! processor continues at the lowest priority and uses only CPU time that nothing else needs. This is a multilevel feedback queue (Corbató et
 //! al., "An experimental time-sharing system", 1962) with two levels and the kernel as its scheduler. An unprivileged
 //! process cannot raise a priority again, so a lowered thread exits when its scan ends.
 
@@ -16,10 +16,11 @@ use tokio::sync::oneshot;
 
 use crate::call::{Failure, Retry, overloaded};
 use crate::error_code::ErrorCode;
-use crate::priority::Thread;
+use crate::priority::{CpuTime, Thread};
 
-/// From then on a scan has what others leave. Ten times what a read by an index takes.
-const QUICK: Duration = Duration::from_millis(2);
+/// The processor time that a scan gets at normal priority: several times that of an indexed read that misses the cache.
+/// Waiting does not count. Otherwise a busy machine would lower every scan, and then find no time for any.
+const QUICK: Duration = Duration::from_millis(5);
 
 /// A thread that had nothing to do for so long ends.
 const IDLE_MAX: Duration = Duration::from_secs(10);
@@ -84,25 +85,52 @@ impl ScanThreads {
         &self,
         scan: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ScanError> {
-        let (answer, mut answered) = oneshot::channel();
         let priority = Arc::new(Priority::default());
         let lowering = LowerOnDrop(priority.clone());
+        let mut answered = self.start(priority, scan)?;
+        let mut left = QUICK;
+        while !left.is_zero() {
+            if let Ok(outcome) = tokio::time::timeout(left, &mut answered).await {
+                return outcome.map_err(|_| ScanError::Broken);
+            }
+            left = QUICK.saturating_sub(lowering.0.used());
+        }
+        lowering.0.lower();
+        answered.await.map_err(|_| ScanError::Broken)
+    }
+
+    /// Runs `scan` at normal priority throughout. It must end promptly once its argument returns `true`, which is when
+    /// [`Self::run`] would lower it.
+    #[doc(hidden)]
+    pub async fn run_briefly<T: Send + 'static>(
+        &self,
+        scan: impl FnOnce(&dyn Fn() -> bool) -> T + Send + 'static,
+    ) -> Result<T, ScanError> {
+        let answered = self.start(Arc::default(), move || {
+            let time = CpuTime::start();
+            scan(&|| time.used() >= QUICK)
+        })?;
+        answered.await.map_err(|_| ScanError::Broken)
+    }
+
+    fn start<T: Send + 'static>(
+        &self,
+        priority: Arc<Priority>,
+        scan: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<oneshot::Receiver<T>, ScanError> {
+        let (answer, answered) = oneshot::channel();
         self.push(Box::new(move || {
             priority.begin();
+            let outcome = catch_unwind(AssertUnwindSafe(scan));
+            // Before the answer, because a caller that returns lowers a scan that still runs.
+            let after = priority.end();
             // The caller learns of a panic by the missing answer; the panic hook has logged it.
-            if let Ok(outcome) = catch_unwind(AssertUnwindSafe(scan)) {
+            if let Ok(outcome) = outcome {
                 let _ = answer.send(outcome);
             }
-            priority.end()
+            after
         }))?;
-        let outcome = match tokio::time::timeout(QUICK, &mut answered).await {
-            Ok(outcome) => outcome,
-            Err(_) => {
-                lowering.0.lower();
-                answered.await
-            }
-        };
-        outcome.map_err(|_| ScanError::Broken)
+        Ok(answered)
     }
 
     fn push(&self, job: Job) -> Result<(), ScanError> {
@@ -154,8 +182,8 @@ struct Priority(Mutex<Progress>);
 
 #[derive(Default)]
 struct Progress {
-    /// The thread, while the scan runs.
-    thread: Option<Thread>,
+    /// The thread and its time, while the scan runs.
+    thread: Option<(Thread, CpuTime)>,
     lowered: bool,
 }
 
@@ -166,13 +194,21 @@ impl Priority {
         if progress.lowered {
             thread.yield_to_others();
         }
-        progress.thread = Some(thread);
+        progress.thread = Some((thread, CpuTime::start()));
+    }
+
+    /// The processor time of a scan that is running, or else zero.
+    fn used(&self) -> Duration {
+        let progress = self.0.lock();
+        progress
+            .thread
+            .map_or(Duration::ZERO, |(_, time)| time.used())
     }
 
     fn lower(&self) {
         let mut progress = self.0.lock();
         progress.lowered = true;
-        if let Some(thread) = progress.thread {
+        if let Some((thread, _)) = progress.thread {
             thread.yield_to_others();
         }
     }
@@ -220,7 +256,7 @@ mod tests {
     #[tokio::test]
     async fn quick_scans_share_a_thread_and_long_ones_run_beside_each_other() {
         let threads = ScanThreads::new();
-        // On a busy machine one may be long, and its thread gone or still on its way back to the queue.
+        // On a busy machine, a thread may still be on its way back to the queue.
         let mut seen = Vec::new();
         while seen.len() < 2 || seen[seen.len() - 1] != seen[seen.len() - 2] {
             assert!(seen.len() < 1000, "no thread was used twice");
@@ -250,18 +286,35 @@ mod tests {
     async fn a_long_scan_makes_way_for_others_and_its_thread_ends_with_it() {
         let threads = ScanThreads::new();
         let scan = || (std::thread::current().id(), long());
-        // On a busy machine one may begin so late that it is long from the start.
-        let mut tries = 0..1000;
-        let thread = loop {
-            assert!(tries.next().is_some(), "every scan began below others");
-            if let (thread, false) = threads.run(scan).await.expect("a scan") {
-                break thread;
-            }
-        };
+        let (thread, began_below) = threads.run(scan).await.expect("a scan");
+        assert!(!began_below);
         assert_ne!(thread, thread_of(&threads).await);
-        while threads.run(|| Thread::current().yields_to_others()).await != Ok(false) {
-            assert!(tries.next().is_some(), "every later scan was lowered");
-        }
+        let is_next_below = threads.run(|| Thread::current().yields_to_others());
+        assert_eq!(is_next_below.await, Ok(false));
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn a_scan_that_only_waits_keeps_its_priority() {
+        let scan = || {
+            std::thread::sleep(20 * QUICK);
+            Thread::current().yields_to_others()
+        };
+        assert_eq!(ScanThreads::new().run(scan).await, Ok(false));
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn a_brief_scan_is_limited_by_processor_time_and_never_lowered() {
+        let scan = |is_spent: &dyn Fn() -> bool| {
+            std::thread::sleep(20 * QUICK);
+            let after_waiting = is_spent();
+            while !is_spent() {}
+            std::thread::sleep(2 * QUICK);
+            (after_waiting, Thread::current().yields_to_others())
+        };
+        let outcome = ScanThreads::new().run_briefly(scan).await;
+        assert_eq!(outcome, Ok((false, false)));
     }
 
     #[cfg(target_os = "linux")]

@@ -31,13 +31,11 @@ use crate::confirmations::Confirmations;
 use crate::cursors::{self, Cursors};
 use crate::disk_space::Reserve;
 use crate::read_cost::ReadCost;
+use crate::scan_places::{Limit, ScanPlaces};
 
 /// How long a query may run on a request thread before it starts again on a scan thread. Handing a short query to
 /// another thread costs more than the query.
 const INLINE_TIME_MAX: Duration = Duration::from_micros(500);
-
-/// Queries that scan run beside each other at most this many a group.
-const SCANS_MAX: usize = 4;
 
 /// Pause between attempts at a barrier while there is no leader; a new one cuts it short.
 const BARRIER_PAUSE: Duration = Duration::from_millis(100);
@@ -73,14 +71,13 @@ pub struct GroupRuntime {
     database: Arc<Database>,
     leadership: watch::Receiver<Leadership>,
     applied: watch::Receiver<u64>,
-    scans: Arc<Semaphore>,
+    scans: ScanPlaces,
     /// The last plain query took longer than [`INLINE_TIME_MAX`], so the next one goes to a scan thread. While queries
     /// wait for the disk, they thus stay off the request threads.
     was_slow: AtomicBool,
     confirmations: Confirmations,
     /// One at a time.
     pattern_writes: Arc<Semaphore>,
-    scan_threads: ScanThreads,
     spill: SpillFolder,
     cursors: Cursors,
     user_documents_examined_max: AtomicU64,
@@ -106,15 +103,14 @@ impl GroupRuntime {
             cursors: Cursors::new(database.clone(), scan_threads.clone(), spill.clone()),
             user_documents_examined_max: AtomicU64::new(limits::READ_DOCUMENTS_EXAMINED_MAX),
             disk_reserve_bytes: AtomicU64::new(0),
+            scans: ScanPlaces::new(group.id(), scan_threads),
             group,
             database,
             leadership,
             applied,
-            scans: Arc::new(Semaphore::new(SCANS_MAX)),
             was_slow: AtomicBool::new(false),
             confirmations: Confirmations::default(),
             pattern_writes: Arc::new(Semaphore::new(1)),
-            scan_threads,
             spill,
             recorder,
             now_ms,
@@ -169,7 +165,7 @@ impl GroupRuntime {
 
     /// Where reads run that may take long.
     pub fn scan_threads(&self) -> &ScanThreads {
-        &self.scan_threads
+        self.scans.threads()
     }
 
     /// Whether `env` has open cursors on this node.
@@ -306,7 +302,7 @@ impl GroupRuntime {
         if let Some(outcome) = inline {
             return Attempt::Done(outcome.map_err(Failure::from));
         }
-        let scanned = Box::pin(self.scan(env, op, now_ms, deadline, request_id)).await;
+        let scanned = Box::pin(self.scan(env, op, cost, now_ms, deadline, request_id)).await;
         Attempt::Done(scanned.and_then(|(outcome, took)| {
             if cost == ReadCost::Plain {
                 self.was_slow
@@ -352,18 +348,16 @@ impl GroupRuntime {
         &self,
         env: &str,
         op: Arc<Op>,
+        cost: ReadCost,
         now_ms: i64,
         deadline: Instant,
         request_id: &str,
     ) -> Result<(ReadOutcome, Duration), Failure> {
-        let permit = self.scan_turn(deadline).await?;
-        let (database, env) = (self.database.clone(), env.to_owned());
-        let (spill, threads) = (self.spill.clone(), self.scan_threads.clone());
+        let (database, env, spill) = (self.database.clone(), env.to_owned(), self.spill.clone());
         let (recorder, request_id) = (self.recorder.clone(), request_id.to_owned());
         let documents_examined_max = self.documents_examined_max(&op);
-        let scan = self.scan_threads.run(move || {
-            let _permit = permit;
-            let expired = || threads.is_stopping() || Instant::now() >= deadline;
+        let scan = move |limit: &Limit<'_>| {
+            let expired = || limit.is_reached();
             let budget = Budget {
                 documents_examined_max,
                 ..Budget::new(&expired).with_spill(&spill)
@@ -378,10 +372,15 @@ impl GroupRuntime {
                 took: began.elapsed(),
                 examined: budget.examined.get(),
             };
-            recorder.queries.read(&ran, &op, &outcome);
+            if !limit.restarts() {
+                recorder.queries.read(&ran, &op, &outcome);
+            }
             (outcome, ran.took)
-        });
-        Ok(scan.await?)
+        };
+        match cost {
+            ReadCost::Plain => self.scans.run_plain(deadline, scan).await,
+            ReadCost::Point | ReadCost::Unknown => self.scans.run(deadline, scan).await,
+        }
     }
 
     /// What a missing read barrier means for a call of which nothing has happened yet.
@@ -505,13 +504,6 @@ impl GroupRuntime {
         self.recorder.queries.write(&ran, plan, changed);
     }
 
-    /// A place among the scans of this group, if one is free before the deadline.
-    async fn scan_turn(&self, deadline: Instant) -> Result<OwnedSemaphorePermit, Failure> {
-        turn(self.scans.clone(), deadline)
-            .await
-            .ok_or_else(|| too_late(self.id(), "queries"))
-    }
-
     /// The plan's next command. Finding documents may scan, which is not for the threads that serve everybody; `searched` grows by the
     /// time that it takes.
     async fn next_step(
@@ -530,11 +522,9 @@ impl GroupRuntime {
             *plan = Some(moved);
             return step;
         }
-        let permit = self.scan_turn(deadline).await?;
-        let (database, threads) = (self.database.clone(), self.scan_threads.clone());
-        let scan = self.scan_threads.run(move || {
-            let _permit = permit;
-            let expired = || threads.is_stopping() || Instant::now() >= deadline;
+        let database = self.database.clone();
+        let scan = self.scans.run(deadline, move |limit| {
+            let expired = || limit.is_reached();
             let began = Instant::now();
             let step = moved.next(&database, now_ms, &expired);
             (moved, step, began.elapsed())
@@ -612,7 +602,10 @@ fn changed(reply: &OpReply) -> u64 {
 }
 
 /// A place behind `semaphore`, if one is free before the deadline.
-async fn turn(semaphore: Arc<Semaphore>, deadline: Instant) -> Option<OwnedSemaphorePermit> {
+pub(crate) async fn turn(
+    semaphore: Arc<Semaphore>,
+    deadline: Instant,
+) -> Option<OwnedSemaphorePermit> {
     // None of them is ever closed, so that only time can run out.
     tokio::time::timeout_at(deadline.into(), semaphore.acquire_owned())
         .await
@@ -620,7 +613,7 @@ async fn turn(semaphore: Arc<Semaphore>, deadline: Instant) -> Option<OwnedSemap
         .ok()
 }
 
-fn too_late(group: GroupId, others: &str) -> Failure {
+pub(crate) fn too_late(group: GroupId, others: &str) -> Failure {
     Failure::new(
         ErrorCode::ServerTimeout,
         format!("too many {others} are queued in group {group}; retry later"),

@@ -24,6 +24,7 @@ mod outcome;
 mod output;
 mod rates;
 mod read_cost;
+mod scan_places;
 pub mod sessions;
 pub mod state_bridge;
 mod transaction;
