@@ -10,6 +10,7 @@ use axum::response::Response;
 use yunbase_auth::rest::Refused;
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::clock::now_ms;
+use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_insight::Recorder;
 use yunbase_insight::traces::{self, Span, UNPLACED};
 
@@ -33,6 +34,14 @@ const COMPRESSED: [&str; 9] = [
     "tcb/database",
     "tcb/invokecloudfunction",
 ];
+
+/// The id of a function's key encodes the openid and session of its user, which do not belong in a log.
+fn logged_caller(caller: &str) -> &str {
+    match FunctionKeys::is_id(caller) {
+        true => "function",
+        false => caller,
+    }
+}
 
 /// What is known about a request besides its outcome.
 #[derive(Debug, Default)]
@@ -123,7 +132,7 @@ pub(crate) fn log(
     let (action, env, caller) = (
         trace.action.as_str(),
         trace.env.as_str(),
-        trace.caller.as_str(),
+        logged_caller(&trace.caller),
     );
     let took = began.elapsed();
     let meter = state.recorder.meter(env);
@@ -185,4 +194,22 @@ async fn trace_sign_in(
             .add(&refused.env, span, began.elapsed(), now_ms());
     }
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_key_of_a_function_is_not_logged() {
+        let right = yunbase_base::functions::keys::Right {
+            env: "demo".to_owned(),
+            until_ms: 1,
+            depth: 1,
+            user: None,
+        };
+        let key = FunctionKeys::fixed([1; 32]).issue(&right).unwrap();
+        assert_eq!(logged_caller(&key.id), "function");
+        assert_eq!(logged_caller("AKIDexample"), "AKIDexample");
+    }
 }
