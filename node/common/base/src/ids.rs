@@ -50,6 +50,10 @@ pub fn with_id_first(document: &RawDocument) -> Option<RawDocumentBuf> {
     Some(moved)
 }
 
+/// The request id of a backup's reads. No client can choose it, because it is not plain.
+#[doc(hidden)]
+pub const BACKUP_REQUEST_ID: &str = "(backup)";
+
 /// A new request id.
 pub fn request_id() -> String {
     let mut bytes = [0_u8; 12];

@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use yunbase_base::audit::record::bounded;
 use yunbase_base::call::is_system;
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::ids::BACKUP_REQUEST_ID;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::{Database, Error, Examined, WritePlan};
 use yunbase_protocol::proto::SlowQuery;
@@ -104,7 +105,9 @@ impl CostlyQueries {
             && examined >= WASTED_MIN
             && examined / WASTE_FACTOR >= returned.max(1);
         // Apps cannot tune internal queries.
-        let is_internal = ran.env == CLUSTER_ENV || is_system(parts.collection);
+        let is_internal = ran.env == CLUSTER_ENV
+            || is_system(parts.collection)
+            || ran.request_id == BACKUP_REQUEST_ID;
         if ran.took < SLOW_QUERY && !is_wasteful || is_internal {
             return;
         }

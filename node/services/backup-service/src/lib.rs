@@ -116,7 +116,7 @@ impl LocalCluster {
 fn scope(env: &str) -> Scope {
     Scope {
         env: env.to_owned(),
-        request_id: "backup".to_owned(),
+        request_id: yunbase_base::ids::BACKUP_REQUEST_ID.to_owned(),
     }
 }
 

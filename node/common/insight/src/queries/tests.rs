@@ -128,6 +128,26 @@ async fn a_query_that_looks_at_far_more_than_it_finds_is_told_of() {
 }
 
 #[test]
+fn the_pages_of_a_backup_are_not_slow_queries_and_no_client_can_pass_for_one() {
+    let bed = Fixture::new();
+    let claimed = yunbase_base::ids::adopt_request_id(Some(BACKUP_REQUEST_ID), 64);
+    for (request_id, recorded) in [(BACKUP_REQUEST_ID, 0), (claimed.as_str(), 1)] {
+        let queries = CostlyQueries::default();
+        let ran = Ran {
+            database: bed.database(),
+            env: ENV,
+            request_id,
+            at_ms: START_MS,
+            took: SLOW_QUERY,
+            examined: Examined::default(),
+        };
+        let page = find("c", rawdoc! {});
+        queries.read(&ran, &page, &Ok(OpReply::Counted { count: 0 }));
+        assert_eq!(queries.of(ENV, START_MS).len(), recorded);
+    }
+}
+
+#[test]
 fn slow_queries_of_one_form_are_together_and_those_of_the_system_are_its_own() {
     let bed = Fixture::new();
     let queries = CostlyQueries::default();
