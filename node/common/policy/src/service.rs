@@ -167,11 +167,13 @@ impl Policies for PolicyService {
             }
         }
         let updated = self.update(request.get_ref()).await;
-        let (policy, is_stored) = updated.map_err(|error| call.status(error))?;
-        if is_stored {
-            let act = Act::new("policy.update", env).with(summary(request.get_ref()));
-            call.audit(act).await;
-        }
+        let is_audited = match &updated {
+            Ok((_, is_stored)) => *is_stored,
+            Err(_) => !request.get_ref().dry_run,
+        };
+        let act =
+            is_audited.then(|| Act::new("policy.update", env).with(summary(request.get_ref())));
+        let (policy, _) = call.finish(act, updated).await?;
         Ok(Response::new(described(&policy)))
     }
 }

@@ -23,7 +23,7 @@ use std::time::Duration;
 use bson::doc;
 use tonic::{Request, Response, Status};
 use yunbase_auth::Reason;
-use yunbase_auth::grpc::{Admitted, Authenticator, Call};
+use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Execute, Failure, KeyDirectory as _};
 use yunbase_base::cluster::map::SharedMap;
@@ -197,10 +197,11 @@ impl FormService {
 impl Forms for FormService {
     async fn set_form(&self, request: Request<proto::SetFormRequest>) -> Reply<proto::Form> {
         let given = request.get_ref().form.clone().unwrap_or_default();
-        let Call { origin, .. } = self
+        let call = self
             .authenticator
             .begin(&request, "Forms/SetForm", Action::RulesChange, &given.env)
             .await?;
+        let origin = call.origin.clone();
         let mut form = Form::checked(&given, self.map.env_identity(&given.env))
             .map_err(Status::invalid_argument)?;
         for name in &given.editors {
@@ -224,12 +225,9 @@ impl Forms for FormService {
         rows.indexes().await?;
         let (form, shown) = (&rows.form, rows.with_mismatches().await?);
         if !request.get_ref().dry_run {
-            self.store_form(form).await.map_err(failed)?;
             let act = Act::new("form.set", &form.collection)
                 .with(format!("editors: {}", shown.editors.join(", ")));
-            self.authenticator
-                .audit(&form.env, &rows.origin, act, None)
-                .await;
+            call.finish(act, self.store_form(form).await).await?;
         }
         Ok(Response::new(shown))
     }
@@ -289,8 +287,9 @@ impl Forms for FormService {
             .await?
             .pop();
         let form = form.ok_or_else(|| no_form(env, collection))?;
-        self.store.remove(FORMS, &form.id).await.map_err(failed)?;
-        call.audit(Act::new("form.remove", collection)).await;
+        let removed = self.store.remove(FORMS, &form.id).await;
+        call.finish(Act::new("form.remove", collection), removed)
+            .await?;
         Ok(Response::new(proto::FormResponse {}))
     }
 

@@ -185,8 +185,7 @@ impl Deletions for DeletionService {
         let undrop = Management::Undrop { stored, to }.into_op();
         let undrop = undrop.map_err(|error| failed(&call.origin)(error.into()))?;
         let restored = self.documents.run(&call.scope, undrop).await;
-        restored.map_err(failed(&call.origin))?;
-        call.audit(act).await;
+        call.finish(act, restored).await?;
         Ok(Response::new(proto::RestoreCollectionResponse {}))
     }
 
@@ -206,8 +205,8 @@ impl Deletions for DeletionService {
             .documents
             .run(&area, Op::DropCollection { collection })
             .await;
-        purged.map_err(failed(&call.origin))?;
-        call.audit(Act::new("collection.purge", former)).await;
+        call.finish(Act::new("collection.purge", former), purged)
+            .await?;
         Ok(Response::new(proto::PurgeCollectionResponse {}))
     }
 

@@ -64,13 +64,13 @@ impl Rpc {
         Ok(page.await?.records)
     }
 
-    /// Checks that there is room for `record`, and unless `act` is `None`, stores it.
+    /// Checks that there is room for `record`, and stores it unless `dry_run` is set.
     async fn put(
         &self,
         call: &Call,
         (collection, name): (&str, &str),
         record: &impl Serialize,
-        act: Option<Act>,
+        dry_run: bool,
     ) -> Result<(), Failure> {
         if self.upstreams.map.lifecycle().level() < FEATURE_LEVEL {
             return Err(invalid(
@@ -84,7 +84,9 @@ impl Rpc {
                 "the limit of {RECORDS_MAX} for an environment is reached; remove one first"
             )));
         }
-        let Some(act) = act else { return Ok(()) };
+        if dry_run {
+            return Ok(());
+        }
         let store = &self.upstreams.store;
         (store.replace(
             &call.scope,
@@ -95,7 +97,6 @@ impl Rpc {
             true,
         ))
         .await?;
-        call.audit(act).await;
         Ok(())
     }
 
@@ -123,11 +124,11 @@ impl Rpc {
                 store
                     .remove_all(scope, collection, doc! { "_id": name })
                     .await?;
-                call.audit(Act::new(action, name)).await;
             }
             Ok(proto::RemoveUpstreamResponse {})
         };
-        call.reply(removed.await)
+        let act = (!dry_run).then(|| Act::new(action, name));
+        Ok(Response::new(call.finish(act, removed.await).await?))
     }
 
     /// The provider of a request, with the given key or the stored one.
@@ -197,15 +198,14 @@ impl UpstreamsRpc for Rpc {
             .begin(&request, "Upstreams/SetService", Action::ClusterChange, env)
             .await?;
         call.check_outbound(SET_ADDRESS)?;
-        let set = async {
-            let now_ms = self.upstreams.clock.now_unix_ms();
-            let service = Service::checked(service.clone().unwrap_or_default(), now_ms)?;
-            let act = (!dry_run).then(|| Act::new("service.set", &service.name).with(&service.url));
-            self.put(&call, (SERVICES, &service.name), &service, act)
-                .await?;
-            Ok(service.into())
-        };
-        call.reply(set.await)
+        let now_ms = self.upstreams.clock.now_unix_ms();
+        // An invalid URL is not audited, because it may contain a password.
+        let service = Service::checked(service.clone().unwrap_or_default(), now_ms)
+            .map_err(|failure| call.status(failure))?;
+        let act = (!dry_run).then(|| Act::new("service.set", &service.name).with(&service.url));
+        let stored = self.put(&call, (SERVICES, &service.name), &service, *dry_run);
+        call.finish(act, stored.await).await?;
+        Ok(Response::new(service.into()))
     }
 
     async fn list_services(
@@ -246,15 +246,12 @@ impl UpstreamsRpc for Rpc {
             .begin(&request, method, Action::ClusterChange, env)
             .await?;
         call.check_outbound(SET_ADDRESS)?;
-        let set = async {
-            let provider = self.provider(&call.scope, request.get_ref()).await?;
-            let act =
-                (!dry_run).then(|| Act::new("ai.set", &provider.name).with(&provider.base_url));
-            self.put(&call, (PROVIDERS, &provider.name), &provider, act)
-                .await?;
-            Ok(provider.into())
-        };
-        call.reply(set.await)
+        let provider = self.provider(&call.scope, request.get_ref()).await;
+        let provider = provider.map_err(|failure| call.status(failure))?;
+        let act = (!dry_run).then(|| Act::new("ai.set", &provider.name).with(&provider.base_url));
+        let stored = self.put(&call, (PROVIDERS, &provider.name), &provider, *dry_run);
+        call.finish(act, stored.await).await?;
+        Ok(Response::new(provider.into()))
     }
 
     async fn list_ai_providers(

@@ -96,12 +96,9 @@ impl Rows<'_> {
                     return Err(status);
                 }
             };
-        if let Err(status) = written {
-            // After a timeout, the row may refer to them.
-            if status.code() != tonic::Code::Unavailable {
-                self.discard_images(&files).await;
-            }
-            return Err(status);
+        // After a timeout, the row may refer to them.
+        if written.as_ref().is_err_and(is_refusal) {
+            self.discard_images(&files).await;
         }
         let names: Vec<&str> = values.keys().map(String::as_str).collect();
         let action = if is_new {
@@ -109,7 +106,7 @@ impl Rows<'_> {
         } else {
             "form.change_row"
         };
-        self.audit(action, &row, names.join(", ")).await;
+        self.audit(action, &row, names.join(", "), written).await?;
         Ok(encode(&self.stored(&row).await?)?.into_bytes().into())
     }
 
@@ -183,19 +180,37 @@ impl Rows<'_> {
             filter: encode(&by_id(&row)?)?,
             multi: false,
         };
-        let OpReply::Removed { removed: 1.. } = self.write(op).await? else {
-            return Err(gone());
-        };
-        self.audit("form.remove_row", &row, String::new()).await;
-        Ok(())
+        let removed = self.write(op).await.and_then(|reply| match reply {
+            OpReply::Removed { removed: 1.. } => Ok(()),
+            _ => Err(gone()),
+        });
+        self.audit("form.remove_row", &row, String::new(), removed)
+            .await
     }
 
-    async fn audit(&self, action: &'static str, row: &Document, detail: String) {
+    /// Records a write that has or may have taken effect, and returns its outcome.
+    async fn audit(
+        &self,
+        action: &'static str,
+        row: &Document,
+        detail: String,
+        outcome: Result<(), Status>,
+    ) -> Result<(), Status> {
+        if outcome.as_ref().is_err_and(is_refusal) {
+            return outcome;
+        }
+        let code = (outcome.is_err()).then(|| ErrorCode::ServerTimeout.as_str());
         let id = id_text(row);
         let act = Act::new(action, format!("{}/{id}", self.form.collection)).with(detail);
         self.service
             .authenticator
-            .audit(&self.form.env, &self.origin, act, None)
+            .audit(&self.form.env, &self.origin, act, code)
             .await;
+        outcome
     }
+}
+
+/// Whether a write that failed with `status` has certainly changed nothing.
+fn is_refusal(status: &Status) -> bool {
+    status.code() != tonic::Code::Unavailable
 }

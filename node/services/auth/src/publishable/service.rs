@@ -52,10 +52,10 @@ impl PublishableKeys for Rpc {
             .await?;
         let scope = self.auth.scope_of(&call)?;
         let session = self.auth.create_publishable_key(&scope).await;
-        let key = shown(&scope, &session.map_err(status_of)?);
-        let act = Act::new("login.create_publishable_key", &key.key);
-        call.audit(act).await;
-        Ok(Response::new(key))
+        let created = session.map(|session| shown(&scope, &session));
+        let key = created.as_ref().map_or("", |created| created.key.as_str());
+        let act = Act::new("login.create_publishable_key", key);
+        Ok(Response::new(call.finish(act, created).await?))
     }
 
     async fn list_publishable_keys(
@@ -93,9 +93,10 @@ impl PublishableKeys for Rpc {
             .await?;
         let scope = self.auth.scope_of(&call)?;
         let deleted = self.auth.delete_publishable_key(&scope, key).await;
-        deleted.map_err(status_of)?;
-        let act = Act::new("login.delete_publishable_key", key);
-        call.audit(act).await;
+        // A text that names no publishable key may be a secret one.
+        let target = if deleted.is_ok() { key.as_str() } else { "" };
+        let act = Act::new("login.delete_publishable_key", target);
+        call.finish(act, deleted).await?;
         Ok(Response::new(proto::DeletePublishableKeyResponse {}))
     }
 }
