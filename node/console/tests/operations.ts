@@ -56,7 +56,7 @@ export const troubled = {
         env: '',
         subject: 'timers',
         summary: language === 'zh' ? '节点 2 的任务 timers 持续失败' : 'Job timers keeps failing on node 2',
-        description: language === 'zh' ? '原因见节点日志。' : "The node's log has the reason.",
+        description: language === 'zh' ? '请运行 `yunbase status`。' : 'Run `yunbase status`.',
         beganAtMs: now - 600_000,
         notified: ['ops'],
       },

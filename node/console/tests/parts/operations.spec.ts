@@ -10,6 +10,7 @@ test('alerts are requested in the language of the page, and a viewer cannot chan
   await asOperator(page, 'viewer');
   await page.goto('demo/alerts');
   await expect(page.getByRole('link', { name: '节点 2 的任务 timers 持续失败' })).toHaveAttribute('href', /cluster\/2$/);
+  await expect(page.getByRole('row', { name: 'timers' })).toContainText('请运行 yunbase status。');
   const row = page.getByRole('row', { name: 'on-call' });
   await expect(row).toContainText(/发送失败.*sign not match/);
   await expect(row.locator('button[aria-disabled=true]')).toHaveCount(3);

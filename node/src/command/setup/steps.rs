@@ -343,7 +343,7 @@ async fn set_alerts(client: &Client, webhook: &Webhook) -> Result<(), CliError> 
     if receivers.iter().any(|name| name == RECEIVER) {
         print_note(say!(
             "the alert receiver `{RECEIVER}` exists and stays as it is; `yunbase alert set` changes it",
-            "告警接收方 `{RECEIVER}` 已存在，保持不变；可用 `yunbase alert set` 更改",
+            "告警通知渠道 `{RECEIVER}` 已存在，保持不变；可用 `yunbase alert set` 更改",
         ));
         return Ok(());
     }

@@ -34,6 +34,16 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
   }
 }
 
+/** Shows what stands between two backticks as code. */
+function WithCode({ text }: { text: string }) {
+  return text.split(/`([^`]+)`/).map((part, at) => (
+    // biome-ignore lint/suspicious/noArrayIndexKey: the parts of one text have no other identity.
+    <Text key={at} lines code={at % 2 === 1}>
+      {part}
+    </Text>
+  ));
+}
+
 /** The alerts that are firing. The server words them, in the language of the page. */
 export function Firing() {
   const { t, i18n } = useTranslation('alerts');
@@ -62,11 +72,11 @@ export function Firing() {
               render: (alert) => (
                 <>
                   <Link {...placeOf(alert)}>
-                    <Text>{alert.summary}</Text>
+                    <WithCode text={alert.summary} />
                   </Link>
-                  <Text lines className={styles.hint}>
-                    {alert.description}
-                  </Text>
+                  <span className={styles.hint}>
+                    <WithCode text={alert.description} />
+                  </span>
                 </>
               ),
             },
