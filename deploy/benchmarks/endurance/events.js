@@ -10,6 +10,8 @@ const { waitFor } = require('./shop');
 /** @typedef {{kind: string, from: number, until: number, node?: number, error?: string}} Event Outages have a node, counted from 1. */
 
 const CYCLE_SECONDS_MAX = 600;
+/** A drill takes minutes, and no backup is pruned meanwhile. */
+const DRILL_EVERY_SECONDS_MIN = 1800;
 /** Longer than a request waits for a quorum, and than the lease of a running call. */
 const OUTAGE_SECONDS_MAX = 20;
 
@@ -77,7 +79,7 @@ async function runEvents(shop, network, clock, seconds) {
   }
 
   async function drill() {
-    for (let second = 0; second < seconds && clock.now() < seconds; second += Math.max(cycleSeconds, seconds / 4)) {
+    for (let second = 0; second < seconds && clock.now() < seconds; second += Math.max(DRILL_EVERY_SECONDS_MIN, seconds / 4)) {
       await clock.reach(second + 0.05 * cycleSeconds);
       await record('drill', () => shop.backup('drill'));
     }

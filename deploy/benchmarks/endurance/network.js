@@ -38,7 +38,7 @@ class Network {
     const rules = [];
     try {
       do {
-        const { stdout } = await promisify(execFile)('ss', ['--no-header', '--tcp', '--numeric', '--processes']);
+        const { stdout } = await promisify(execFile)('ss', ['--no-header', '--tcp', '--numeric', '--processes'], { maxBuffer: Infinity });
         const passes = stdout.split('\n').flatMap((line) => {
           const [from, to] = line.split(/ +/).slice(3);
           if (!others.some(({ peer }) => peer === to) || !others.some(({ pid }) => line.includes(`pid=${pid},`))) return [];

@@ -19,7 +19,8 @@ ensure_functions_runtime
 NODE_PATH=$(npm_packages "$root/deploy/benchmarks/query-benchmark")/node_modules
 YUNBASE_MINI_PROGRAM_DIR=$(npm_packages "$root/node/tests/mini-program")
 export NODE_PATH YUNBASE_MINI_PROGRAM_DIR
-node "$benchmarks/endurance/project.js" "$work/functions" "$functions"
+# A deploy chooses the versions of packages for the workers' Node.js, so npm must fill its cache on that one.
+PATH=$(dirname "$(command -v "$(worker_node)")"):$PATH node "$benchmarks/endurance/project.js" "$work/functions" "$functions"
 
 # The nodes end with the namespace. Their folder is not $dev, because their process ids are not valid outside it.
 # The shell stays as process 1, to reap killed nodes.
