@@ -142,7 +142,7 @@ test("a stored session does not hide WeChat's refusal", async (t) => {
   const { shows, again } = await open(t);
   await shows({});
   t.after(() => (wechat.api.failures = {}));
-  for (const [code, signIn] of [[40125, /auth wechat set wx0123456789abcdef/], [40164, /IP 白名单/], [40029, /AppID in project\.config\.json/]]) {
+  for (const [code, signIn] of [[40125, /wechat set wx0123456789abcdef/], [40164, /IP 白名单/], [40029, /AppID in project\.config\.json/]]) {
     wechat.api.failures['/sns/jscode2session'] = Array(10).fill(code);
     again();
     await shows({ signIn });

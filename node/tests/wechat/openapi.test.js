@@ -80,7 +80,7 @@ for (const [relay, version] of Object.entries(RELAYS)) {
       ['security.imgSecCheck', { media: { ...JPEG, value: btoa('risky') } }, 87014, /risky content/],
       ['security.imgSecCheck', { media: large }, 40006, /invalid media size/],
       ['security.msgSecCheck', { media: JPEG }, -601002, /`media` is a file/],
-      ['no.such', {}, -604100, /yunbase auth wechat api set no\.such --path/],
+      ['no.such', {}, -604100, /yunbase wechat api set no\.such --path/],
       ['templateMessage.send', {}, -604100, /subscribeMessage\.send/],
     ]) {
       const { threw, message: actual } = await openapi(name, argument, { relay });
@@ -220,5 +220,5 @@ test('the appid is the named one, else that of the calling user', async () => {
   assert.equal(await appidOf({ token: await signIn('o-bob', OTHER_APPID) }), OTHER_APPID);
   assert.equal(await appidOf({ token: ann, options: { appid: OTHER_APPID } }), OTHER_APPID);
   assert.match((await phone({})).message, /has 2 Mini Programs/);
-  assert.match((await phone({ options: { appid: 'wx3' } })).message, /yunbase auth wechat set wx3/);
+  assert.match((await phone({ options: { appid: 'wx3' } })).message, /yunbase wechat set wx3/);
 });

@@ -266,7 +266,7 @@ test('refusals are results with FAIL, and missing configuration is an error', as
   assertMembers(await cloudPay('queryRefund', { outTradeNo }), failed('the order has no refund'));
   assert.match((await order(newNumber(), { profitSharing: 'Y' })).returnMsg, /`profitSharing` must be `N`/);
   assert.match((await cloudPay('profitSharing', {})).message, /`cloudPay.profitSharing` is not supported/);
-  assert.match((await order(newNumber(), { subMchId: '7' })).message, /yunbase auth wechat pay set 7/);
+  assert.match((await order(newNumber(), { subMchId: '7' })).message, /yunbase wechat pay set 7/);
 
   assert.match((await order(newNumber(), { envId: 'cloud1-old' })).message, /yunbase env alias add cloud1-old/);
   await harness.cliAside('env', 'alias', 'add', 'cloud1-old', '--env', dev.env);

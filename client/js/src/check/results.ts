@@ -27,7 +27,7 @@ const CAUSES: [pattern: RegExp, remedy: Remedy, only?: Step][] = [
   [/cannot reach/, 'unreachable'],
   [/-501005/, 'environment'],
   [/\(40164\)/, 'allowlist'],
-  [/auth wechat set|\(40243\)/, 'secret'],
+  [/wechat set|\(40243\)/, 'secret'],
   [/login code is invalid|login:fail/, 'appid'],
   [/WeChat cannot be reached|request to WeChat timed out/, 'outbound'],
   [/sign_in\.wechat/, 'signInPolicy'],

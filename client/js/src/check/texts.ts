@@ -79,8 +79,8 @@ export const REMEDIES = {
     '小程序没有指定该集群中的环境。请运行 `yunbase deploy`，把旧环境名添加为别名，或在 install 调用中设置 `env`。',
   ],
   secret: [
-    "The AppSecret is missing, wrong or frozen. Get a valid one on WeChat's platform, and run `yunbase auth wechat set APPID --secret-file FILE`.",
-    'AppSecret 未保存、不正确或已冻结。请在微信公众平台获取有效的 AppSecret，再运行 `yunbase auth wechat set APPID --secret-file FILE`。',
+    "The AppSecret is missing, wrong or frozen. Get a valid one on WeChat's platform, and run `yunbase wechat set APPID --secret-file FILE`.",
+    'AppSecret 未保存、不正确或已冻结。请在微信公众平台获取有效的 AppSecret，再运行 `yunbase wechat set APPID --secret-file FILE`。',
   ],
   allowlist: [
     "On WeChat's platform, add the public IP address of every node under 开发管理 → 开发设置 → IP 白名单.",
@@ -90,8 +90,8 @@ export const REMEDIES = {
   outbound: ['The server cannot reach api.weixin.qq.com. Check its DNS, and allow outgoing connections to port 443.', '服务器连不上 api.weixin.qq.com。请检查服务器的 DNS，并放行 443 端口的出站连接。'],
   signInPolicy: ['Run `yunbase policy set sign_in.wechat=true`.', '请运行 `yunbase policy set sign_in.wechat=true`。'],
   developmentUser: [
-    'The function ran, but as a user of `yunbase dev`, so sign-in through WeChat was not tested. Run `yunbase auth wechat set APPID --secret-file FILE`.',
-    '云函数已运行，但调用者是 `yunbase dev` 的开发用户，因此尚未验证微信登录。请运行 `yunbase auth wechat set APPID --secret-file FILE`。',
+    'The function ran, but as a user of `yunbase dev`, so sign-in through WeChat was not tested. Run `yunbase wechat set APPID --secret-file FILE`.',
+    '云函数已运行，但调用者是 `yunbase dev` 的开发用户，因此尚未验证微信登录。请运行 `yunbase wechat set APPID --secret-file FILE`。',
   ],
   deploy: [
     'Run `yunbase deploy` for the server and the environment shown above. It creates the collection and the function of this check.',

@@ -127,7 +127,7 @@ fn push_step(appid: &str, survey: &Survey) -> Text {
         _ => format!(" --route {kind}={function}"),
     });
     let command = format!(
-        "yunbase auth wechat push set {appid} --token-file FILE --aes-key-file FILE{}",
+        "yunbase wechat push set {appid} --token-file FILE --aes-key-file FILE{}",
         routes.collect::<String>()
     );
     let mut kinds = survey.push_routes.keys();
@@ -196,8 +196,8 @@ fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) ->
         add(
             "appSecret",
             text!(
-                "Store the AppSecret with `yunbase auth wechat set {appid} --secret-file FILE`. {purpose}.",
-                "用 `yunbase auth wechat set {appid} --secret-file FILE` 保存 AppSecret。{chinese}。"
+                "Store the AppSecret with `yunbase wechat set {appid} --secret-file FILE`. {purpose}.",
+                "用 `yunbase wechat set {appid} --secret-file FILE` 保存 AppSecret。{chinese}。"
             ),
         );
     }
@@ -205,8 +205,8 @@ fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) ->
         add(
             "payment",
             text!(
-                "cloudPay needs your own merchant credentials; store them with `yunbase auth wechat pay set MCH_ID`, and set `public_url` so that payment notices arrive.",
-                "cloudPay 需要你自己的商户凭据；请用 `yunbase auth wechat pay set MCH_ID` 保存，并设置 `public_url`，以便接收支付通知。"
+                "cloudPay needs your own merchant credentials; store them with `yunbase wechat pay set MCH_ID`, and set `public_url` so that payment notices arrive.",
+                "cloudPay 需要你自己的商户凭据；请用 `yunbase wechat pay set MCH_ID` 保存，并设置 `public_url`，以便接收支付通知。"
             ),
         );
     }

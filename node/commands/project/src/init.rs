@@ -97,7 +97,7 @@ impl InitCommand {
                 };
                 steps.push(format!("yunbase login {target}"));
                 steps.push(format!(
-                    "yunbase auth wechat set {appid} --secret-file FILE {target} --env {env}"
+                    "yunbase wechat set {appid} --secret-file FILE {target} --env {env}"
                 ));
                 steps.push(format!("yunbase deploy {target} --env {env}"));
             }

@@ -114,18 +114,18 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         Kind::NoticesUndelivered => (
             format!("Payment notices of environment {env} are undelivered"),
             format!(
-                "Undelivered notices: {value}. Paid orders may appear unpaid, or WeChat may be withholding money until shipments are reported. Run `yunbase auth wechat notices --env {env}`."
+                "Undelivered notices: {value}. Paid orders may appear unpaid, or WeChat may be withholding money until shipments are reported. Run `yunbase wechat notices --env {env}`."
             ),
         ),
         Kind::NoticesRefused => (
             format!("Payment notices for environment {env} were refused"),
             format!(
-                "Refused notices: {value}. Run `yunbase auth wechat notices --refused --env {env}`."
+                "Refused notices: {value}. Run `yunbase wechat notices --refused --env {env}`."
             ),
         ),
         Kind::LookupsFailing => (
             format!("Orders of environment {env} cannot be looked up at WeChat Pay"),
-            format!("Orders: {value}. Run `yunbase auth wechat orders --env {env}`."),
+            format!("Orders: {value}. Run `yunbase wechat orders --env {env}`."),
         ),
         Kind::FunctionFailing => (
             format!("Function {subject} of environment {env} is failing"),
@@ -208,16 +208,16 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         Kind::NoticesUndelivered => (
             format!("环境 {env} 有支付通知未送达"),
             format!(
-                "共 {value} 条，已付款的订单可能仍显示为未付款，也可能有货款因未录入发货信息而被冻结。请运行 `yunbase auth wechat notices --env {env}`。"
+                "共 {value} 条，已付款的订单可能仍显示为未付款，也可能有货款因未录入发货信息而被冻结。请运行 `yunbase wechat notices --env {env}`。"
             ),
         ),
         Kind::NoticesRefused => (
             format!("环境 {env} 有支付通知被拒收"),
-            format!("共 {value} 条。请运行 `yunbase auth wechat notices --refused --env {env}`。"),
+            format!("共 {value} 条。请运行 `yunbase wechat notices --refused --env {env}`。"),
         ),
         Kind::LookupsFailing => (
             format!("环境 {env} 有订单无法向微信支付查单"),
-            format!("共 {value} 笔。请运行 `yunbase auth wechat orders --env {env}`。"),
+            format!("共 {value} 笔。请运行 `yunbase wechat orders --env {env}`。"),
         ),
         Kind::FunctionFailing => (
             format!("环境 {env} 的云函数 {subject} 持续失败"),

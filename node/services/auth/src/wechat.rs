@@ -182,7 +182,7 @@ fn misconfigured(what: &str) -> AuthError {
     AuthError::new(
         Reason::FailedPrecondition,
         format!(
-            "the Mini Program is misconfigured: {what}; an administrator must run `yunbase auth wechat set`"
+            "the Mini Program is misconfigured: {what}; an administrator must run `yunbase wechat set`"
         ),
     )
 }
@@ -280,7 +280,7 @@ impl Auth {
         let app = self.wechat_app(scope, appid).await?.ok_or_else(|| {
             AuthError::new(
                 Reason::ProviderNotEnabled,
-                "this Mini Program is not configured in the environment; an administrator must run `yunbase auth wechat set`",
+                "this Mini Program is not configured in the environment; an administrator must run `yunbase wechat set`",
             )
         })?;
         self.wechat.code_to_session(&app, code).await

@@ -45,7 +45,7 @@ impl Wechat {
             return match apps.len() {
                 1 => Ok(apps.remove(0).into()),
                 0 => Err(Error::NotConfigured(format!(
-                    "environment `{env}` has no Mini Program; run `yunbase auth wechat set APPID`"
+                    "environment `{env}` has no Mini Program; run `yunbase wechat set APPID`"
                 ))),
                 count => Err(Error::Argument(format!(
                     "environment `{env}` has {count} Mini Programs and the call has no WeChat user; name one, as in `cloud.openapi({{appid}})` or `cloud.cloudPay({{appid}})`"
@@ -56,7 +56,7 @@ impl Wechat {
         app.map(App::from).ok_or_else(|| {
             let appid = excerpt(&appid);
             Error::NotConfigured(format!(
-                "Mini Program `{appid}` is not configured in environment `{env}`; run `yunbase auth wechat set {appid}`"
+                "Mini Program `{appid}` is not configured in environment `{env}`; run `yunbase wechat set {appid}`"
             ))
         })
     }

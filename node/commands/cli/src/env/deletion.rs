@@ -134,7 +134,7 @@ impl Verb {
                 let name = args.name.clone();
                 if has_open_payments(management, &name).await == Some(true) {
                     print_warning(format_args!(
-                        "{name} has open orders or undelivered payment notices, which a purge loses; `yunbase auth wechat orders` and `notices` list them"
+                        "{name} has open orders or undelivered payment notices, which a purge loses; `yunbase wechat orders` and `notices` list them"
                     ));
                 }
                 if let Some(instead) = args.instead(format!(

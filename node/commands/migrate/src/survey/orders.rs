@@ -18,8 +18,8 @@ const REFUNDS: Text = Text::fixed(
     "迁移前的订单由云开发以服务商身份下单，微信支付可能查不到它们。请先试退一笔旧订单，成功之前保留旧环境；订单在一年内都可能退款。",
 );
 const SHIPPING: Text = Text::fixed(
-    "If WeChat requires shipping reports from the app (发货信息管理), the money for an order stays frozen until you report it, under your own merchant id. Route the events trade_manage_remind_shipping and wxa_trade_controlled with `yunbase auth wechat push set`.",
-    "如果小程序已纳入发货信息管理，须用你自己的商户号录入发货信息，否则订单资金会一直冻结。请用 `yunbase auth wechat push set` 转发 trade_manage_remind_shipping 和 wxa_trade_controlled 事件。",
+    "If WeChat requires shipping reports from the app (发货信息管理), the money for an order stays frozen until you report it, under your own merchant id. Route the events trade_manage_remind_shipping and wxa_trade_controlled with `yunbase wechat push set`.",
+    "如果小程序已纳入发货信息管理，须用你自己的商户号录入发货信息，否则订单资金会一直冻结。请用 `yunbase wechat push set` 转发 trade_manage_remind_shipping 和 wxa_trade_controlled 事件。",
 );
 const REPORT: Text = Text::fixed(
     "a shipping report must name a new order by its transaction id, or with your own merchant id as `mchid`",

@@ -253,8 +253,8 @@ pub(super) fn openapi(callee: &Expression<'_>, report: &mut Reporter<'_>) -> Opt
         ),
         ["customerServiceMessage", ..] | ["security", "mediaCheckAsync"] => (
             text!(
-                "this method depends on messages that WeChat pushes; send them to a function with `yunbase auth wechat push set`",
-                "该方法依赖微信的消息推送；请用 `yunbase auth wechat push set` 把消息转发给云函数"
+                "this method depends on messages that WeChat pushes; send them to a function with `yunbase wechat push set`",
+                "该方法依赖微信的消息推送；请用 `yunbase wechat push set` 把消息转发给云函数"
             ),
             Task::Configure,
         ),
@@ -268,8 +268,8 @@ pub(super) fn openapi(callee: &Expression<'_>, report: &mut Reporter<'_>) -> Opt
         _ if OPENAPI_METHODS.contains(&format!("\n{method} ")) => return Some(method),
         _ => (
             text!(
-                "this method is not built in; add it with `yunbase auth wechat api set`",
-                "该方法未内置；请用 `yunbase auth wechat api set` 添加"
+                "this method is not built in; add it with `yunbase wechat api set`",
+                "该方法未内置；请用 `yunbase wechat api set` 添加"
             ),
             Task::Configure,
         ),

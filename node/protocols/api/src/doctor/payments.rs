@@ -45,7 +45,7 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
     ];
     let found = counts.into_iter().filter(|(_, count, ..)| *count > 0);
     let issues = found.map(|(check, count, problem, command, remedy)| {
-        let fix = format!("`yunbase auth wechat {command} --env {env}` shows the reasons{remedy}");
+        let fix = format!("`yunbase wechat {command} --env {env}` shows the reasons{remedy}");
         Issue::new(check, format!("{count} {problem}"), fix).about(count.to_string())
     });
     let url = Some(&status.notify_url_warning).filter(|warning| !warning.is_empty());

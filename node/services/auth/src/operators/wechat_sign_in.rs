@@ -191,7 +191,7 @@ impl Operators {
             .scope_in(&env, origin)
             .map_err(|_| missing(format!("environment `{env:.64}` does not exist")))?;
         let record = self.auth.wechat_app(&scope, &appid).await?.ok_or_else(|| {
-            missing(format!("Mini Program `{appid:.64}` is not configured in environment `{env}`; run `yunbase auth wechat set`"))
+            missing(format!("Mini Program `{appid:.64}` is not configured in environment `{env}`; run `yunbase wechat set`"))
         })?;
         Ok(Settings {
             id: SETTINGS_ID.to_owned(),

@@ -205,7 +205,7 @@ impl Restore {
                     .await?
                     .is_some_and(|page| !page.is_empty()))
         {
-            let text = "the writes of later payment callbacks are undone; repeat them with `yunbase auth wechat notices --finished` and `--redeliver ID` in";
+            let text = "the writes of later payment callbacks are undone; repeat them with `yunbase wechat notices --finished` and `--redeliver ID` in";
             notes.extend(note("payments", text, vec![target.clone()]));
         }
         if is_whole && self.collections.contains_key(USERS) {

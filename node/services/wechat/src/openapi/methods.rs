@@ -164,7 +164,7 @@ impl Wechat {
                     "WeChat has discontinued `{name}`; send a subscription message with `subscribeMessage.send`"
                 ),
                 false => format!(
-                    "unknown method `{name}`; add it with `yunbase auth wechat api set {name} --path PATH`"
+                    "unknown method `{name}`; add it with `yunbase wechat api set {name} --path PATH`"
                 ),
             })
         })

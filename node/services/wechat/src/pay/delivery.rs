@@ -111,7 +111,7 @@ impl Wechat {
             target: function.to_owned(),
             code: ErrorCode::OperationFail.as_str().to_owned(),
             message: format!(
-                "the function did not accept the notice {} by returning {{{member}: 0}}; `yunbase auth wechat notices --env {env}` shows its result",
+                "the function did not accept the notice {} by returning {{{member}: 0}}; `yunbase wechat notices --env {env}` shows its result",
                 notice.id
             ),
             ..span_of(&Caller::System)
@@ -156,7 +156,7 @@ fn no_route(kind: &str) -> String {
         false => "",
     };
     format!(
-        "{meaning}the message has no route; run `yunbase auth wechat push set` with the present routes and `--route {kind}=FUNCTION`"
+        "{meaning}the message has no route; run `yunbase wechat push set` with the present routes and `--route {kind}=FUNCTION`"
     )
 }
 

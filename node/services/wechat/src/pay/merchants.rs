@@ -120,7 +120,7 @@ impl Wechat {
                 let mch_id = requested.map_or("MCH_ID".to_owned(), excerpt);
                 let which = requested.map_or(String::new(), |_| format!(" `{mch_id}`"));
                 Err(Error::NotConfigured(format!(
-                    "environment `{env}` has no WeChat Pay merchant{which}; run `yunbase auth wechat pay set {mch_id}`"
+                    "environment `{env}` has no WeChat Pay merchant{which}; run `yunbase wechat pay set {mch_id}`"
                 )))
             }
             count => Err(Error::Argument(format!(

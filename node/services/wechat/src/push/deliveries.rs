@@ -90,7 +90,7 @@ impl Wechat {
         };
         match result {
             None if is_virtual_payment(kind) => Err(Error::Unavailable(format!(
-                "no function has accepted `{}` yet; `yunbase auth wechat notices` shows the reason",
+                "no function has accepted `{}` yet; `yunbase wechat notices` shows the reason",
                 excerpt(kind)
             ))),
             result => Ok(result.unwrap_or_default()),

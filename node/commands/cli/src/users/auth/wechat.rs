@@ -1,4 +1,4 @@
-//! `yunbase auth wechat`: the Mini Programs of an environment, and its access to WeChat's services.
+//! `yunbase wechat`: the Mini Programs of an environment, and its access to WeChat's services.
 
 mod api;
 mod notices;

@@ -1,4 +1,4 @@
-//! `yunbase auth wechat api`: the methods of `cloud.openapi`.
+//! `yunbase wechat api`: the methods of `cloud.openapi`.
 
 use bson::doc;
 use clap::Subcommand;

@@ -1,4 +1,4 @@
-//! `yunbase auth wechat notices`: undelivered, refused and finished payment notices.
+//! `yunbase wechat notices`: undelivered, refused and finished payment notices.
 
 use bson::{Document, doc};
 use clap::Args;
@@ -147,7 +147,7 @@ async fn warn_of_other_lists(service: &mut Connection, env: String) {
     ] {
         if count > 0 {
             print_warning(format_args!(
-                "{what}: {count}; run `yunbase auth wechat {command}`"
+                "{what}: {count}; run `yunbase wechat {command}`"
             ));
         }
     }

@@ -1,4 +1,4 @@
-//! `yunbase auth wechat orders`: the orders and refunds that the cluster looks up at WeChat Pay.
+//! `yunbase wechat orders`: the orders and refunds that the cluster looks up at WeChat Pay.
 
 use bson::{Document, doc};
 use clap::Args;

@@ -1,4 +1,4 @@
-//! `yunbase auth wechat pay`: the WeChat Pay credentials of an environment, and the status of its payments.
+//! `yunbase wechat pay`: the WeChat Pay credentials of an environment, and the status of its payments.
 
 use std::io::Read;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! `yunbase auth wechat push`: which functions receive the messages that WeChat pushes.
+//! `yunbase wechat push`: which functions receive the messages that WeChat pushes.
 
 use std::path::PathBuf;
 
