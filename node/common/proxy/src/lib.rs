@@ -65,6 +65,16 @@ pub trait HttpFunctions: Send + Sync + 'static {
     /// The headers that describe the caller of `call` to a server.
     fn identity_headers<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, HeaderMap>;
 
+    /// Like [`Self::identity_headers`], but fails if the caller's ids cannot be read.
+    #[doc(hidden)]
+    fn try_identity_headers<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+    ) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
+        let headers = self.identity_headers(call);
+        Box::pin(async { Ok(headers.await) })
+    }
+
     /// Applies the invoke rule and quotas, starts the function's server if none runs, and returns its response as it begins.
     fn forward(&self, forwarded: Forwarded) -> BoxFuture<'_, Result<Response<Body>, Failure>>;
 }

@@ -258,7 +258,7 @@ impl Stream {
                 .or_else(|error| provider_refusal(error, &request_id))?
         } else {
             check_path(parts.uri.path())?;
-            parts.headers = self.headers(&parts, &*backends.functions).await;
+            parts.headers = self.headers(&parts, &*backends.functions).await?;
             let mount = Mount::new(&parts, &self.target);
             parts.uri = self.target.parse().map_err(|_| {
                 Failure::new(
@@ -283,14 +283,18 @@ impl Stream {
         Ok(response)
     }
 
-    async fn headers(&self, parts: &Parts, functions: &dyn HttpFunctions) -> HeaderMap {
+    async fn headers(
+        &self,
+        parts: &Parts,
+        functions: &dyn HttpFunctions,
+    ) -> Result<HeaderMap, Failure> {
         let mut own = headers::sanitized(parts);
         if self.has_own_authorization {
             own.remove(header::AUTHORIZATION);
         }
         headers::set(&mut own, "x-forwarded-prefix", &self.prefix);
-        own.extend(functions.identity_headers(&self.call).await);
-        own
+        own.extend(functions.try_identity_headers(&self.call).await?);
+        Ok(own)
     }
 }
 

@@ -30,8 +30,8 @@ use crate::registry::{REGION, Runnable};
 /// Capacity and TTL of the cache of users' other ids.
 const KNOWN_MAX: u64 = 10_000;
 const KNOWN_LIFE: Duration = Duration::from_secs(60);
-/// Lookup timeout; the function runs without the ids.
-const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+/// Outlasts the election of a leader, and leaves time to start the function.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long a key outlives its call, to allow for clock skew and responses in flight.
 const KEY_GRACE: Duration = Duration::from_secs(60);
 
@@ -86,7 +86,7 @@ impl Identities {
             Caller::Administrator { .. } | Caller::System => payer.as_ref(),
         };
         let known = match user {
-            Some(user) => self.known_as(call, user).await,
+            Some(user) => self.known_as(call, user).await?,
             None => KnownAs::default(),
         };
         let left = deadline.saturating_duration_since(Instant::now()) + KEY_GRACE;
@@ -141,38 +141,36 @@ impl Identities {
         grant.map_or_else(|| source(call, user).to_owned(), |grant| grant.source)
     }
 
-    /// Looks up a user's other ids.
-    async fn known_as(&self, call: &FunctionCall, user: &EndUser) -> KnownAs {
+    /// Looks up a user's other ids. A function must not run without them: it could take its caller for a new user.
+    async fn known_as(&self, call: &FunctionCall, user: &EndUser) -> Result<KnownAs, Failure> {
         if let Some(appid) = payer::appid(user) {
-            return KnownAs {
+            return Ok(KnownAs {
                 appid: Some(appid.to_owned()),
                 ..KnownAs::default()
-            };
+            });
         }
         let (Some(auth), LoginType::Wechat | LoginType::Custom) = (&self.auth, user.login_type)
         else {
-            return KnownAs::default();
+            return Ok(KnownAs::default());
         };
         // Linking a WeChat account changes the openid together with the other ids.
         let key = (call.env.clone(), format!("{}/{}", user.uid, user.openid));
         if let Some(known) = self.known.get(&key) {
-            return known;
+            return Ok(known);
         }
         let looked = async {
             let scope = auth.scope(&call.env, &call.request_id, LOOKUP_TIMEOUT, None)?;
             auth.known_as(&scope, user).await
         };
-        match looked.await {
-            Ok(known) => {
-                self.known.insert(key, known.clone());
-                known
-            }
-            Err(error) => {
-                let request_id = call.request_id.as_str();
-                tracing::warn!(request_id, %error, "failed to look up the user's appid and unionid; running the function without them");
-                KnownAs::default()
-            }
-        }
+        let known = looked.await.map_err(|error| {
+            let message = format!(
+                "the function did not run, because the caller's appid and unionid cannot be read: {}",
+                error.message
+            );
+            Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe)
+        })?;
+        self.known.insert(key, known.clone());
+        Ok(known)
     }
 }
 
@@ -370,6 +368,25 @@ mod tests {
             login_type,
             session: "s".into(),
         }
+    }
+
+    #[tokio::test]
+    async fn a_caller_whose_ids_cannot_be_read_is_refused() {
+        use yunbase_auth::{AuthLimits, SystemRandom};
+        use yunbase_base::testing::{ENV, Fixture};
+
+        let bed = Fixture::new();
+        let (random, limits) = (Arc::new(SystemRandom), AuthLimits::default());
+        let auth = Auth::new(bed.clone(), bed.map(), bed.clone(), random, limits).unwrap();
+        let (keys, permissions) = (FunctionKeys::fixed([2; 32]), Permissions::new("".into()));
+        let identities = Identities::new(keys, permissions, Some(Arc::new(auth)), bed);
+        let mut call = call("{}", Caller::User(user(LoginType::Wechat).into()));
+        ENV.clone_into(&mut call.env);
+        assert!(identities.headers(&call).await.is_ok());
+        "unreadable".clone_into(&mut call.env);
+        let failure = identities.headers(&call).await.unwrap_err();
+        assert_eq!(failure.retry, Retry::Safe);
+        assert!(failure.message.contains("did not run"), "{failure}");
     }
 
     #[test]

@@ -106,7 +106,7 @@ impl Calls {
         let mut request = Request::new(event);
         *request.method_mut() = axum::http::Method::POST;
         let own = request.headers_mut();
-        *own = self.0.identities.headers(call).await;
+        *own = self.0.identities.headers(call).await?;
         headers::set(own, "content-type", "application/json");
         headers::set(own, "content-length", length.to_string());
         let exchanged = async {
@@ -166,6 +166,13 @@ impl HttpFunctions for Calls {
     }
 
     fn identity_headers<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, HeaderMap> {
+        Box::pin(async { self.0.identities.headers(call).await.unwrap_or_default() })
+    }
+
+    fn try_identity_headers<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+    ) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
         Box::pin(self.0.identities.headers(call))
     }
 

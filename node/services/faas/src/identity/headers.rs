@@ -4,14 +4,14 @@ use axum::http::HeaderMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
-use yunbase_base::call::{Caller, LoginType};
+use yunbase_base::call::{Caller, Failure, LoginType};
 use yunbase_base::functions::call::FunctionCall;
 use yunbase_proxy::headers::set;
 
 use super::{Identities, payer};
 
 impl Identities {
-    pub(crate) async fn headers(&self, call: &FunctionCall) -> HeaderMap {
+    pub(crate) async fn headers(&self, call: &FunctionCall) -> Result<HeaderMap, Failure> {
         let mut headers = HeaderMap::new();
         set(&mut headers, "x-wx-env", &call.env);
         set(&mut headers, "x-request-id", &call.request_id);
@@ -22,11 +22,11 @@ impl Identities {
         };
         let source = self.first_source(call, user);
         if user.is_none() && call.caller == Caller::System && source == "wx_http" {
-            return headers;
+            return Ok(headers);
         }
         let mut context = json!({ "envId": call.env, "source": source });
         if let Some(user) = user {
-            let known = self.known_as(call, user).await;
+            let known = self.known_as(call, user).await?;
             context["uid"] = json!(user.uid);
             context["userId"] = json!(user.uid);
             context["loginType"] = json!(user.login_type.as_str());
@@ -46,6 +46,6 @@ impl Identities {
         }
         let context = STANDARD.encode(context.to_string());
         set(&mut headers, "x-cloudbase-context", context);
-        headers
+        Ok(headers)
     }
 }
