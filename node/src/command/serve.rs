@@ -14,6 +14,7 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::prelude::*;
 use yunbase_base::data_format::NewerFormat;
 use yunbase_base::identity::LogLost;
+use yunbase_base::priority::wait_for_lowered_threads;
 use yunbase_cli::exit::Exit;
 use yunbase_cluster::join::JoinRefused;
 use yunbase_cluster::standing::WasRemoved;
@@ -30,6 +31,8 @@ use crate::node::preflight::Misconfigured;
 
 /// Between two attempts at a start that runs out of disk space.
 const START_PAUSE: Duration = Duration::from_secs(5);
+/// On a busy machine, a thread of the lowest priority gets a turn about once a second.
+const LOWERED_THREADS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The `serve` command.
 pub fn command() -> Command {
@@ -125,6 +128,7 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
     });
     // Its tasks own the workers of functions and temporary files.
     drop(runtime);
+    wait_for_lowered_threads(LOWERED_THREADS_TIMEOUT);
     end_as_it_is(exit)
 }
 

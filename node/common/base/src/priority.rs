@@ -7,8 +7,28 @@
 
 #![allow(unsafe_code)]
 
+use std::time::{Duration, Instant};
+
 pub(crate) use os::CpuTime;
 pub use os::Thread;
+
+const EXIT_POLL: Duration = Duration::from_millis(5);
+
+/// Waits until all threads of the lowest priority have ended. Returns `false` if `timeout` passes first.
+///
+/// Call it before the process exits. The thread that ends last frees the memory of the process and closes its files, which
+/// takes ten seconds at that priority on a busy machine.
+#[doc(hidden)]
+pub fn wait_for_lowered_threads(timeout: Duration) -> bool {
+    let deadline = Instant::now() + timeout;
+    while Thread::all().any(Thread::yields_to_others) {
+        if Instant::now() >= deadline {
+            return false;
+        }
+        std::thread::sleep(EXIT_POLL);
+    }
+    true
+}
 
 #[cfg(target_os = "linux")]
 mod os {
@@ -75,8 +95,13 @@ mod os {
             }
         }
 
-        /// Whether it has what others leave.
-        #[cfg(test)]
+        /// The threads of this process; none if `/proc` cannot be read.
+        pub(super) fn all() -> impl Iterator<Item = Self> {
+            let entries = std::fs::read_dir("/proc/self/task").into_iter().flatten();
+            entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok().map(Self))
+        }
+
+        /// Whether it has the lowest priority.
         pub(crate) fn yields_to_others(self) -> bool {
             // SAFETY: it takes a number and answers with one.
             unsafe { libc::sched_getscheduler(self.0) == libc::SCHED_IDLE }
@@ -115,5 +140,38 @@ mod os {
 
         /// Leaves the priority unchanged.
         pub fn yield_to_others(self) {}
+
+        pub(super) fn all() -> impl Iterator<Item = Self> {
+            std::iter::empty()
+        }
+
+        pub(crate) fn yields_to_others(self) -> bool {
+            false
+        }
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::sync::Barrier;
+
+    use super::*;
+
+    #[test]
+    fn an_exit_waits_for_a_lowered_thread() {
+        let step = Barrier::new(2);
+        let has_ended = std::thread::scope(|scope| {
+            scope.spawn(|| {
+                Thread::current().yield_to_others();
+                step.wait();
+                step.wait();
+            });
+            step.wait();
+            let has_ended = wait_for_lowered_threads(EXIT_POLL);
+            step.wait();
+            has_ended
+        });
+        assert!(!has_ended);
+        assert!(wait_for_lowered_threads(Duration::from_secs(60)));
     }
 }

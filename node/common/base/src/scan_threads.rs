@@ -156,15 +156,20 @@ impl ScanThreads {
 
 impl Shared {
     fn work(&self) {
+        // A thread that a large request has started inherits its priority, and must not pass it on to later scans.
+        let began_lowered = Thread::current().yields_to_others();
         let mut queue = self.queue.lock();
         loop {
             if let Some(job) = queue.jobs.pop_front() {
                 drop(queue);
-                if job() == AfterJob::End {
+                if job() == AfterJob::End || began_lowered {
                     return;
                 }
                 queue = self.queue.lock();
                 continue;
+            }
+            if began_lowered {
+                return;
             }
             queue.idle += 1;
             let waited = self.arrived.wait_for(&mut queue, IDLE_MAX);
@@ -251,6 +256,22 @@ mod tests {
     async fn thread_of(threads: &ScanThreads) -> ThreadId {
         let id = threads.run(|| std::thread::current().id()).await;
         id.expect("an id")
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn a_lowered_caller_does_not_lower_later_scans() {
+        let threads = ScanThreads::new();
+        let theirs = threads.clone();
+        let caller = std::thread::spawn(move || {
+            Thread::current().yield_to_others();
+            theirs.start(Arc::default(), || ()).unwrap()
+        });
+        caller.join().unwrap().await.unwrap();
+        // Time for the thread to return to the queue, if it were kept.
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        let is_lowered = threads.run_briefly(|_| Thread::current().yields_to_others());
+        assert!(!is_lowered.await.unwrap());
     }
 
     #[tokio::test]

@@ -6,9 +6,10 @@ use std::future::Future;
 use std::io;
 use std::panic::resume_unwind;
 
-use tokio::runtime::{Builder, Runtime};
+use parking_lot::Mutex;
+use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinSet;
-use yunbase_base::call::{Failure, Retry};
+use yunbase_base::call::{Failure, Retry, overloaded};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::priority::Thread;
 
@@ -19,22 +20,30 @@ const THREADS: usize = 2;
 
 /// Where they run.
 pub struct LargeRequests {
-    /// `None` only while it is dropped.
-    runtime: Option<Runtime>,
+    /// Started by the first large request. Even an unused thread of low priority delays the exit of a busy process.
+    runtime: Mutex<Option<Runtime>>,
 }
 
 impl LargeRequests {
-    /// Starts the threads.
+    /// Prepares to run requests. The threads start with the first one.
     pub fn start() -> io::Result<Self> {
-        let runtime = Builder::new_multi_thread()
+        Ok(Self {
+            runtime: Mutex::new(None),
+        })
+    }
+
+    fn handle(&self) -> io::Result<Handle> {
+        let mut runtime = self.runtime.lock();
+        if let Some(running) = &*runtime {
+            return Ok(running.handle().clone());
+        }
+        let started = Builder::new_multi_thread()
             .thread_name("yunbase-large")
             .worker_threads(THREADS)
             .on_thread_start(|| Thread::current().yield_to_others())
             .enable_all()
             .build()?;
-        Ok(Self {
-            runtime: Some(runtime),
-        })
+        Ok(runtime.insert(started).handle().clone())
     }
 
     /// The outcome of `request`, which ends when the caller stops waiting.
@@ -42,10 +51,13 @@ impl LargeRequests {
         &self,
         request: impl Future<Output = T> + Send + 'static,
     ) -> Result<T, Failure> {
+        let handle = self.handle().map_err(|error| {
+            overloaded(&format!(
+                "failed to start the threads for large requests: {error}"
+            ))
+        })?;
         let mut only = JoinSet::new();
-        if let Some(runtime) = &self.runtime {
-            only.spawn_on(request, runtime.handle());
-        }
+        only.spawn_on(request, &handle);
         match only.join_next().await {
             Some(Ok(outcome)) => Ok(outcome),
             Some(Err(error)) if error.is_panic() => resume_unwind(error.into_panic()),
@@ -61,8 +73,21 @@ impl LargeRequests {
 impl Drop for LargeRequests {
     fn drop(&mut self) {
         // Dropped on a thread of another runtime, which must not wait for this one.
-        if let Some(runtime) = self.runtime.take() {
+        if let Some(runtime) = self.runtime.get_mut().take() {
             runtime.shutdown_background();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_threads_start_with_the_first_request() {
+        let large = LargeRequests::start().unwrap();
+        assert!(large.runtime.lock().is_none());
+        let thread = large.run(async { std::thread::current() }).await.unwrap();
+        assert_eq!(thread.name(), Some("yunbase-large"));
     }
 }
