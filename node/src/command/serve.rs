@@ -1,6 +1,7 @@
 //! `yunbase serve`: runs one node until it receives a signal to stop.
 
 mod raft_log;
+mod repeated_lines;
 mod runtime;
 
 use crate::recovery::Refused;
@@ -22,6 +23,7 @@ use yunbase_consensus::LogError;
 use yunbase_net::tls::TlsError;
 
 use self::raft_log::OrderlyStopFilter;
+use self::repeated_lines::RepeatedLines;
 use crate::command::config;
 use crate::command::stop::StopRequests;
 use crate::config::{LogFormat, NodeConfig};
@@ -109,7 +111,8 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
     }
     let stops_on_eof = has_flag("stop-on-eof");
     let file = matches.try_get_one::<PathBuf>("config").ok().flatten();
-    start_logging(&config);
+    let repeated = RepeatedLines::default();
+    start_logging(&config, repeated.clone());
     let runtime = match runtime::build() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -117,6 +120,7 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
             return Exit::Failed;
         }
     };
+    runtime.spawn(repeated.clone().run());
     let exit = runtime.block_on(async {
         match serve(config, stops_on_eof, file.cloned()).await {
             Ok(()) => Exit::Ok,
@@ -128,6 +132,7 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
     });
     // Its tasks own the workers of functions and temporary files.
     drop(runtime);
+    repeated.end_period();
     wait_for_lowered_threads(LOWERED_THREADS_TIMEOUT);
     end_as_it_is(exit)
 }
@@ -259,7 +264,7 @@ pub(super) fn end_as_it_is(exit: Exit) -> ! {
 /// what matters.
 const S3S_IS_SILENT: &str = "s3s=off";
 
-fn start_logging(config: &NodeConfig) {
+fn start_logging(config: &NodeConfig, repeated: RepeatedLines) {
     let mut filter =
         EnvFilter::try_new(&config.log_level).unwrap_or_else(|_| EnvFilter::new("info"));
     if let Ok(directive) = S3S_IS_SILENT.parse() {
@@ -272,10 +277,14 @@ fn start_logging(config: &NodeConfig) {
         .log_internal_errors(false)
         .with_ansi(std::io::stderr().is_terminal());
     match config.log_format {
-        LogFormat::Text => builder.finish().with(OrderlyStopFilter).init(),
+        LogFormat::Text => builder
+            .finish()
+            .with(repeated)
+            .with(OrderlyStopFilter)
+            .init(),
         LogFormat::Json => {
             let json = builder.json().flatten_event(true);
-            json.finish().with(OrderlyStopFilter).init();
+            json.finish().with(repeated).with(OrderlyStopFilter).init();
         }
     }
 }
