@@ -137,7 +137,9 @@ impl Wechat {
         let (number, fen) = (arguments.name("out_trade_no")?, arguments.fen("total_fee")?);
         let key = client.order_key(Kind::Payment, number, fen);
         self.expect_notice(context, &key, arguments).await?;
-        let reply = client.post("/v3/pay/transactions/jsapi", &body).await?;
+        let reply = client
+            .post_idempotent("/v3/pay/transactions/jsapi", &body)
+            .await?;
         self.withdraw_if_refused(context, &key, &reply).await?;
         let reply = match reply {
             Ok(reply) => reply,
@@ -196,7 +198,10 @@ async fn close_order(client: &Client<'_>, arguments: &Arguments) -> Outcome {
     let number = client::segment(&arguments.name("out_trade_no")?);
     let target = format!("/v3/pay/transactions/out-trade-no/{number}/close");
     let body = json!({ "mchid": client.merchant.mch_id });
-    Ok(client.post(&target, &body).await?.map(|_| json!({})))
+    Ok(client
+        .post_idempotent(&target, &body)
+        .await?
+        .map(|_| json!({})))
 }
 
 #[cfg(test)]

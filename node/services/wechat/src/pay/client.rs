@@ -1,5 +1,7 @@
 //! Signed requests to WeChat Pay API v3. A successful response counts only if WeChat Pay has signed it.
 
+use std::time::Instant;
+
 use bytes::Bytes;
 use http::{Method, Request, Response, header};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -104,6 +106,19 @@ impl<'a> Client<'a> {
 
     pub(super) async fn post(&self, target: &str, body: &Value) -> Result<Reply> {
         self.send(Method::POST, target, body.to_string()).await
+    }
+
+    /// Repeats the request once if it has no usable response, as when a pooled connection was reset.
+    pub(super) async fn post_idempotent(&self, target: &str, body: &Value) -> Result<Reply> {
+        let first = self.post(target, body).await;
+        // A refusal of the repetition says nothing about the first request.
+        if matches!(first, Err(Error::Unavailable(_)))
+            && Instant::now() < self.context.deadline
+            && let Ok(Ok(reply)) = self.post(target, body).await
+        {
+            return Ok(Ok(reply));
+        }
+        first
     }
 
     /// Gets a file. WeChat Pay does not sign it, so the caller must verify its digest.

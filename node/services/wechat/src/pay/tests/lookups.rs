@@ -109,6 +109,28 @@ async fn an_order_is_looked_up_unless_every_request_for_it_was_refused() {
 }
 
 #[tokio::test]
+async fn an_order_without_a_response_is_sent_again_and_stays_looked_up() {
+    let (shop, context) = (Shop::new().await, context(ENV));
+    let request = br#"{"body":"tea","out_trade_no":"n1","total_fee":990,"openid":"o1","function_name":"paid"}"#;
+    for (status, second) in [
+        (StatusCode::OK, json!({ "prepay_id": "p1" })),
+        (StatusCode::BAD_REQUEST, json!({ "code": "ORDERPAID" })),
+    ] {
+        shop.wechat
+            .discard_lookup(&context, &order().id())
+            .await
+            .unwrap();
+        shop.respond(502, json!({}));
+        shop.upstream.lock().next = Some((status, second));
+        let placed = shop
+            .wechat
+            .pay_action(&context, "unifiedOrder", b"", request);
+        assert_eq!(placed.await.is_ok(), status.is_success());
+        assert_eq!(shop.wechat.earliest::<Lookup>(ENV).await.unwrap().len(), 1);
+    }
+}
+
+#[tokio::test]
 async fn a_refund_is_followed_through_an_abnormal_state() {
     let shop = Shop::new().await;
     shop.send(ENV, &shop.notice(&paid(), API_V3_KEY))
