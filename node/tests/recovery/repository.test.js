@@ -146,3 +146,16 @@ test('a schedule of full backups takes one and reports its age', async () => {
   await site.cli('backup', 'schedule', 'remove');
   await site.refuses(['backup', 'schedule', 'show'], 4, /no backup schedule/);
 });
+
+test('a scheduled prune that meets a lock is repeated before the next full backup', async () => {
+  const locked = ['--repo', path.join(scratch, 'locked')];
+  await site.cli('backup', 'create', ...locked);
+  const lock = write('locked/environments/prod/locks/backup-other', '');
+  const attempts = new Set();
+  await site.cli('backup', 'schedule', 'set', ...locked, '--full-only', '--every', '90s');
+  await retry(() => {
+    for (const name of fs.readdirSync(path.dirname(lock))) if (name.startsWith('prune-')) attempts.add(name.split('#')[0]);
+    assert.equal(attempts.size, 2);
+  }, { timeoutMs: 80_000 });
+  await site.cli('backup', 'schedule', 'remove');
+});

@@ -26,6 +26,8 @@ const MERGES_PER_BACKUP_MIN: u32 = 4;
 /// One of the current backup, and the last one of the backup that it has replaced.
 const MERGES_MAX: usize = 2;
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
+/// A prune that meets a lock is repeated, because a daily drill could meet it every day. Each attempt delays changes by seconds.
+const PRUNE_ATTEMPTS_PER_BACKUP: u32 = 6;
 /// How long a job that is stopped may take to save its head.
 const STOP_TIME: Duration = Duration::from_secs(2);
 /// Each report makes every node reload its cluster map.
@@ -329,8 +331,12 @@ impl Archiver {
         for env in environments {
             let problem = match prune(repository, &env, selection, false).await {
                 Ok(pruned) => pruned.warning,
-                // The prune after the next full backup deletes the same.
-                Err(Error::Busy(_)) => None,
+                Err(Error::Busy(_)) => {
+                    let pause =
+                        Duration::from_secs(schedule.every_s.into()) / PRUNE_ATTEMPTS_PER_BACKUP;
+                    self.prune_at = (pause >= RETRY_PAUSE).then(|| Instant::now() + pause);
+                    None
+                }
                 Err(error) => Some(error.to_string()),
             };
             if let Some(problem) = problem {
