@@ -63,6 +63,8 @@ use crate::repository::Repository;
 /// The kind of the note, and the id of a document in the marker, which say that the cluster does not continue the backup.
 pub const OTHER_HISTORY: &str = "other_history";
 const PAGES_AT_ONCE: usize = 4;
+/// Nobody waits for a drill, and the app's writes queue behind its commits.
+const DRILL_PAGES_AT_ONCE: usize = 1;
 /// Steps between two records of progress, each of which costs a commit.
 const CHECKPOINT_STEPS: u64 = 8;
 
@@ -475,7 +477,11 @@ impl Restore {
         let mut step = done.min(pages.len() as u64);
         let loads = pages[step as usize..].iter();
         let loads: Vec<_> = loads.map(|(name, page)| loader.page(name, *page)).collect();
-        let mut loads = stream::iter(loads).buffered(PAGES_AT_ONCE);
+        let at_once = match self.blocks.sample {
+            Some(_) => DRILL_PAGES_AT_ONCE,
+            None => PAGES_AT_ONCE,
+        };
+        let mut loads = stream::iter(loads).buffered(at_once);
         while loads.try_next().await?.is_some() {
             step += 1;
             checkpoint(step).await?;
