@@ -1,12 +1,20 @@
 //! The HTTP client for requests to outside services such as WeChat. It trusts the machine's certificate authorities.
 //!
 //! URLs and bodies may contain secrets, so neither appears in an error. Callers limit the duration and number of requests.
+//! Developers can set some of the URLs, so no request is sent to a cloud metadata service.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::body::Bytes;
-use http::{HeaderValue, Request, Response, header};
+use http::{HeaderValue, Request, Response, Uri, header};
 use http_body_util::{BodyExt as _, Full, Limited};
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::TokioIo;
+use tokio::net::TcpStream;
+use tower::util::BoxCloneSyncService;
+use tower::{BoxError, ServiceExt as _};
+use yunbase_functions_types::METADATA;
 use yunbase_outbound::{Client, ClientBuilder, public_client_config};
 
 /// Shorter than the idle timeouts of common proxies, so that a pooled connection is still open.
@@ -23,14 +31,38 @@ pub enum OutboundError {
     Body,
 }
 
+type Connector = BoxCloneSyncService<Uri, TokioIo<TcpStream>, BoxError>;
+
+/// Checks the address of the open socket, so that it does not matter how a name is written or resolved.
+async fn connect(
+    tcp: HttpConnector,
+    uri: Uri,
+    metadata: &'static [IpAddr],
+) -> Result<TokioIo<TcpStream>, BoxError> {
+    let socket = tcp.oneshot(uri).await?;
+    let address = socket.inner().peer_addr()?.ip().to_canonical();
+    if metadata.contains(&address) {
+        return Err(format!("{address} is a cloud metadata service; use another URL").into());
+    }
+    Ok(socket)
+}
+
 /// A pool of HTTP and HTTPS connections.
-pub struct Outbound(Client<Full<Bytes>>);
+pub struct Outbound(Client<Full<Bytes>, Connector>);
 
 impl Outbound {
     /// Loads the machine's certificate authorities.
     pub fn new() -> Result<Self, rustls::Error> {
+        Self::refusing(&METADATA)
+    }
+
+    fn refusing(metadata: &'static [IpAddr]) -> Result<Self, rustls::Error> {
         let client = ClientBuilder::new(public_client_config()?).idle_timeout(IDLE_TIMEOUT);
-        Ok(Self(client.build()))
+        Ok(Self(client.build_with(|tcp| {
+            Connector::new(tower::service_fn(move |uri: Uri| {
+                connect(tcp.clone(), uri, metadata)
+            }))
+        })))
     }
 
     /// Returns the whole response, whatever its status.
@@ -55,4 +87,37 @@ impl Outbound {
 pub fn root_cause<'a>(error: &'a (dyn std::error::Error + 'static)) -> &'a dyn std::error::Error {
     let causes = std::iter::successors(Some(error), |error| error.source());
     causes.last().unwrap_or(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_metadata_service_is_refused_however_its_address_is_written() {
+        const LOOPBACK: [IpAddr; 1] = [IpAddr::V4(Ipv4Addr::LOCALHOST)];
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let service = axum::Router::new().fallback(async || "credentials");
+        tokio::spawn(axum::serve(listener, service).into_future());
+        for host in ["127.0.0.1", "2130706433"] {
+            let request = || {
+                Request::get(format!("http://{host}:{port}/"))
+                    .body(Bytes::new())
+                    .unwrap()
+            };
+            let refused = Outbound::refusing(&LOOPBACK)
+                .unwrap()
+                .send(request(), 100)
+                .await;
+            assert!(
+                format!("{refused:?}").contains("is a cloud metadata service"),
+                "{refused:?}"
+            );
+            let served = Outbound::new().unwrap().send(request(), 100).await;
+            assert_eq!(served.unwrap().body(), "credentials");
+        }
+    }
 }

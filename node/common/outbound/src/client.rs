@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use hyper::body::Body;
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::{self, connect::HttpConnector};
+use hyper_util::client::legacy::{self, connect::Connect, connect::HttpConnector};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 
 /// A pool of connections for requests with bodies of type `B`.
-pub type Client<B> = legacy::Client<HttpsConnector<HttpConnector>, B>;
+pub type Client<B, C = HttpConnector> = legacy::Client<HttpsConnector<C>, B>;
 
 /// The settings of a [`Client`].
 #[non_exhaustive]
@@ -41,7 +41,16 @@ impl ClientBuilder {
     }
 
     /// Creates the client, which connects on demand.
-    pub fn build<B: Body<Data: Send> + Send>(mut self) -> Client<B> {
+    pub fn build<B: Body<Data: Send> + Send>(self) -> Client<B> {
+        self.build_with(|tcp| tcp)
+    }
+
+    /// Like [`Self::build`], with the connector that `wrap` makes of the one for TCP.
+    pub fn build_with<B, C>(mut self, wrap: impl FnOnce(HttpConnector) -> C) -> Client<B, C>
+    where
+        B: Body<Data: Send> + Send,
+        HttpsConnector<C>: Connect + Clone,
+    {
         // The TLS connector checks the scheme.
         self.tcp.enforce_http(false);
         let tls = HttpsConnectorBuilder::new().with_tls_config(self.tls);
@@ -49,7 +58,8 @@ impl ClientBuilder {
             true => tls.https_only(),
             false => tls.https_or_http(),
         };
-        self.http.build(tls.enable_http1().wrap_connector(self.tcp))
+        self.http
+            .build(tls.enable_http1().wrap_connector(wrap(self.tcp)))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
+use yunbase_functions_types::METADATA;
 
 use super::Policy;
 
@@ -13,25 +14,6 @@ const fn v4(a: u8, b: u8, c: u8, d: u8, length: u8) -> Ipv4Net {
 const fn v6(a: u16, b: u16, c: u16, length: u8) -> Ipv6Net {
     Ipv6Net::new_assert(Ipv6Addr::new(a, b, c, 0, 0, 0, 0, 0), length)
 }
-
-/// The services that hand out a cloud server's credentials. An allowed network that merely includes one does not open it.
-const METADATA: [IpAddr; 9] = [
-    // Most clouds.
-    IpAddr::V4(Ipv4Addr::new(169, 254, 169, 254)),
-    // Tencent Cloud.
-    IpAddr::V4(Ipv4Addr::new(169, 254, 0, 23)),
-    IpAddr::V4(Ipv4Addr::new(169, 254, 10, 10)),
-    // Alibaba Cloud.
-    IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)),
-    // Volcengine.
-    IpAddr::V4(Ipv4Addr::new(100, 96, 0, 96)),
-    // Azure.
-    IpAddr::V4(Ipv4Addr::new(168, 63, 129, 16)),
-    // AWS: containers, pods, and IPv6.
-    IpAddr::V4(Ipv4Addr::new(169, 254, 170, 2)),
-    IpAddr::V4(Ipv4Addr::new(169, 254, 170, 23)),
-    IpAddr::V6(Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254)),
-];
 
 /// Where clouds place their own services. The private ranges of RFC 1918 belong to the customer.
 const CLOUD_SERVICES: [Ipv4Net; 2] = [v4(169, 254, 0, 0, 16), v4(100, 64, 0, 0, 10)];
@@ -95,6 +77,7 @@ const SIX_TO_FOUR: Ipv6Net = v6(0x2002, 0, 0, 16);
 pub(super) fn refusal(address: IpAddr, policy: &Policy) -> Option<&'static str> {
     // An IPv4 address in the clothes of IPv6 is what the kernel connects to.
     let address = address.to_canonical();
+    // An allowed network that merely includes such a service does not open it.
     if METADATA.contains(&address) && !policy.allowed.contains(&IpNet::from(address)) {
         return Some("a cloud metadata service that hands out this machine's credentials");
     }

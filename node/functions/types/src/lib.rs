@@ -4,10 +4,31 @@
 #![forbid(unsafe_code)]
 
 use std::fmt;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Instant;
 
 use futures::future::BoxFuture;
 use tokio::net::TcpStream;
+
+/// The services that hand out a cloud server's credentials.
+#[doc(hidden)]
+pub const METADATA: [IpAddr; 9] = [
+    // Most clouds.
+    IpAddr::V4(Ipv4Addr::new(169, 254, 169, 254)),
+    // Tencent Cloud.
+    IpAddr::V4(Ipv4Addr::new(169, 254, 0, 23)),
+    IpAddr::V4(Ipv4Addr::new(169, 254, 10, 10)),
+    // Alibaba Cloud.
+    IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)),
+    // Volcengine.
+    IpAddr::V4(Ipv4Addr::new(100, 96, 0, 96)),
+    // Azure.
+    IpAddr::V4(Ipv4Addr::new(168, 63, 129, 16)),
+    // AWS: containers, pods, and IPv6.
+    IpAddr::V4(Ipv4Addr::new(169, 254, 170, 2)),
+    IpAddr::V4(Ipv4Addr::new(169, 254, 170, 23)),
+    IpAddr::V6(Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254)),
+];
 
 /// Where connections go that a function opens to its own cluster: the node serves them like any other of its HTTP port.
 pub trait Gateway: fmt::Debug + Send + Sync + 'static {

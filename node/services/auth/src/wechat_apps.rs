@@ -53,9 +53,11 @@ impl Auth {
         } else {
             base_url
         };
-        let well_formed = base_url
-            .parse::<http::Uri>()
-            .is_ok_and(|uri| uri.host().is_some() && uri.query().is_none());
+        // A fragment would cut off the path of every request.
+        let well_formed = !base_url.contains('#')
+            && base_url
+                .parse::<http::Uri>()
+                .is_ok_and(|uri| uri.host().is_some() && uri.query().is_none());
         if !well_formed || !(base_url.starts_with("https://") || base_url.starts_with("http://")) {
             return Err(AuthError::argument(
                 "the base URL must have a form such as https://api.weixin.qq.com",
@@ -148,6 +150,17 @@ mod tests {
 
     use super::*;
     use crate::testing::auth_node;
+
+    #[tokio::test]
+    async fn a_base_url_cannot_replace_the_path_of_a_request() {
+        let auth = auth_node(&Fixture::new());
+        let scope = auth.at(ENV);
+        for (end, is_accepted) in [("#", false), ("?a=", false), ("/", true)] {
+            let url = format!("https://proxy.test/wechat{end}");
+            let set = auth.set_wechat(&scope, "wx1", "secret", &url).await;
+            assert_eq!(set.is_ok(), is_accepted, "{url}");
+        }
+    }
 
     #[tokio::test]
     async fn secrets_are_stored_encrypted_and_the_sweep_encrypts_old_ones() {
