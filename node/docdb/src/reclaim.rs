@@ -4,6 +4,9 @@
 //! range here: a range deletion, many single deletions, and a scan that stepped over many tombstones. Ranges are
 //! compacted one table file at a time, and only if the result fits on the disk. Nothing here changes what a view reads:
 //! that is why whole files are not simply deleted, which would ignore open views.
+//!
+//! However small the range, its compaction rewrites about all of the first level below level 0, because recent writes span
+//! all collections. Cleanup jobs leave tombstones all day, so unless the disk is short, these wait until they are worth that.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;
@@ -28,6 +31,14 @@ const DELETIONS_MIN: u64 = 10_000;
 const BYTES_MIN: [u64; 2] = [4 << 20, 256 << 10];
 /// Live entries for each deleted one up to which a range is rewritten, normally and when the disk is short.
 const LIVE_PER_DEAD_MAX: [u64; 2] = [4, 20];
+/// A level of up to this size is rewritten in a fraction of a second, so its cost is ignored.
+const CHEAP_LEVEL_BYTES: u64 = 8 << 20;
+/// Rewriting this many bytes takes about as long as stepping over one tombstone.
+const REWRITTEN_BYTES_PER_STEP: u64 = 4;
+/// Before scans have paid for a tombstone, this many are expected to step over it.
+const STEPS_EXPECTED: u64 = 500;
+/// Bytes that may be rewritten for each byte of a range with many deletions.
+const REWRITTEN_BYTES_PER_BYTE: u64 = 16;
 /// Collections and indexes whose deletions are counted at a time. Further ones are left to RocksDB.
 const TRACKED_MAX: usize = 4096;
 /// Free space that a compaction leaves to the Raft log.
@@ -47,27 +58,37 @@ pub(crate) fn tombstones_skipped() -> u64 {
     PERF.with(|perf| perf.metric(PerfMetric::InternalDeleteSkippedCount))
 }
 
+/// A collection or an index.
+type Id = (Family, Vec<u8>);
+
 /// The tombstones of one collection or index.
+#[derive(Clone)]
 struct Tombstones {
     span: KeyRange,
     count: u64,
     /// `count` at the last look: deletions that go on are waited for.
     seen: u64,
-    /// `count` when the live entries last outweighed it.
+    /// `count` when it was last found not to be worth a compaction.
     weighed: u64,
-    /// A scan has paid for them.
-    is_scanned: bool,
+    /// The steps that scans have taken over them.
+    steps: u64,
 }
 
 /// What readers and the writer have noted.
 #[derive(Default)]
 struct Notes {
-    tombstones: BTreeMap<(Family, Vec<u8>), Tombstones>,
+    tombstones: BTreeMap<Id, Tombstones>,
     /// For each family, whether it has had no range deletion since it was searched for dead ranges.
     is_surveyed: [bool; 4],
 }
 
 impl Notes {
+    fn of(&mut self, family: Family) -> impl Iterator<Item = (&Id, &mut Tombstones)> {
+        self.tombstones
+            .iter_mut()
+            .filter(move |(id, _)| id.0 == family)
+    }
+
     fn cover(&mut self, family: Family, first: &[u8], last: &[u8]) -> Option<&mut Tombstones> {
         let id = (family, id_of(first).to_vec());
         if self.tombstones.len() >= TRACKED_MAX && !self.tombstones.contains_key(&id) {
@@ -78,7 +99,7 @@ impl Notes {
             count: 0,
             seen: 0,
             weighed: 0,
-            is_scanned: false,
+            steps: 0,
         });
         widen(&mut noted.span, first, last);
         Some(noted)
@@ -139,7 +160,7 @@ impl Reclaimer {
         if tombstones >= SCAN_TOMBSTONES_MIN.max(entries)
             && let Some(noted) = self.notes.lock().cover(family, first, last)
         {
-            noted.is_scanned = true;
+            noted.steps += tombstones;
         }
     }
 
@@ -158,7 +179,10 @@ impl Reclaimer {
         let is_waiting = work.tasks.iter().all(|task| now < task.not_before);
         if !is_resting && is_waiting && work.tasks.len() < TRACKED_MAX {
             let mut ranges = self.dead_ranges(db, is_short)?;
-            ranges.extend(self.tombstone_ranges(db, is_short)?);
+            for family in Family::ALL {
+                let found = self.tombstone_ranges(db, family, is_short)?;
+                ranges.extend(found.into_iter().map(|range| (family, range)));
+            }
             for (family, range) in ranges {
                 (work.tasks).retain(|task| task.family != family || task.range != range);
                 work.tasks.push_back(Task {
@@ -218,36 +242,88 @@ impl Reclaimer {
         Ok(ranges)
     }
 
-    /// Ranges in which tombstones have slowed a scan, or have become a large share of the entries.
-    fn tombstone_ranges(&self, db: &DB, is_short: bool) -> StorageResult<Vec<(Family, KeyRange)>> {
+    /// Ranges in which tombstones have slowed scans, or have become a large share of the entries.
+    fn tombstone_ranges(
+        &self,
+        db: &DB,
+        family: Family,
+        is_short: bool,
+    ) -> StorageResult<Vec<KeyRange>> {
         let mut candidates = Vec::new();
-        for (id, noted) in &mut self.notes.lock().tombstones {
+        for (id, noted) in self.notes.lock().of(family) {
             let is_settled = std::mem::replace(&mut noted.seen, noted.count) == noted.count;
             // Weighing reads entries in proportion to the count, so it is repeated only as the count grows by half.
             let has_grown = noted.count > noted.weighed + noted.weighed / 2;
-            if noted.is_scanned || (has_grown && (is_settled || is_short)) {
-                noted.weighed = noted.count;
-                candidates.push((
-                    id.clone(),
-                    noted.span.clone(),
-                    noted.count,
-                    noted.is_scanned,
-                ));
+            let weighs = has_grown && (is_settled || is_short);
+            if weighs || noted.steps > 0 {
+                candidates.push((id.clone(), noted.clone(), weighs));
             }
         }
-        let (mut ranges, mode) = (Vec::new(), usize::from(is_short));
-        for (id, range, count, is_scanned) in candidates {
-            let family = id.0;
-            let is_large =
-                count >= DELETIONS_MIN || stored_bytes(db, family, &range)? >= BYTES_MIN[mode];
-            let live_max = count * LIVE_PER_DEAD_MAX[mode];
-            if is_scanned || (is_large && live(db, family, &range, live_max, |_| 1)? <= live_max) {
-                let noted = self.notes.lock().tombstones.remove(&id);
-                ranges.extend(noted.map(|noted| (family, noted.span)));
+        let cost = match is_short || candidates.is_empty() {
+            true => 0,
+            false => first_level_bytes(db, family)?.saturating_sub(CHEAP_LEVEL_BYTES),
+        };
+        let mut ranges = Vec::new();
+        for (id, noted, weighs) in candidates {
+            if noted.steps * REWRITTEN_BYTES_PER_STEP > cost
+                || (weighs
+                    && self
+                        .weigh(db, &id, &noted, is_short)?
+                        .is_some_and(|worth| worth >= cost))
+            {
+                let mut notes = self.notes.lock();
+                ranges.extend(notes.tombstones.remove(&id).map(|noted| noted.span));
+                if cost > 0 {
+                    // This compaction may remove the other tombstones too, so they are judged again after it.
+                    notes.of(family).for_each(|(_, other)| other.steps = 0);
+                    break;
+                }
             }
         }
         Ok(ranges)
     }
+
+    /// The bytes that may be rewritten to remove these tombstones. `None` if they are few, or live entries outweigh them.
+    fn weigh(
+        &self,
+        db: &DB,
+        id: &Id,
+        noted: &Tombstones,
+        is_short: bool,
+    ) -> StorageResult<Option<u64>> {
+        let (family, mode) = (id.0, usize::from(is_short));
+        let bytes = stored_bytes(db, family, &noted.span)?;
+        let is_large = noted.count >= DELETIONS_MIN || bytes >= BYTES_MIN[mode];
+        let (live_max, skipped) = (noted.count * LIVE_PER_DEAD_MAX[mode], tombstones_skipped());
+        let (mut left, mut worth) = (noted.count, None);
+        if is_large && live(db, family, &noted.span, live_max, |_| 1)? <= live_max {
+            // Other compactions may have removed some.
+            left = left.min(tombstones_skipped() - skipped);
+            let for_scans = left * STEPS_EXPECTED * REWRITTEN_BYTES_PER_STEP;
+            worth = Some(for_scans.max(bytes * REWRITTEN_BYTES_PER_BYTE / noted.count * left));
+        }
+        if let Some(current) = self.notes.lock().tombstones.get_mut(id) {
+            current.count -= noted.count - left;
+            current.weighed = left;
+        }
+        Ok(worth)
+    }
+}
+
+/// The table files of a family, by level.
+fn files_of(db: &DB, family: Family) -> StorageResult<Vec<LiveFile>> {
+    let mut files = db.live_files().map_err(engine("list the table files"))?;
+    files.retain(|file| file.column_family_name == family.name());
+    files.sort_by_key(|file| file.level);
+    Ok(files)
+}
+
+/// The size of the first level below level 0 that has files.
+fn first_level_bytes(db: &DB, family: Family) -> StorageResult<u64> {
+    let files = files_of(db, family)?;
+    let mut levels = files.chunk_by(|a, b| a.level == b.level);
+    let first = levels.find(|level| level[0].level > 0).unwrap_or_default();
+    Ok(first.iter().map(|file| file.size as u64).sum())
 }
 
 fn id_of(key: &[u8]) -> &[u8] {
@@ -363,9 +439,7 @@ fn compact_piece(db: &DB, task: &Task) -> StorageResult<ControlFlow<Duration, Ve
     if (1..task.sequence).contains(&oldest_view) {
         return Ok(ControlFlow::Break(Duration::from_millis(100)));
     }
-    let mut files = db.live_files().map_err(engine("list the table files"))?;
-    files.retain(|file| file.column_family_name == task.family.name());
-    files.sort_by_key(|file| file.level);
+    let files = files_of(db, task.family)?;
     let bottom = files.last().map_or(0, |file| file.level).max(1);
     let ends = files
         .iter()

@@ -84,6 +84,45 @@ fn a_scan_over_tombstones_has_them_removed_from_memory_and_from_files() {
     }
 }
 
+/// A store with 40 MiB of another index below level 0, and `count` tombstones in index 1.
+fn large_store_with_tombstones(dir: &tempfile::TempDir, count: u64) -> RocksStore {
+    let store = open(dir);
+    let numbers: Vec<u64> = (0..count).collect();
+    // With keys on both sides of the tombstones, their compaction takes these files too.
+    write(&store, Family::Index, 0, &[0], Some(0));
+    write(&store, Family::Index, 2, &numbers[..40], Some(1 << 20));
+    write(&store, Family::Index, 1, &numbers, None);
+    reclaim(&store, false);
+    assert_eq!(scan(&store, Family::Index, 1, Direction::Forward), (0, 0));
+    store.flush().unwrap();
+    // A new store does not rest after that compaction.
+    drop(store);
+    let store = open(dir);
+    write(&store, Family::Index, 1, &numbers, None);
+    store
+}
+
+#[test]
+fn a_large_index_is_rewritten_only_when_scans_have_cost_as_much() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = large_store_with_tombstones(&dir, 10_000);
+    let scans = (0..2000).position(|_| {
+        reclaim(&store, false);
+        scan(&store, Family::Index, 1, Direction::Forward) == (0, 0)
+    });
+    assert!(matches!(scans, Some(830..850)), "{scans:?}");
+}
+
+#[test]
+fn a_large_index_is_rewritten_at_once_for_many_deletions_or_a_short_disk() {
+    for (count, is_short) in [(20_000, false), (10_000, true)] {
+        let dir = tempfile::tempdir().unwrap();
+        let store = large_store_with_tombstones(&dir, count);
+        reclaim(&store, is_short);
+        assert_eq!(scan(&store, Family::Index, 1, Direction::Forward), (0, 0));
+    }
+}
+
 #[test]
 fn many_deletions_are_compacted_before_any_scan() {
     let dir = tempfile::tempdir().unwrap();
