@@ -161,7 +161,13 @@ impl Meter {
             if chunk_dirs.iter().any(|dir| dir.starts_with(&path)) {
                 continue;
             }
-            let bytes = self.folders.size(&path);
+            // A snapshot consists mostly of hard links to the files of the database.
+            let bytes = match entry.file_name() == "snapshots" {
+                true => self
+                    .folders
+                    .size_beside(&path, &path.with_file_name("state")),
+                false => self.folders.size(&path),
+            };
             let kind = match entry.file_name().to_str().unwrap_or_default() {
                 "state" => {
                     parts.extend(contents.of_databases(bytes));

@@ -16,10 +16,23 @@ pub(super) struct Folders(HashMap<PathBuf, (u64, Instant)>);
 impl Folders {
     /// The bytes that a file or a folder takes. Blocks.
     pub(super) fn size(&mut self, path: &Path) -> u64 {
+        self.cached(path, || measure(path, &mut HashSet::new()))
+    }
+
+    /// The same, without the files that have another name in `counted`.
+    pub(super) fn size_beside(&mut self, path: &Path, counted: &Path) -> u64 {
+        self.cached(path, || {
+            let mut linked = HashSet::new();
+            measure(counted, &mut linked);
+            measure(path, &mut linked)
+        })
+    }
+
+    fn cached(&mut self, path: &Path, measure: impl FnOnce() -> u64) -> u64 {
         let began = Instant::now();
         self.0.retain(|_, (_, until)| began < *until);
         let (bytes, _) = self.0.entry(path.to_owned()).or_insert_with(|| {
-            let bytes = measure(path);
+            let bytes = measure();
             let reuse = (began.elapsed() * REUSE_FACTOR).min(REUSE_MAX);
             (bytes, began + reuse)
         });
@@ -28,8 +41,8 @@ impl Folders {
 }
 
 /// Follows no symbolic link below `root`, and counts a file with several names once.
-fn measure(root: &Path) -> u64 {
-    let (mut bytes, mut linked) = (0, HashSet::new());
+fn measure(root: &Path, linked: &mut HashSet<yunbase_os::FileId>) -> u64 {
+    let mut bytes = 0;
     let mut waiting: Vec<PathBuf> = fs::canonicalize(root).into_iter().collect();
     while let Some(path) = waiting.pop() {
         // Files come and go meanwhile.
@@ -63,7 +76,10 @@ mod tests {
         fs::write(path("a/file"), content).unwrap();
         fs::hard_link(path("a/file"), path("hard")).unwrap();
         std::os::unix::fs::symlink(path("a"), path("soft")).unwrap();
-        assert_eq!(measure(folder.path()) >> 20, 1);
-        assert_eq!(measure(&path("missing")), 0);
+        let mut folders = Folders::default();
+        assert_eq!(folders.size(folder.path()) >> 20, 1);
+        assert_eq!(folders.size(&path("missing")), 0);
+        assert_eq!(folders.size_beside(&path("hard"), &path("a")), 0);
+        assert_eq!(folders.size_beside(&path("a"), &path("missing")) >> 20, 1);
     }
 }
