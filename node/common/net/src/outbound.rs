@@ -15,6 +15,8 @@ use tokio::net::TcpStream;
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, ServiceExt as _};
 use yunbase_functions_types::METADATA;
+#[doc(hidden)]
+pub use yunbase_outbound::check_base_url;
 use yunbase_outbound::{Client, ClientBuilder, public_client_config};
 
 /// Shorter than the idle timeouts of common proxies, so that a pooled connection is still open.

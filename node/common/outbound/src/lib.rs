@@ -6,5 +6,7 @@
 
 mod client;
 pub mod tc3;
+mod url;
 
 pub use client::{Client, ClientBuilder, client_config, public_client_config};
+pub use url::{check_base_url, has_valid_port};

@@ -392,7 +392,11 @@ impl AuthRpc for AuthService {
         } else {
             "login.set_wechat"
         };
-        let act = Act::new(action, &asked.appid);
+        let mut act = Act::new(action, &asked.appid);
+        // A URL that was not accepted may contain a password.
+        if outcome.is_ok() && !asked.secret.is_empty() {
+            act = act.with(asked.base_url);
+        }
         call.finish(act, outcome).await?;
         Ok(Response::new(proto::SetWechatResponse {}))
     }

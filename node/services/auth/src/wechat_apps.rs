@@ -53,16 +53,7 @@ impl Auth {
         } else {
             base_url
         };
-        // A fragment would cut off the path of every request.
-        let well_formed = !base_url.contains('#')
-            && base_url
-                .parse::<http::Uri>()
-                .is_ok_and(|uri| uri.host().is_some() && uri.query().is_none());
-        if !well_formed || !(base_url.starts_with("https://") || base_url.starts_with("http://")) {
-            return Err(AuthError::argument(
-                "the base URL must have a form such as https://api.weixin.qq.com",
-            ));
-        }
+        yunbase_net::outbound::check_base_url(base_url).map_err(AuthError::argument)?;
         // A further one would be missing from every list.
         let apps = self.stored_apps(scope).await?;
         if apps.iter().filter(|app| app.appid != appid).count() as u64 >= PAGE_MAX {

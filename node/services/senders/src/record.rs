@@ -128,6 +128,11 @@ impl Sender {
             },
             updated_at_ms: now_ms,
         };
+        if sender.url.parse().is_ok_and(|uri: http::Uri| {
+            uri.host().is_some() && !yunbase_outbound::has_valid_port(&uri)
+        }) {
+            return Err(invalid("the port of the URL must be a number up to 65535"));
+        }
         match sender.provider {
             Provider::Function => require(sender.provider, &[("function", &sender.function)])?,
             Provider::Smtp => sender.complete_smtp()?,
@@ -267,6 +272,25 @@ impl From<Sender> for proto::CodeSender {
             daily_limit: sender.daily_limit,
             has_secret: sender.encrypted_secret.is_some(),
             updated_at_ms: sender.updated_at_ms,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mistyped_port_does_not_become_the_default_one() {
+        for (port, is_accepted) in [("465", true), ("465x", false), ("465000", false)] {
+            let given = proto::CodeSender {
+                channel: "email".to_owned(),
+                provider: "smtp".to_owned(),
+                url: format!("smtps://mail.test:{port}"),
+                from: "shop@mail.test".to_owned(),
+                ..Default::default()
+            };
+            assert_eq!(Sender::checked(given, 0).is_ok(), is_accepted, "{port}");
         }
     }
 }

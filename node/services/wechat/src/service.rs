@@ -186,8 +186,13 @@ impl WechatRpc for Service {
         let admitted = self.admit(&request, "SetPayMerchant", Action::LoginChange, env);
         let (context, call) = admitted.await?;
         let request = request.into_inner();
-        let act = Act::new("wechat.set_merchant", &request.mch_id);
+        let mut act = Act::new("wechat.set_merchant", &request.mch_id);
+        let base_url = request.base_url.clone();
         let outcome = self.wechat.set_merchant(&context, request).await;
+        // A URL that was not accepted may contain a password.
+        if outcome.is_ok() {
+            act = act.with(base_url);
+        }
         call.finish(act, outcome).await?;
         Ok(Response::new(proto::SetPayMerchantResponse {}))
     }

@@ -82,17 +82,7 @@ impl Transport {
 
 /// Refuses a base URL to which a path cannot be appended.
 pub(crate) fn check_base_url(url: &str) -> Result<()> {
-    let well_formed = url.parse::<http::Uri>().is_ok_and(|uri| {
-        matches!(uri.scheme_str(), Some("http" | "https"))
-            && uri.host().is_some()
-            && uri.query().is_none()
-    });
-    if well_formed && !url.contains('#') {
-        return Ok(());
-    }
-    Err(Error::Argument(
-        "the base URL must have a form such as https://api.weixin.qq.com".to_owned(),
-    ))
+    yunbase_net::outbound::check_base_url(url).map_err(Error::Argument)
 }
 
 /// 32 random hexadecimal digits.

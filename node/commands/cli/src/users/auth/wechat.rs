@@ -55,7 +55,7 @@ pub(super) struct SetArgs {
     #[arg(long)]
     secret_file: PathBuf,
     /// Base URL for all calls to WeChat, for a proxy or a mock server [default: https://api.weixin.qq.com]
-    #[arg(long, default_value = "")]
+    #[arg(long, default_value = "", hide_default_value = true)]
     base_url: String,
     /// Check the secret with WeChat and warn if it is rejected [default, except with --base-url outside a terminal]
     #[arg(long, conflicts_with = "no_verify")]
