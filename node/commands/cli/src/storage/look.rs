@@ -126,7 +126,13 @@ impl RestoreArgs {
                 json!({ "would_restore": self.version }),
             )));
         }
-        let file = session.storage.restore(&self.version).await?;
+        let file = session.storage.restore(&self.version).await;
+        if file.is_err() && self.version.contains([':', '/', '.']) {
+            eprintln!(
+                "this command takes a version, not a path; `yunbase storage ls --deleted` lists them"
+            );
+        }
+        let file = file?;
         Ok(Outcome::of(Printed::Value(json!({
             "restored": file.path, "version": file.version, "bytes": file.bytes,
         }))))

@@ -150,7 +150,7 @@ impl Everything {
                         if timelines.is_empty() {
                             check_same_cluster(env, &chains, cluster)?;
                         }
-                        "it did not exist at the last backup of the cluster; `yunbase backup restore --env NAME` restores it"
+                        "it did not exist at the last backup of the cluster, or was deleted; `yunbase backup restore --env NAME` restores it"
                     }
                     Some(_) => "it did not exist at that moment",
                     None => "its backups do not include that moment",
