@@ -29,6 +29,8 @@ const options = parseOptions(['yunbase', 'dev', 'work', 'out', 'port', 'rate', '
 const seconds = Number(options.seconds);
 /** @type {(name: string, content: string) => void} */
 const save = (name, content) => fs.writeFileSync(`${options.out}/${name}`, content);
+/** @param {string} step */
+const progress = (step) => console.error(`after ${Math.round(process.uptime())} s: ${step}`);
 
 /** @param {Record<string, string>} changes */
 async function startShop(changes) {
@@ -129,16 +131,16 @@ async function main() {
   if (options.prepare) return true;
   const shop = await startShop({ nodes: '3' });
   process.on('exit', () => shop.nodes().forEach(({ dir }, at) => fs.copyFileSync(`${dir}/node.log`, `${options.out}/node${at + 1}.log`)));
-  console.error('deploying the functions');
+  progress('deploying the functions');
   await shop.open(wechat);
-  console.error('taking the first backup');
+  progress('taking the first backup');
   const every = `${Math.max(60, Math.round(seconds / cyclesOf(seconds)))}s`;
   await shop.backup('schedule', 'set', '--every', every, '--keep', every);
   await shop.archived();
   const customers = new Customers(shop, wechat);
   await customers.enter();
 
-  console.error(`running for ${seconds} s; the results go to ${options.out}`);
+  progress(`running for ${seconds} s; the results go to ${options.out}`);
   const [began, beganMs] = [performance.now(), Date.now()];
   /** @type {Clock} */
   const clock = { now: () => (performance.now() - began) / 1000, reach: (second) => sleep(Math.max(0, 1000 * (second - clock.now()))) };
@@ -148,7 +150,7 @@ async function main() {
   /** @type {Record<string, string[]>} */
   const checks = {};
   for (const [name, check] of Object.entries(finalChecks(customers, beganMs))) {
-    console.error(`checking the ${name}`);
+    progress(`checking the ${name}`);
     checks[name] = await check().catch((error) => [error.message]) ?? [];
   }
   const caption = `Measured with ${String(execFileSync(options.yunbase, ['--version'])).trim()} from ${new Date(beganMs).toISOString()}, for ${seconds} s `

@@ -95,7 +95,7 @@ class Shop extends Yunbase {
     const folder = `${this.options.work}/pictures`;
     fs.mkdirSync(folder);
     for (let n = 0; n < this.pictures; n++) fs.writeFileSync(`${folder}/${n}.jpg`, randomBytes(PICTURE_BYTES));
-    await this.cli('storage', 'cp', '--recursive', folder, ':pictures/');
+    await this.cli('storage', 'cp', '--recursive', '--jobs', '64', folder, ':pictures/');
     fs.rmSync(folder, { recursive: true });
   }
 }
