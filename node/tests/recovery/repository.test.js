@@ -8,7 +8,7 @@ const path = require('node:path');
 const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { scratch, write } = require('../internet/programs');
-const { retry } = require('../lib/wait');
+const { retry, until } = require('../lib/wait');
 const { Site, filesIn } = require('./operator');
 
 const site = new Site(19500);
@@ -149,13 +149,14 @@ test('a schedule of full backups takes one and reports its age', async () => {
 
 test('a scheduled prune that meets a lock is repeated before the next full backup', async () => {
   const locked = ['--repo', path.join(scratch, 'locked')];
-  await site.cli('backup', 'create', ...locked);
+  const ids = async () => (await site.rows('backup', 'list', ...locked)).map(({ id }) => id).sort();
+  await site.cli('backup', 'schedule', 'set', ...locked, '--full-only', '--every', '60s', '--keep', '1s');
   const lock = write('locked/environments/prod/locks/backup-other', '');
-  const attempts = new Set();
-  await site.cli('backup', 'schedule', 'set', ...locked, '--full-only', '--every', '90s');
-  await retry(() => {
-    for (const name of fs.readdirSync(path.dirname(lock))) if (name.startsWith('prune-')) attempts.add(name.split('#')[0]);
-    assert.equal(attempts.size, 2);
-  }, { timeoutMs: 80_000 });
+  const isPruning = () => fs.readdirSync(path.dirname(lock)).some((name) => /^prune-\w+$/.test(name));
+  await until(isPruning, { timeoutMs: 180_000 });
+  await until(() => !isPruning());
+  const newest = (await ids()).at(-1);
+  fs.rmSync(lock);
+  await retry(async () => assert.deepEqual(await ids(), [newest]), { intervalMs: 1000 });
   await site.cli('backup', 'schedule', 'remove');
 });

@@ -282,7 +282,7 @@ fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
         )
     } else if !full.is_empty() {
         format!(
-            "degraded: the disk is full on {}, where new data is refused; delete and purge data, or enlarge the disk",
+            "degraded: the disk is full on {}, where new data is refused; delete files outside the data directory, delete and purge data, or enlarge the disk",
             named("node", &full)
         )
     } else if !down.is_empty() {

@@ -301,7 +301,7 @@ pub(crate) fn explain(restore: &Restore) {
     for one in plan.collections.iter().filter(|one| !is_system(&one.name)) {
         let now = format!("{} documents now", one.documents_now);
         let then = format!(
-            "the backup has {} documents, followed by {} writes to replay",
+            "{} documents in the backup, followed by {} writes to replay",
             one.documents_in_backup, one.changes
         );
         let detail = match one.action.as_str() {
