@@ -16,7 +16,7 @@ const { MIB, SmallDisk } = require('./small-disk');
 
 const skip = process.getuid() !== 0 && 'mounting a file system needs root';
 const OWNER = { name: 'owner', password: PASSWORD };
-const REFUSAL = /the disk is nearly full, so this write is refused: the leader has \d+ MiB free, and (writes resume when it and most nodes have 288|even deletions need 16) MiB/;
+const REFUSAL = /the disk is nearly full, so this write is refused: the leader has \d+ MiB free, and writes resume when it and most nodes have 288 MiB/;
 const RESTART = /a write ran out of disk space; the node is restarting/;
 
 async function open(t, port, count, settings) {

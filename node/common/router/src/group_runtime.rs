@@ -624,17 +624,10 @@ pub(crate) fn too_late(group: GroupId, others: &str) -> Failure {
 /// Nothing happened, and reads continue; whether a retry helps is for the operator.
 fn disk_full(free_bytes: u64, reserve: Reserve) -> Failure {
     let (free, needed) = (free_bytes >> 20, reserve.resume_bytes().div_ceil(1 << 20));
-    if free_bytes < reserve.floor_bytes() {
-        let floor = reserve.floor_bytes().div_ceil(1 << 20);
-        let message = format!(
-            "the disk is nearly full, so this write is refused: the leader has {free} MiB free, and even deletions need {floor} MiB (see `disk_reserve_mib`); delete files outside the data directory, or enlarge the disk; reads are not affected"
-        );
-        return Failure::new(RESOURCE_INSUFFICIENT, message, Retry::Safe);
-    }
     Failure::new(
         RESOURCE_INSUFFICIENT,
         format!(
-            "the disk is nearly full, so this write is refused: the leader has {free} MiB free, and writes resume when it and most nodes have {needed} MiB (see `disk_reserve_mib`); delete and purge data, or enlarge the disk; reads are not affected"
+            "the disk is nearly full, so this write is refused: the leader has {free} MiB free, and writes resume when it and most nodes have {needed} MiB (see `disk_reserve_mib`); delete files outside the data directory, delete and purge data, or enlarge the disk; reads are not affected"
         ),
         Retry::Safe,
     )
@@ -651,13 +644,6 @@ fn stopped(group: GroupId) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn deleting_data_is_advised_only_while_it_is_possible() {
-        let advice = |free_mib: u64| disk_full(free_mib << 20, Reserve(256 << 20)).message;
-        assert!(advice(16).contains("delete and purge data"));
-        assert!(advice(15).contains("even deletions need 16 MiB"));
-    }
 
     #[tokio::test]
     async fn nobody_waits_for_a_turn_beyond_the_deadline() {
