@@ -17,7 +17,7 @@ use tower::{BoxError, ServiceExt as _};
 use yunbase_functions_types::METADATA;
 #[doc(hidden)]
 pub use yunbase_outbound::check_base_url;
-use yunbase_outbound::{Client, ClientBuilder, public_client_config};
+use yunbase_outbound::{Client, ClientBuilder, has_valid_port, public_client_config};
 
 /// Shorter than the idle timeouts of common proxies, so that a pooled connection is still open.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -73,6 +73,11 @@ impl Outbound {
         mut request: Request<Bytes>,
         response_bytes_max: usize,
     ) -> Result<Response<Bytes>, OutboundError> {
+        // Earlier releases stored such URLs, and the secrets would go to the default port.
+        if !has_valid_port(request.uri()) {
+            let reason = "the port of the URL is not a number up to 65535; set the URL again";
+            return Err(OutboundError::Unreachable(reason.to_owned()));
+        }
         let user_agent = HeaderValue::from_static(USER_AGENT);
         request.headers_mut().insert(header::USER_AGENT, user_agent);
         let response = self.0.request(request.map(Full::new)).await;
@@ -96,6 +101,21 @@ mod tests {
     use std::net::Ipv4Addr;
 
     use super::*;
+
+    #[tokio::test]
+    async fn an_invalid_port_opens_no_connection() {
+        let client = ClientBuilder::new(public_client_config().unwrap()).build_with(|_| {
+            Connector::new(tower::service_fn(|_: Uri| async {
+                Err::<TokioIo<TcpStream>, BoxError>("tried to connect".into())
+            }))
+        });
+        let outbound = Outbound(client);
+        for (port, reason) in [("9900", "tried to connect"), ("99000", "the port of")] {
+            let request = Request::get(format!("http://a.test:{port}/")).body(Bytes::new());
+            let outcome = outbound.send(request.unwrap(), 100).await;
+            assert!(format!("{outcome:?}").contains(reason), "{outcome:?}");
+        }
+    }
 
     #[tokio::test]
     async fn a_metadata_service_is_refused_however_its_address_is_written() {

@@ -233,7 +233,7 @@ fn host_of(url: &str) -> Option<String> {
         && !url.contains('#')
         && !host.is_empty()
         && !authority.contains('@')
-        && (authority == host || uri.port().is_some());
+        && yunbase_outbound::has_valid_port(&uri);
     is_valid.then(|| host.to_ascii_lowercase())
 }
 

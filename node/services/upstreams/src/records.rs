@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use http::Uri;
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::Failure;
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
@@ -139,15 +138,8 @@ fn checked_name(name: String) -> Result<String, Failure> {
 
 /// The URL is not repeated in the error, because it may hold a password.
 fn checked_url(url: &str) -> Result<String, Failure> {
-    let is_valid = url.parse::<Uri>().is_ok_and(|uri| {
-        let has_port = uri
-            .authority()
-            .is_some_and(|authority| authority.as_str() != authority.host());
-        matches!(uri.scheme_str(), Some("http" | "https"))
-            && uri.host().is_some_and(|host| !host.is_empty())
-            && has_port == uri.port_u16().is_some()
-    });
-    if is_valid && url.len() <= URL_BYTES_MAX && !url.contains(['?', '#', '@']) {
+    let is_valid = yunbase_outbound::check_base_url(url).is_ok();
+    if is_valid && url.len() <= URL_BYTES_MAX && !url.contains('@') {
         return Ok(url.trim_end_matches('/').to_owned());
     }
     Err(invalid(
