@@ -25,6 +25,9 @@ use crate::store::Scope;
 use crate::users::{Identity, OPENID_PREFIX};
 use crate::{Auth, random};
 
+/// WeChat's error for a login code that was exchanged before.
+const CODE_USED: i64 = 40_163;
+
 /// Asks WeChat for the phone number that a user has chosen with a button.
 #[doc(hidden)]
 pub trait PhoneNumbers: Send + Sync {
@@ -102,7 +105,14 @@ impl WechatClient {
         let request = http::Request::get(format!("{base}/sns/jscode2session?{query}"))
             .body(Bytes::new())
             .map_err(|_| misconfigured("its base URL is not a valid URL"))?;
-        let exchange = self.http.send(request, self.answer_bytes_max);
+        let send = || self.http.send(request.clone(), self.answer_bytes_max);
+        let mut is_repeated = false;
+        let exchange = async {
+            let first = send().await;
+            // The other side may have closed a pooled connection just as it was reused.
+            is_repeated = matches!(first, Err(OutboundError::Unreachable(_)));
+            if is_repeated { send().await } else { first }
+        };
         let response = tokio::time::timeout(self.timeout, exchange)
             .await
             .map_err(|_| unavailable("the request to WeChat timed out; try again"))?
@@ -123,6 +133,11 @@ impl WechatClient {
         }
         let answer: Answer = serde_json::from_slice(response.body())
             .map_err(|_| unavailable("cannot parse the response from WeChat"))?;
+        if is_repeated && answer.errcode == CODE_USED {
+            return Err(unavailable(
+                "the response from WeChat was lost; call wx.login and try again",
+            ));
+        }
         user_of(answer)
     }
 }
@@ -135,7 +150,7 @@ fn user_of(answer: Answer) -> AuthResult<WechatUser> {
                 .unionid
                 .filter(|id| !id.is_empty() && id.len() <= 128),
         }),
-        (40_029 | 40_163 | 41_008, _) => Err(AuthError::argument(
+        (40_029 | CODE_USED | 41_008, _) => Err(AuthError::argument(
             "the login code is invalid or already used; call wx.login again",
         )),
         (40_226, _) => Err(AuthError::new(
@@ -405,6 +420,37 @@ impl Auth {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Exchanges a code with a server that closes its first `lost` connections, and then gives `answer`.
+    async fn exchange_after(lost: usize, answer: &'static str) -> Result<String, Reason> {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let app = WechatRecord {
+            appid: "wx1".into(),
+            secret: "secret".into(),
+            base_url: format!("http://{}", listener.local_addr().unwrap()),
+            updated_at_ms: 0,
+        };
+        tokio::spawn(async move {
+            for _ in 0..lost {
+                let (socket, _) = listener.accept().await.unwrap();
+                socket.readable().await.unwrap();
+            }
+            let service = axum::Router::new().fallback(move || async move { answer });
+            axum::serve(listener, service).await
+        });
+        let client = WechatClient::new(&AuthLimits::default()).unwrap();
+        let user = client.code_to_session(&app, "code").await;
+        user.map(|user| user.openid).map_err(|error| error.reason)
+    }
+
+    #[tokio::test]
+    async fn a_code_is_sent_once_more_after_a_reset() {
+        let (valid, used) = (r#"{"openid":"o1"}"#, r#"{"errcode":40163}"#);
+        assert_eq!(exchange_after(1, valid).await, Ok("o1".to_owned()));
+        assert_eq!(exchange_after(2, valid).await, Err(Reason::Unavailable));
+        assert_eq!(exchange_after(1, used).await, Err(Reason::Unavailable));
+        assert_eq!(exchange_after(0, used).await, Err(Reason::InvalidArgument));
+    }
 
     #[test]
     fn lasting_refusals_do_not_invite_a_retry() {
