@@ -112,6 +112,11 @@ pub const KEYS: &[Key] = &[
         "file that contains acme_eab_hmac_key",
     ),
     key(
+        "restrict_wechat_urls",
+        "false",
+        "only owners and keys of the whole cluster may choose a base URL for WeChat or WeChat Pay",
+    ),
+    key(
         "metrics_address",
         "",
         "separate listen address for /metrics; empty = served on http_address",

@@ -31,6 +31,7 @@ const OWN_KEYS: &[&str] = &[
     "public_url",
     "raft_fast_failover",
     "replica_check_interval_s",
+    "restrict_wechat_urls",
     "tls_cert_file",
     "tls_key_file",
     "total_memory_mib",
@@ -55,6 +56,8 @@ pub struct NodeConfig {
     pub user_documents_examined_max: u64,
     /// Whether a leader on a silent node is replaced before the election timeout.
     pub raft_fast_failover: bool,
+    /// Whether only owners may choose a base URL other than WeChat's.
+    pub(crate) restrict_wechat_urls: bool,
     /// The interpreter of HTTP functions that are written in Python.
     pub(crate) functions_python: Option<PathBuf>,
     /// The memory of the node and its workers together; `None` if the size of the machine is unknown.
@@ -103,6 +106,7 @@ impl NodeConfig {
             alert_delay_s: layers.parse("alert_delay_s")?,
             user_documents_examined_max: layers.parse("user_documents_examined_max")?,
             raft_fast_failover: layers.parse("raft_fast_failover")?,
+            restrict_wechat_urls: layers.parse("restrict_wechat_urls")?,
             acme_external_account: external_account(layers)?,
             origin: layers.origin(),
         })

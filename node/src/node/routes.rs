@@ -144,7 +144,7 @@ fn routes(
         .with_policies(node.map.clone());
     let files = FileService::new(services.files.clone(), links, access);
     let members = MemberOrigins::new(node.map.clone());
-    let authenticator = Authenticator::new(services.keys.clone(), services.operators.clone());
+    let authenticator = authenticator(node, services);
     let backends = backends(node, services);
     let upstreams =
         yunbase_upstreams::grpc_routes(backends.upstreams.clone(), authenticator.clone());
@@ -293,13 +293,18 @@ fn with_public_url(node: &Replication, routes: axum::Router) -> axum::Router {
     }
 }
 
+fn authenticator(node: &Replication, services: &Services) -> Authenticator {
+    Authenticator::new(services.keys.clone(), services.operators.clone())
+        .restricting_wechat_urls(node.config.restrict_wechat_urls)
+}
+
 fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService>) -> GrpcServices {
     let Replication { map, execute, .. } = node;
     let Services {
         auth, store, peers, ..
     } = services;
     let (timeout, recorder) = (node.config.request_timeout, node.router.recorder());
-    let authenticator = || Authenticator::new(services.keys.clone(), services.operators.clone());
+    let authenticator = || authenticator(node, services);
     let router = Arc::new(node.handle());
     let enforced = Enforced::new(services.enforcer.clone(), router.clone());
     let https = services.https.clone();

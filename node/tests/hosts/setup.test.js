@@ -89,7 +89,7 @@ test('bad answers change nothing', SLOW, async () => {
 test('a dry run shows the keys of each kind of HTTPS, and its result is the same in Chinese', SLOW, async () => {
   const dry = [...shop.flags, '--url', 'api.example.com', '--no-backup', '--dry-run', `--http-address=127.0.0.1:${PORT}`];
   const own = await run(BINARY, dry);
-  assert.match(own.stderr, /acme_domains = "api.example.com"[^]*public_url = "https:\/\/api.example.com"[^]*total_memory_mib = [^]*accepts the terms/);
+  assert.match(own.stderr, /acme_domains = "api.example.com"[^]*public_url = "https:\/\/api.example.com"[^]*restrict_wechat_urls = true[^]*total_memory_mib = [^]*accepts the terms/);
   const behindProxy = await run(BINARY, [...dry, '--proxy'], { env: CHINESE });
   assert.match(behindProxy.stderr, /创建密钥[^]*public_url = "https:\/\/api.example.com"/);
   assert.doesNotMatch(behindProxy.stderr, /acme/);

@@ -81,6 +81,7 @@ pub struct Authenticator {
     keys: Arc<dyn KeyDirectory>,
     operators: Arc<Operators>,
     status_of: call::StatusOf,
+    restricts_wechat_urls: bool,
 }
 
 impl Authenticator {
@@ -90,6 +91,7 @@ impl Authenticator {
             keys,
             operators,
             status_of: yunbase_net::status::status_of,
+            restricts_wechat_urls: false,
         }
     }
 

@@ -383,16 +383,19 @@ impl AuthRpc for AuthService {
             .admit(&request, "SetWechat", Action::LoginChange, env)
             .await?;
         let asked = request.into_inner();
-        let outcome = self
-            .auth
-            .set_wechat(&scope, &asked.appid, &asked.secret, &asked.base_url)
-            .await;
         let action = if asked.secret.is_empty() {
             "login.remove_wechat"
         } else {
             "login.set_wechat"
         };
         let mut act = Act::new(action, &asked.appid);
+        if !asked.secret.is_empty() {
+            call.check_wechat_url(&asked.base_url, &act).await?;
+        }
+        let outcome = self
+            .auth
+            .set_wechat(&scope, &asked.appid, &asked.secret, &asked.base_url)
+            .await;
         // A URL that was not accepted may contain a password.
         if outcome.is_ok() && !asked.secret.is_empty() {
             act = act.with(asked.base_url);

@@ -9,7 +9,7 @@ use crate::records::{PROVIDERS, WechatRecord};
 use crate::store::{PAGE_MAX, Scope, Search};
 
 /// Where WeChat is, unless the environment says otherwise.
-const BASE_URL: &str = "https://api.weixin.qq.com";
+pub(crate) const BASE_URL: &str = "https://api.weixin.qq.com";
 
 /// A [`WechatRecord`] as it is stored.
 #[derive(Serialize, Deserialize)]

@@ -173,8 +173,11 @@ impl WechatRpc for Service {
     ) -> Reply<proto::VerifyAppSecretResponse> {
         let env = &request.get_ref().env;
         let admitted = self.admit(&request, "VerifyAppSecret", Action::LoginChange, env);
-        let (context, _) = admitted.await?;
-        let verdict = self.wechat.verify_secret(&context, request.into_inner());
+        let (context, call) = admitted.await?;
+        let request = request.into_inner();
+        let act = Act::new("login.set_wechat", &request.appid);
+        call.check_wechat_url(&request.base_url, &act).await?;
+        let verdict = self.wechat.verify_secret(&context, request);
         Ok(Response::new(verdict.await?))
     }
 
@@ -188,6 +191,7 @@ impl WechatRpc for Service {
         let request = request.into_inner();
         let mut act = Act::new("wechat.set_merchant", &request.mch_id);
         let base_url = request.base_url.clone();
+        call.check_wechat_url(&base_url, &act).await?;
         let outcome = self.wechat.set_merchant(&context, request).await;
         // A URL that was not accepted may contain a password.
         if outcome.is_ok() {

@@ -58,6 +58,7 @@ fn defaults(host: &Host, given: &Settings) -> Result<Vec<(&'static str, String)>
         ("data_dir", host.data_dir.display().to_string()),
         ("master_key_file", master_key),
         ("metrics_address", "127.0.0.1:7603".to_owned()),
+        ("restrict_wechat_urls", "true".to_owned()),
     ];
     if let Some(runtime) =
         std::env::var_os("YUNBASE_FUNCTIONS_RUNTIME").filter(|path| !path.is_empty())

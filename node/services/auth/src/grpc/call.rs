@@ -3,7 +3,8 @@
 
 use tonic::{Request, Response, Status};
 use yunbase_base::audit::record::{Act, Origin};
-use yunbase_base::call::Failure;
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::Scope;
 
@@ -11,6 +12,13 @@ use super::{Admitted, Authenticator};
 
 /// Converts a failure and its request id to a status.
 pub(super) type StatusOf = fn(Failure, &str) -> Status;
+
+/// WeChat's own base URLs. The empty one selects the default.
+const WECHAT_URLS: [&str; 3] = [
+    "",
+    crate::wechat_apps::BASE_URL,
+    "https://api.mch.weixin.qq.com",
+];
 
 /// An authorized call in an environment.
 #[non_exhaustive]
@@ -47,6 +55,15 @@ impl Authenticator {
     #[doc(hidden)]
     pub fn with_status(self, status_of: StatusOf) -> Self {
         Self { status_of, ..self }
+    }
+
+    /// Sets whether [`Call::check_wechat_url`] refuses a caller or only logs a warning.
+    #[doc(hidden)]
+    pub fn restricting_wechat_urls(self, restricts_wechat_urls: bool) -> Self {
+        Self {
+            restricts_wechat_urls,
+            ..self
+        }
     }
 
     /// Authorizes `action` in `env`, which must exist.
@@ -97,6 +114,28 @@ impl Call {
         Err(Status::permission_denied(format!(
             "a key of one environment cannot {operation}; use `yunbase login` as an owner, or a key of the whole cluster"
         )))
+    }
+
+    /// Checks that the caller may send the node's requests for WeChat to `base_url`, which can be a private address.
+    /// A refusal is audited as `act`.
+    pub async fn check_wechat_url(&self, base_url: &str, act: &Act) -> Result<(), Status> {
+        let access = &self.admitted.access;
+        if WECHAT_URLS.contains(&base_url.trim_end_matches('/'))
+            || access.allows(Action::ClusterChange, Place::Cluster)
+        {
+            return Ok(());
+        }
+        if !self.authenticator.restricts_wechat_urls {
+            tracing::warn!(
+                env = self.scope.env,
+                by = access.by(),
+                "a caller other than an owner chose a base URL for WeChat, which can reach private addresses; set restrict_wechat_urls = true to refuse this"
+            );
+            return Ok(());
+        }
+        let message = "only an owner or a key of the whole cluster may choose a base URL other than WeChat's, because `restrict_wechat_urls` is set; omit the URL, or ask an owner";
+        let failure = Failure::new(ErrorCode::PermissionDenied, message, Retry::Never);
+        self.finish(act.clone(), Err(failure)).await
     }
 
     /// Records `act`, if there is one, with its success or failure in the audit log, and returns the outcome.
