@@ -1,5 +1,7 @@
 //! `yunbase serve`: runs one node until it receives a signal to stop.
 
+#[cfg(target_os = "linux")]
+mod free_memory;
 mod raft_log;
 mod repeated_lines;
 mod runtime;
@@ -206,7 +208,7 @@ async fn serve(
         return Ok(());
     };
     #[cfg(target_os = "linux")]
-    tokio::spawn(release_free_memory());
+    tokio::spawn(free_memory::release());
     let reason = tokio::select! {
         reason = stop.next() => reason,
         failure = node.failed() => {
@@ -232,15 +234,6 @@ fn restart() -> ! {
     let error = yunbase_os::restart();
     tracing::error!(%error, "failed to restart; node is exiting");
     end_as_it_is(Exit::Failed)
-}
-
-/// The allocator returns freed memory to the system only while it is busy, so an idle node would keep its peak.
-#[cfg(target_os = "linux")]
-async fn release_free_memory() {
-    loop {
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        mimalloc::collect(false);
-    }
 }
 
 /// Ends the process without closing anything; nothing is lost with it that the logs do not have.
