@@ -4,10 +4,15 @@
 
 use std::io;
 use std::sync::mpsc;
+use std::time::Duration;
 
 use tokio::sync::oneshot;
 
 use crate::determinism::is_deterministic;
+
+/// The threads of the blocking pool take tasks in turn. With Tokio's 10 s, periodic work would keep all those of a past burst
+/// alive, each with megabytes in the allocator.
+pub(crate) const POOL_THREAD_IDLE_MAX: Duration = Duration::from_millis(100);
 
 type Work = Box<dyn FnOnce() + Send>;
 

@@ -19,7 +19,7 @@ use tokio::runtime::{Handle, Runtime};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::blocking_thread::run_blocking;
+use crate::blocking_thread::{POOL_THREAD_IDLE_MAX, run_blocking};
 use crate::check_quorum;
 use crate::commit_hold::CommitWanted;
 use crate::compaction;
@@ -82,6 +82,7 @@ impl Host {
             RaftRuntime::Own { threads } => {
                 let runtime = tokio::runtime::Builder::new_multi_thread()
                     .worker_threads(threads)
+                    .thread_keep_alive(POOL_THREAD_IDLE_MAX)
                     .thread_name(format!("raft-{}", options.node_id))
                     .enable_all()
                     .build()?;

@@ -116,9 +116,11 @@ fn entry_from_wire(entry: proto::Entry) -> Result<Entry, Malformed> {
     let payload = match entry.payload {
         None => EntryPayload::Blank,
         Some(proto::entry::Payload::Commands(commands)) => {
-            EntryPayload::Normal(Batch::from_packed(commands.count, commands.packed).ok_or(
-                Malformed("the commands of an entry do not match their count"),
-            )?)
+            // The log's tail keeps entries for long, and a slice would keep the stream's whole buffer, which can have megabytes.
+            let packed = bytes::Bytes::copy_from_slice(&commands.packed);
+            EntryPayload::Normal(Batch::from_packed(commands.count, packed).ok_or(Malformed(
+                "the commands of an entry do not match their count",
+            ))?)
         }
         Some(proto::entry::Payload::Membership(bytes)) => {
             let membership: Membership<NodeId, Peer> = membership_options()
@@ -268,4 +270,25 @@ pub(crate) fn refused(reason: Reason, detail: impl Into<String>) -> ResponseBody
         detail: detail.into(),
         leader: 0,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_does_not_keep_the_buffer_that_it_arrived_in() {
+        let command = bytes::Bytes::from_static(b"command");
+        let buffer = Batch::pack([&command]).packed().clone();
+        let entry = entry_from_wire(proto::Entry {
+            log_id: Some(proto::LogId::default()),
+            payload: Some(proto::entry::Payload::Commands(proto::Commands {
+                count: 1,
+                packed: buffer.clone(),
+            })),
+        });
+        assert!(buffer.is_unique());
+        let payload = entry.unwrap().payload;
+        assert!(matches!(payload, EntryPayload::Normal(batch) if *batch.packed() == buffer));
+    }
 }
