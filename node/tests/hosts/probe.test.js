@@ -124,3 +124,12 @@ test('isolation `process` without Landlock counts as `none`', async () => {
   assert.ok((await site.cli('fn', 'invoke', 'reader')).includes(fs.readFileSync(site.settings.master_key_file, 'utf8')));
   assert.deepEqual(await site.findings(/^host_/), ['host_container', 'host_no_landlock']);
 });
+
+test('functions run under a strict umask', async () => {
+  await site.nodes[0].server.kill();
+  fs.rmSync(path.join(site.nodes[0].data, 'functions'), { recursive: true });
+  await restart(['sh', '-c', 'umask 077 && exec "$@"', 'sh']);
+  await site.deploy({ masked: { source: 'exports.main = async () => "has run";' } });
+  assert.match(await site.cli('fn', 'invoke', 'masked'), /has run/);
+  assert.deepEqual(await site.findings(/^host_|^functions_/), []);
+});

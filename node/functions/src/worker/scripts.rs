@@ -1,6 +1,8 @@
 //! The worker's own program: JavaScript that is part of this binary, and is written to a folder that workers can read.
 
 use std::io::{self, Write};
+#[cfg(unix)]
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 const FILES: [(&str, &str); 32] = [
@@ -43,16 +45,20 @@ pub(crate) fn write(folder: &Path) -> io::Result<()> {
     std::fs::create_dir_all(folder)?;
     for (name, text) in FILES {
         let path = folder.join(name);
-        if std::fs::read(&path).is_ok_and(|present| present == text.as_bytes()) {
-            continue;
+        if !std::fs::read(&path).is_ok_and(|present| present == text.as_bytes()) {
+            // Replaced in one step: another worker may be starting.
+            let builder = &mut tempfile::Builder::new();
+            #[cfg(unix)]
+            builder.permissions(PermissionsExt::from_mode(0o644));
+            let mut file = builder.tempfile_in(folder)?;
+            file.write_all(text.as_bytes())?;
+            file.persist(&path)?;
         }
-        // Replaced in one step: another worker may be starting.
-        let builder = &mut tempfile::Builder::new();
-        #[cfg(unix)]
-        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644));
-        let mut file = builder.tempfile_in(folder)?;
-        file.write_all(text.as_bytes())?;
-        file.persist(path)?;
+        // The umask may have closed it to the user that workers of root run as.
+        #[cfg(target_os = "linux")]
+        if rustix::process::geteuid().is_root() {
+            std::fs::set_permissions(&path, PermissionsExt::from_mode(0o644))?;
+        }
     }
     Ok(())
 }

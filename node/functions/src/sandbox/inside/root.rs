@@ -62,6 +62,8 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
         let what = what.to_owned();
         move |error: io::Error| Refusal::new(what, error)
     };
+    // Workers of root run as another user, who must be able to read the tree.
+    let umask = rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
     // Any folder would do to begin with; this one is everywhere. What the machine has in it is seen again below `OLD`.
     let private = MountPropagationFlags::PRIVATE | MountPropagationFlags::REC;
     mount_change("/", private).map_err(|error| refuse("make mounts private")(error.into()))?;
@@ -128,6 +130,7 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
     fs::remove_dir(OLD).map_err(refuse("detach the old root"))?;
     mount_remount("/", MountFlags::BIND | MountFlags::RDONLY | plain, c"")
         .map_err(|error| refuse("remount the root read-only")(error.into()))?;
+    rustix::process::umask(umask);
     Ok(Root {
         node,
         proc: proc.map(|error| error.to_string()),
