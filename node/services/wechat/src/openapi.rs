@@ -112,6 +112,10 @@ impl Wechat {
         token: &str,
     ) -> Result<Response<Bytes>> {
         let Outgoing { path, query, body } = outgoing;
+        if methods::leads_up(path) {
+            let message = "the path contains `..`; give it as in WeChat's documentation";
+            return Err(Error::Argument(message.to_owned()));
+        }
         let query = form_urlencoded::Serializer::new(String::new())
             .append_pair("access_token", token)
             .extend_pairs(query)

@@ -133,7 +133,7 @@ impl Call {
             );
             return Ok(());
         }
-        let message = "only an owner or a key of the whole cluster may choose a base URL other than WeChat's, because `restrict_wechat_urls` is set; omit the URL, or ask an owner";
+        let message = "only an owner or a key of the whole cluster may choose a base URL other than WeChat's, because `restrict_wechat_urls` is set; ask an owner to make this change";
         let failure = Failure::new(ErrorCode::PermissionDenied, message, Retry::Never);
         self.finish(act.clone(), Err(failure)).await
     }

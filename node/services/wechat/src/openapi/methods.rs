@@ -71,6 +71,13 @@ const TABLE: &str = include_str!("methods.txt");
 
 static BUILT_IN: LazyLock<Vec<Method>> = LazyLock::new(|| rows().filter_map(parse_row).collect());
 
+/// Whether a proxy could resolve `target` to a place outside the path of the base URL.
+pub(super) fn leads_up(target: &str) -> bool {
+    let path = target.split('?').next().unwrap_or_default();
+    let path = percent_encoding::percent_decode_str(path).decode_utf8_lossy();
+    path.contains("..")
+}
+
 /// The starts of the paths at which WeChat names arguments in camelCase. The SDK converts all names to snake_case.
 const CAMEL_CASE_PATHS: [&str; 4] = [
     "/wxaapi/broadcast/",
@@ -130,9 +137,12 @@ impl Method {
                 "invalid method name `{}`: use up to {TEXT_BYTES_MAX} letters, digits, `.` and `_`, as in `shortlink.generate`",
                 excerpt(&self.name)
             )
-        } else if !self.path.starts_with('/') || !fits(&self.path, "/._-?=&") {
+        } else if !self.path.starts_with('/')
+            || !fits(&self.path, "/._-?=&")
+            || leads_up(&self.path)
+        {
             format!(
-                "invalid path `{}`: give a path of up to {TEXT_BYTES_MAX} characters without a host, as in `/wxa/genwxashortlink`",
+                "invalid path `{}`: give a path of up to {TEXT_BYTES_MAX} characters without a host or `..`, as in `/wxa/genwxashortlink`",
                 excerpt(&self.path)
             )
         } else if self.query.len() > QUERY_ARGUMENTS_MAX
@@ -257,8 +267,24 @@ mod tests {
     }
 
     #[test]
+    fn dots_lead_up_only_in_the_path() {
+        assert_eq!(
+            ["/%2e%2E/x", "/a/..", "/a.b?c=.."].map(leads_up),
+            [true, true, false]
+        );
+    }
+
+    #[test]
     fn a_path_cannot_lead_to_another_host() {
-        for path in ["", "wxa/x", ".other.test/", "@other.test/", "/a b", "/a#"] {
+        for path in [
+            "",
+            "wxa/x",
+            ".other.test/",
+            "@other.test/",
+            "/a b",
+            "/a#",
+            "/../x",
+        ] {
             let method = Method {
                 path: path.to_owned(),
                 ..BUILT_IN[0].clone()
