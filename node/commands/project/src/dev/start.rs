@@ -24,7 +24,9 @@ const DEFAULT_PORT: u16 = 7600;
 /// Name of the first operator, an owner.
 const OPERATOR: &str = "root";
 /// Longest a node may take to become ready: it may have a long log to apply.
-const READY_TIMEOUT: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(300);
+/// The time between two messages about a node that is not ready yet.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 const READY_POLL: Duration = Duration::from_millis(20);
 /// Longest wait for node 1 to answer a question.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
@@ -317,6 +319,7 @@ pub(super) async fn wait_ready(
     for k in nodes.clone() {
         let address = addresses(settings, k)?.http;
         let given_up = Instant::now() + READY_TIMEOUT;
+        let mut last_message = Instant::now();
         loop {
             let response = tokio::time::timeout(PROBE_TIMEOUT, probe(&address)).await;
             // Node `k` may be waiting for a quorum that includes a node that has exited.
@@ -334,6 +337,10 @@ pub(super) async fn wait_ready(
                 let seconds = READY_TIMEOUT.as_secs();
                 let message = format!("node {k} is not ready after {seconds} s: {reason}");
                 return Err(Problem::new(Exit::Unavailable, message));
+            }
+            if last_message.elapsed() >= PROGRESS_INTERVAL {
+                eprintln!("waiting for node {k}: {reason}");
+                last_message = Instant::now();
             }
             tokio::time::sleep(READY_POLL).await;
         }
