@@ -53,7 +53,12 @@ async function prepare(wechat) {
     execFileSync('cp', ['--archive', from, `${to}.partial`]);
     fs.renameSync(`${to}.partial`, to);
   };
-  if (fs.existsSync(kept)) return copy(kept, dev);
+  if (fs.existsSync(kept)) {
+    copy(kept, dev);
+    // A node that knows of its long shutdown delays all expiry.
+    for (const node of [1, 2, 3]) fs.rmSync(`${dev}/node${node}/data/retention-clock`, { force: true });
+    return;
+  }
   await (await startShop({ nodes: '3' })).fill(wechat);
   execFileSync(yunbase, ['dev', 'stop', '--dir', dev]);
   if (kept) copy(dev, kept);
@@ -106,6 +111,11 @@ const finalChecks = ({ shop, ledger, devices }, beganMs) => ({
   async timer() {
     const times = [beganMs, Date.now(), ...(await shop.find('ticks')).map(({ ms }) => ms).filter((ms) => ms > beganMs)].sort((a, b) => a - b);
     return times.slice(1).map((ms, at) => ms - times[at]).filter((gap) => gap > TIMER_GAP_MS_MAX).map((gap) => `it did not run for ${gap} ms`);
+  },
+  // Drift counts records that fail to expire as live data.
+  async expiry() {
+    await waitFor('the purge of deleted files', async () => (await shop.rows('storage', 'usage'))[0].deleted_files === 0);
+    await waitFor('the TTL index to empty its collection', async () => (await shop.find('payments')).length === 0);
   },
   async pruning() {
     const backups = (await shop.backup('list')).trim().split('\n').map((line) => JSON.parse(line));
