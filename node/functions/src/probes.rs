@@ -169,7 +169,18 @@ impl Targets {
         let restricted = path.join("restricted");
         fs::write(&restricted, "restricted")?;
         fs::set_permissions(&restricted, fs::Permissions::from_mode(0o400))?;
-        crate::sandbox::open_to_workers(&path.join("scripts"))?;
+        // Under a strict umask, the probes would not start, or fail without the sandbox's help.
+        for name in [
+            "scripts",
+            &format!("scripts/{WORKER_SCRIPT}"),
+            "packages",
+            "packages/own/index.js",
+            "packages/other",
+            "packages/other/index.js",
+            "secret",
+        ] {
+            crate::sandbox::open_to_workers(&path.join(name))?;
+        }
 
         let name = format!("yunbase-probe-{:016x}-", rand::random::<u64>());
         let abstract_name = format!("{name:x<ABSTRACT_BYTES$}");

@@ -236,12 +236,6 @@ impl Launcher {
         let folder = io_error("create the script and package directories");
         for own in [&options.scripts, &options.packages] {
             std::fs::create_dir_all(own).map_err(folder)?;
-            // The umask may have closed it to the user that workers of root run as.
-            #[cfg(target_os = "linux")]
-            if rustix::process::geteuid().is_root() {
-                let open = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-                std::fs::set_permissions(own, open).map_err(folder)?;
-            }
         }
         options.scripts = real_path(&options.scripts).map_err(folder)?;
         options.packages = real_path(&options.packages).map_err(folder)?;

@@ -131,5 +131,7 @@ test('functions run under a strict umask', async () => {
   await restart(['sh', '-c', 'umask 077 && exec "$@"', 'sh']);
   await site.deploy({ masked: { source: 'exports.main = async () => "has run";' } });
   assert.match(await site.cli('fn', 'invoke', 'masked'), /has run/);
+  await retry(async () => assert.match(await site.cli('status', '-o', 'json'), /"tried": ?[1-9]/));
+  assert.doesNotMatch(site.nodes[0].server.log, /self-test/);
   assert.deepEqual(await site.findings(/^host_|^functions_/), []);
 });
