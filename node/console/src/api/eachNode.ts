@@ -16,7 +16,9 @@ export async function callEach<M extends Method>(
   request: Request<M>,
   options: CallOptions = {},
 ): Promise<Answer<M>[]> {
-  const asked = nodes.order().map((node) => call(method, request, { timeoutMs: PATIENCE_MS, ...options, node }));
+  const origins = nodes.order();
+  const timeoutMs = origins.length > 1 ? PATIENCE_MS : undefined;
+  const asked = origins.map((node) => call(method, request, { timeoutMs, ...options, node }));
   const answers = await Promise.allSettled(asked);
   const good = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
   const failed = answers.find((answer) => answer.status === 'rejected');

@@ -14,6 +14,7 @@ import { stringifyJson } from '@/values/json';
 import { type Answer, call, type Request } from './call';
 import { database, type Operation, type OperationInput, type OperationResult } from './database';
 import { ApiError } from './error';
+import { pause } from './pause';
 import { type StreamMethod, stream } from './stream';
 import type { Method } from './transport';
 import type { StreamMethods } from './types';
@@ -159,7 +160,7 @@ export function useStream<M extends StreamMethod>(
             return;
           }
           setState('waiting');
-          await new Promise((resolve) => setTimeout(resolve, wait));
+          await pause(wait);
           wait = Math.min(wait * 2, AGAIN_MS_MAX);
         }
       }

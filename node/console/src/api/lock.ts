@@ -1,11 +1,10 @@
 // One tab at a time. Browsers have Web Locks for that, but only on pages that came by HTTPS or from this machine.
+import { pause } from './pause';
 
 /** How long another tab may hold the lease before it counts as gone. */
 const LEASE_MS = 10_000;
 /** Two tabs that take the lease in the same instant see each other after this. */
 const SETTLE_MS = 40;
-
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Runs `task` while no other tab of this origin runs one under the same name. */
 export async function withLock<T>(name: string, task: () => Promise<T>): Promise<T> {

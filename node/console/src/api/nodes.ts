@@ -1,11 +1,14 @@
 // Which nodes there are, and which one is asked. The page goes on with another one when its own has died.
+import { pause } from './pause';
 
 /** How long a node that did not answer is asked last. */
 const DOWN_MS = 10_000;
 /** A node that has answered within this time is taken for alive. */
 const FRESH_MS = 3_000;
-/** How long a node may take to say that it is alive. */
-const PING_MS = 2_000;
+/** How long a node may take to respond to a probe. A busy line delays all nodes alike. */
+const PROBE_MS = 20_000;
+/** After this time without a response, the next node is probed too. */
+const NEXT_PROBE_MS = 2_000;
 
 interface Node {
   origin: string;
@@ -72,18 +75,20 @@ export class Nodes {
    * out to be dead. Empty when none answers.
    */
   async alive(): Promise<string> {
+    const probes: Promise<string>[] = [];
+    const firstToRespond = (): Promise<string> => Promise.any(probes).catch(() => '');
+    let found: string | undefined;
     for (const origin of this.order()) {
       const node = this.nodes.find((one) => one.origin === origin);
       if (node && Date.now() - node.answeredAt < FRESH_MS) return origin;
-      try {
-        await fetch(`${origin}/healthz`, { signal: AbortSignal.timeout(PING_MS), cache: 'no-store' });
-        this.answered(origin);
-        return origin;
-      } catch {
-        this.failed(origin);
-      }
+      probes.push(fetch(`${origin}/healthz`, { signal: AbortSignal.timeout(PROBE_MS), cache: 'no-store' }).then(() => origin));
+      found = await Promise.race([firstToRespond(), pause(NEXT_PROBE_MS)]);
+      if (found) break;
+      this.failed(origin);
     }
-    return '';
+    found ||= await firstToRespond();
+    this.answered(found);
+    return found;
   }
 
   /** Calls `listener` when another node takes over. */

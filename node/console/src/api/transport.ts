@@ -2,6 +2,7 @@
 import { parseJson, stringifyJson } from '@/values/json';
 import { ApiError, errorOfAnswer, unreachable } from './error';
 import { nodes } from './nodes';
+import { pause } from './pause';
 import type { Methods } from './types';
 
 /** How long a node may take for an answer, unless the caller says otherwise. */
@@ -63,8 +64,6 @@ const OTHER_READS: ReadonlySet<string> = new Set<Method>([
 export function isRead(method: string): boolean {
   return OTHER_READS.has(method) || /\/(List|Describe|Read)/.test(method);
 }
-
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Aborts when `signal` does, or after some time. */
 function deadline(signal: AbortSignal | undefined, ms: number): { signal: AbortSignal; clear: () => void } {

@@ -1,5 +1,5 @@
 import { useTranslation } from 'react-i18next';
-import { type Action, permits, rolesFor } from '@/api/access';
+import { type Action, isOfCluster, permits, rolesFor } from '@/api/access';
 import { useSession } from '@/api/session';
 import { usePlace } from './place';
 
@@ -21,10 +21,13 @@ export function useAccess(): Access {
   return {
     hasClusterRole: roles.some(({ env }) => !env),
     can,
-    whyNot: (action, env) => {
+    whyNot: (action, env = here) => {
       if (can(action, env)) return undefined;
       const needed = rolesFor(action).map((role) => t(`roles.${role as 'owner'}`));
-      return t('whyNot', { action: t(`actions.${action}`), roles: needed.join(t('or')) });
+      const words = { action: t(`actions.${action}`), roles: needed.join(t('or')), env };
+      const hasRoleElsewhere = roles.some(({ role }) => rolesFor(action).includes(role));
+      if (!hasRoleElsewhere) return t('whyNot', words);
+      return t(env && !isOfCluster(action) ? 'whyNotHere' : 'whyNotOnCluster', words);
     },
   };
 }

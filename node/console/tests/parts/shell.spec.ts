@@ -81,6 +81,13 @@ test('a viewer is told why a page is closed', async ({ page }) => {
   await expect(page.getByText('You do not have permission to view end users. Required role: owner or developer.')).toBeVisible();
 });
 
+test('a refusal names the environment if the operator has the role in another one', async ({ page }) => {
+  await fake(page);
+  await asOperator(page, 'developer', 'other');
+  await page.goto('demo/users');
+  await expect(page.getByText('view end users in demo. Required role in that environment: owner or developer.')).toBeVisible();
+});
+
 test('the page goes on with another node', async ({ page, allowed }) => {
   allowed.push(/ERR_FAILED/, /localhost/);
   await fake(page);

@@ -23,6 +23,18 @@ test('the home page says why writes are refused, and leads to what takes the spa
   await expectAccessible(page);
 });
 
+for (const [name, text] of [
+  ['data_dir', 'refuses even sign-ins and deletions'],
+  ['chunk_dirs', 'you can still sign in and delete'],
+] as const) {
+  test(`the home page says whether deletions work when ${name} has no space at all`, async ({ page }) => {
+    await fake(page, { 'Space/GetSpace': () => ({ nodes: [nodeSpace(1, { name, state: 'full', freeBytes: 0 })] }) });
+    await asOperator(page);
+    await page.goto('demo/home');
+    await expect(page.getByRole('alert')).toContainText(text);
+  });
+}
+
 test('the cluster page has the days left of each disk and the traffic of all nodes', async ({ page }) => {
   const growing = { growthBytesPerDay: 500 * MIB, daysLeft: 40 };
   const nodes = [nodeSpace(1), nodeSpace(2, growing), nodeSpace(3, { growthBytesPerDay: -5 })];

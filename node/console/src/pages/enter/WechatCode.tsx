@@ -2,6 +2,7 @@ import { RotateCw } from 'lucide-react';
 import { useEffect, useEffectEvent, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { isError } from '@/api/error';
+import { pause } from '@/api/pause';
 import { post } from '@/api/transport';
 import type { SignInResponse, TakeWechatScanResponse, WechatScan } from '@/api/types';
 import { Button } from '@/ui/Button';
@@ -14,7 +15,7 @@ const REFUSALS = ['wrong_number', 'not_linked', 'linked_to_another', 'revoked'] 
 
 async function outcomeOf(secret: string, signal: AbortSignal): Promise<TakeWechatScanResponse> {
   for (;;) {
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await pause(POLL_MS);
     signal.throwIfAborted();
     try {
       const answer = await post('WechatSignIn/TakeWechatScan', { secret }, { signal });

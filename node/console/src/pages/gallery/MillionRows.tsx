@@ -1,4 +1,5 @@
 import { useMemo, useState } from 'react';
+import { pause } from '@/api/pause';
 import { Space, Toolbar } from '@/app/Page';
 import { TypeTag } from '@/ui/Badge';
 import { useFormat } from '@/ui/format';
@@ -33,7 +34,7 @@ export function MillionRows() {
   const format = useFormat();
   const [selection, setSelection] = useState(NOTHING);
   const rows = usePagedRows('gallery', COUNT, async ({ skip, limit, after }) => {
-    await new Promise((resolve) => setTimeout(resolve, 30));
+    await pause(30);
     const first = Number(after ?? 0) + skip;
     return { rows: Array.from({ length: limit }, (_, row) => document(first + row)), next: String(first + limit) };
   });

@@ -5,6 +5,8 @@ import { useFormat } from '@/ui/format';
 import { Note } from '@/ui/notes';
 
 const EVERY_MS = 15_000;
+/** Below this share of its reserve, a node accepts no writes at all. */
+const FLOOR = 1 / 16;
 
 /** Says which disk is full or nearly so, and where space can be freed. */
 export function DiskNote() {
@@ -14,12 +16,13 @@ export function DiskNote() {
   const disks = data?.nodes.flatMap(({ node, disks }) => disks.map((disk) => ({ ...disk, node }))) ?? [];
   const worst = disks.find(({ state }) => state === 'full') ?? disks.find(({ state }) => state === 'nearly_full');
   if (!worst) return null;
-  const { node, state, freeBytes, reserveBytes, daysLeft } = worst;
+  const { node, name, state, freeBytes, reserveBytes, daysLeft } = worst;
   const isFull = state === 'full';
+  const fullText = name === 'data_dir' && freeBytes < reserveBytes * FLOOR ? 'disk.exhausted' : 'disk.full';
   return (
     <Note tone={isFull ? 'danger' : 'warn'}>
       <p>
-        {t(isFull ? 'disk.full' : 'disk.nearlyFull', {
+        {t(isFull ? fullText : 'disk.nearlyFull', {
           node,
           free: format.bytes(freeBytes),
           reserve: format.bytes(reserveBytes),

@@ -1,3 +1,5 @@
+import { pause } from '@/api/pause';
+
 /** Rows that appear within this time share one request. */
 const GATHER_MS = 50;
 const UIDS_MAX = 1000;
@@ -15,7 +17,7 @@ export function batchByUser<Row extends { uid: string }>(request: (env: string, 
   function startBatch(env: string): Batch<Row> {
     const uids: string[] = [];
     const send = async () => {
-      await new Promise((resolve) => setTimeout(resolve, GATHER_MS));
+      await pause(GATHER_MS);
       if (gathering?.uids === uids) gathering = undefined;
       return new Map((await request(env, uids)).map((row) => [row.uid, row]));
     };

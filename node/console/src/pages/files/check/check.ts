@@ -1,6 +1,7 @@
 // A check of all files. It takes as long as there are files, so it goes on while people look at other pages.
 import { useSyncExternalStore } from 'react';
 import { ApiError } from '@/api/error';
+import { pause } from '@/api/pause';
 import { stream } from '@/api/stream';
 import type { VerifyFilesReport } from '@/api/types';
 
@@ -48,7 +49,7 @@ export async function startCheck(env: string, isDeep: boolean): Promise<void> {
         change({ ...check, report: current?.report, state: 'failed', error });
         return;
       }
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS * attempt));
+      await pause(PAUSE_MS * attempt);
     }
   }
 }

@@ -1,5 +1,6 @@
 // Uploads of this page, a few at a time. They go on while people look at other pages, and when nodes die.
 import { ApiError, isError } from '@/api/error';
+import { pause } from '@/api/pause';
 import type { StoredFile } from '@/api/types';
 import type { DroppedFile } from '@/ui/droppedFiles';
 import { nextName } from '../paths';
@@ -225,6 +226,6 @@ export class UploadQueue {
   }
 
   private wait(ms: number): Promise<void> {
-    return this.options.pause?.(ms) ?? new Promise((resolve) => setTimeout(resolve, ms));
+    return this.options.pause?.(ms) ?? pause(ms);
   }
 }

@@ -1,5 +1,6 @@
 import { call } from '@/api/call';
 import { ApiError } from '@/api/error';
+import { pause } from '@/api/pause';
 import { stream } from '@/api/stream';
 import type { FunctionLogEntry } from '@/api/types';
 import { failureOf } from '@/pages/logs/traces/parts';
@@ -68,7 +69,7 @@ async function entryOf(env: string, name: string, requestId: string): Promise<Fu
   try {
     while (requestId && Date.now() < until) {
       for await (const entry of stream('Functions/Logs', { env, name, requestId, limit: 1 })) return entry;
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      await pause(LOOK_MS);
     }
   } catch {
     // The error itself says enough.

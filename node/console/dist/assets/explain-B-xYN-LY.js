@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-CZls7Hf1.js";

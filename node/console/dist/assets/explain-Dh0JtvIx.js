@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-C0r77z-P.js";
