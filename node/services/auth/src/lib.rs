@@ -86,6 +86,8 @@ pub use store::Scope;
 pub(crate) use throttle::Counted;
 pub use web_actions::{is_login_action, web_login_action};
 pub use wechat::PhoneNumbers;
+#[doc(hidden)]
+pub use wechat_apps::{WECHAT_PAY_URL, WECHAT_URL};
 
 pub(crate) use passwords::Passwords;
 pub(crate) use random::bytes as random_bytes;

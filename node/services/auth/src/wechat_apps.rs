@@ -8,8 +8,10 @@ use crate::error::{AuthError, AuthResult};
 use crate::records::{PROVIDERS, WechatRecord};
 use crate::store::{PAGE_MAX, Scope, Search};
 
-/// Where WeChat is, unless the environment says otherwise.
-pub(crate) const BASE_URL: &str = "https://api.weixin.qq.com";
+/// The default base URL of a Mini Program.
+pub const WECHAT_URL: &str = "https://api.weixin.qq.com";
+/// The default base URL of a merchant.
+pub const WECHAT_PAY_URL: &str = "https://api.mch.weixin.qq.com";
 
 /// A [`WechatRecord`] as it is stored.
 #[derive(Serialize, Deserialize)]
@@ -49,7 +51,7 @@ impl Auth {
             return Ok(());
         }
         let base_url = if base_url.is_empty() {
-            BASE_URL
+            WECHAT_URL
         } else {
             base_url
         };
@@ -158,7 +160,7 @@ mod tests {
         let fixture = Fixture::new();
         let auth = auth_node(&fixture);
         let scope = auth.at(ENV);
-        let old = doc! { "_id": "wx1", "secret": "plain-1", "base_url": BASE_URL, "updated_at_ms": 1_i64 };
+        let old = doc! { "_id": "wx1", "secret": "plain-1", "base_url": WECHAT_URL, "updated_at_ms": 1_i64 };
         auth.store.insert(&scope, PROVIDERS, &old).await.unwrap();
         auth.set_wechat(&scope, "wx2", "plain-2", "").await.unwrap();
         for unencrypted in [1, 0] {

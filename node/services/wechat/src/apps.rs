@@ -7,9 +7,6 @@ use yunbase_auth::records::WechatRecord;
 use crate::error::{Error, Result, excerpt};
 use crate::{Context, Wechat};
 
-/// WeChat's own address, the default base URL of a Mini Program.
-pub(crate) const BASE_URL: &str = "https://api.weixin.qq.com";
-
 /// The credentials of a Mini Program. It has no `Debug`, so the secret cannot be logged.
 #[derive(Clone)]
 pub(crate) struct App {

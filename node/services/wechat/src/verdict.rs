@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use yunbase_auth::WECHAT_URL;
 use yunbase_protocol::proto::{VerifyAppSecretRequest, VerifyAppSecretResponse};
 
-use crate::apps::{App, BASE_URL};
+use crate::apps::App;
 use crate::error::{Error, Result};
 use crate::tokens::{self, WRONG_CREDENTIALS};
 use crate::transport::check_base_url;
@@ -29,7 +30,7 @@ impl Wechat {
                 return Err(Error::Argument(message.to_owned()));
             }
             (_, url) => {
-                let url = if url.is_empty() { BASE_URL } else { url };
+                let url = if url.is_empty() { WECHAT_URL } else { url };
                 check_base_url(url)?;
                 App {
                     base_url: url.trim_end_matches('/').to_owned(),

@@ -14,11 +14,7 @@ use super::{Admitted, Authenticator};
 pub(super) type StatusOf = fn(Failure, &str) -> Status;
 
 /// WeChat's own base URLs. The empty one selects the default.
-const WECHAT_URLS: [&str; 3] = [
-    "",
-    crate::wechat_apps::BASE_URL,
-    "https://api.mch.weixin.qq.com",
-];
+const WECHAT_URLS: [&str; 3] = ["", crate::WECHAT_URL, crate::WECHAT_PAY_URL];
 
 /// An authorized call in an environment.
 #[non_exhaustive]

@@ -6,16 +6,16 @@ use bytes::Bytes;
 use http::{Method, Request, Response, header};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
+use yunbase_auth::{WECHAT_PAY_URL, WECHAT_URL};
 
 use super::keys::{Signature, SigningKey};
 use super::results::Refusal;
-use crate::apps::{self, App};
+use crate::apps::App;
 use crate::error::{Error, Result, excerpt};
 use crate::records::{Kind, MerchantRecord, OrderKey};
 use crate::transport::{JSON, RESPONSE_BYTES_MAX, nonce};
 use crate::{Context, Wechat};
 
-const BASE_URL: &str = "https://api.mch.weixin.qq.com";
 const NOT_IN_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
 
 /// What WeChat Pay responded.
@@ -49,7 +49,7 @@ impl<'a> Client<'a> {
     /// A Mini Program's own base URL applies to all its calls, so a test setup cannot reach WeChat Pay by accident.
     fn base_url(&self) -> &str {
         match (&*self.merchant.base_url, &*self.app.base_url) {
-            ("", apps::BASE_URL) => BASE_URL,
+            ("", WECHAT_URL) => WECHAT_PAY_URL,
             ("", url) | (url, _) => url,
         }
     }
