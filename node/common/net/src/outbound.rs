@@ -75,7 +75,7 @@ impl Outbound {
     ) -> Result<Response<Bytes>, OutboundError> {
         // Earlier releases stored such URLs, and the secrets would go to the default port.
         if !has_valid_port(request.uri()) {
-            let reason = "the port of the URL is not a number up to 65535; set the URL again";
+            let reason = "the port of the URL is not a number from 1 to 65535; set the URL again";
             return Err(OutboundError::Unreachable(reason.to_owned()));
         }
         let user_agent = HeaderValue::from_static(USER_AGENT);

@@ -6,7 +6,7 @@ use hyper::Uri;
 pub fn has_valid_port(uri: &Uri) -> bool {
     let authority = uri.authority().map_or("", |authority| authority.as_str());
     let address = authority.rsplit('@').next().unwrap_or_default();
-    uri.port_u16().is_some() || Some(address.trim_end_matches(':')) == uri.host()
+    uri.port_u16().is_some_and(|port| port > 0) || Some(address.trim_end_matches(':')) == uri.host()
 }
 
 /// Checks a URL to which paths are appended. The error does not repeat it, because it may contain a password.
@@ -24,7 +24,7 @@ pub fn check_base_url(url: &str) -> Result<(), String> {
         {
             "has a user name, which would not be sent"
         }
-        Ok(uri) if !has_valid_port(&uri) => "has a port that is not a number up to 65535",
+        Ok(uri) if !has_valid_port(&uri) => "has a port that is not a number from 1 to 65535",
         Ok(_) if url.contains(['?', '#']) => "has a query or a fragment",
         Ok(_) => return Ok(()),
     };
@@ -53,6 +53,7 @@ mod tests {
             ("http://:80", "no host"),
             ("http://u:p@a.test", "user name"),
             ("http://a.test:9900x", "a port"),
+            ("http://a.test:0", "a port"),
             ("http://[::1]:99000", "a port"),
             ("http://a.test/?", "query"),
             ("http://a.test/b#", "fragment"),

@@ -131,7 +131,9 @@ impl Sender {
         if sender.url.parse().is_ok_and(|uri: http::Uri| {
             uri.host().is_some() && !yunbase_outbound::has_valid_port(&uri)
         }) {
-            return Err(invalid("the port of the URL must be a number up to 65535"));
+            return Err(invalid(
+                "the port of the URL must be a number from 1 to 65535",
+            ));
         }
         match sender.provider {
             Provider::Function => require(sender.provider, &[("function", &sender.function)])?,
