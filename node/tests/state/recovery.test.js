@@ -97,7 +97,7 @@ describe('one server with its backups in a bucket', () => {
       const contents = kept.map((file) => fs.readFileSync(file, 'utf8'));
       const { state: lost } = await shop.stored();
       await destroy(site);
-      assert.match(await recoverByPage(page, site), /left to do:\n {2}1\. start the node[^]*yunbase setup --config .*admin\.env[^]*yunbase doctor/);
+      assert.match(await recoverByPage(page, site), /left to do:\n {2}1\. start the node[^]*yunbase setup --config .*admin\.env[^]*repeat any erasure[^]*yunbase doctor/);
 
       assert.deepEqual(kept.map((file) => fs.readFileSync(file, 'utf8')), contents);
       for (const file of [...kept, node.config]) assert.equal(fs.statSync(file).mode & 0o077, 0, file);

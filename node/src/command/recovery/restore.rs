@@ -294,6 +294,10 @@ impl Recovery<'_> {
         if !restored.contains_key(CLUSTER) {
             self.to_do.push("create an operator in the console, with the setup code in the node's log; the backups have none".to_owned());
         }
+        self.to_do.push(
+            "repeat any erasure of a user, and any revocation, made after the last backup"
+                .to_owned(),
+        );
         self.to_do.push(format!(
             "update the recovery file, and replace your copies: yunbase recovery save {}{}",
             shell::word(&self.args.file),
