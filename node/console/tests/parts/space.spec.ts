@@ -23,15 +23,16 @@ test('the home page says why writes are refused, and leads to what takes the spa
   await expectAccessible(page);
 });
 
-for (const [name, text] of [
-  ['data_dir', 'refuses even sign-ins and deletions'],
-  ['chunk_dirs', 'you can still sign in and delete'],
+for (const [name, text, links] of [
+  ['data_dir', 'refuses even sign-ins and deletions', 1],
+  ['chunk_dirs', 'you can still sign in and delete', 3],
 ] as const) {
   test(`the home page says whether deletions work when ${name} has no space at all`, async ({ page }) => {
     await fake(page, { 'Space/GetSpace': () => ({ nodes: [nodeSpace(1, { name, state: 'full', freeBytes: 0 })] }) });
     await asOperator(page);
     await page.goto('demo/home');
     await expect(page.getByRole('alert')).toContainText(text);
+    await expect(page.getByRole('alert').getByRole('link')).toHaveCount(links);
   });
 }
 

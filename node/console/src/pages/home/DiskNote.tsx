@@ -18,7 +18,8 @@ export function DiskNote() {
   if (!worst) return null;
   const { node, name, state, freeBytes, reserveBytes, daysLeft } = worst;
   const isFull = state === 'full';
-  const fullText = name === 'data_dir' && freeBytes < reserveBytes * FLOOR ? 'disk.exhausted' : 'disk.full';
+  const isExhausted = name === 'data_dir' && freeBytes < reserveBytes * FLOOR;
+  const fullText = isExhausted ? 'disk.exhausted' : 'disk.full';
   return (
     <Note tone={isFull ? 'danger' : 'warn'}>
       <p>
@@ -30,10 +31,16 @@ export function DiskNote() {
         {!isFull && daysLeft !== undefined && t('disk.daysLeft', { days: daysLeft })}
       </p>
       <p>
-        <Link to={['cluster']}>{t('disk.toUse')}</Link> · <Link to={['data']}>{t('disk.toData')}</Link> ·{' '}
-        <Link to={['files']} search={{ tab: 'deleted' }}>
-          {t('disk.toFiles')}
-        </Link>
+        <Link to={['cluster']}>{t('disk.toUse')}</Link>
+        {!isExhausted && (
+          <>
+            {' · '}
+            <Link to={['data']}>{t('disk.toData')}</Link> ·{' '}
+            <Link to={['files']} search={{ tab: 'deleted' }}>
+              {t('disk.toFiles')}
+            </Link>
+          </>
+        )}
       </p>
     </Note>
   );

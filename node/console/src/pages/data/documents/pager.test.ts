@@ -82,6 +82,13 @@ test('fewer than were counted leave no rows without content', async () => {
   expect(pager.count).toBe(40);
 });
 
+test('more than were counted do not hide the first row', async () => {
+  const pager = new DocumentPager(collection(4).read, true, 100);
+  pager.total = 3;
+  expect(await ids(pager, 0)).toEqual(['0', '3']);
+  expect(pager.count).toBe(4);
+});
+
 test('another order is skipped through', async () => {
   const { read, asked } = collection(250);
   const pager = new DocumentPager(read, false, 100);

@@ -51,7 +51,9 @@ export class DocumentPager {
     }
     const [start, after] = this.nearest(row);
     const below = (this.total ?? Number.POSITIVE_INFINITY) - row - limit;
-    if (below < END_ROWS && below < row - start) return this.fromTheEnd(Math.max(below, 0), limit + Math.min(below, 0), signal);
+    // Reading from the end depends on the total, which may be outdated, so it must save some skipping.
+    const isEndNearer = below < END_ROWS && Math.max(below, 0) < row - start;
+    if (isEndNearer) return this.fromTheEnd(Math.max(below, 0), limit + Math.min(below, 0), signal);
     return this.onward(row, limit, start, after, signal);
   }
 
