@@ -25,6 +25,8 @@ before(async () => {
   relay = await uplink.relay(bucket.server.address().port, 'requests');
   await site.cli('db', 'collection', 'create', 'orders');
   await site.cli('storage', 'cp', write('clip', 'the earlier clip'), ':clip');
+  // The schedule copies files concurrently, and would defer this one if it reached the video first.
+  await site.cli('backup', 'create', ...direct());
   await site.cli('storage', 'cp', write('video', video), ':video');
 });
 after(() => {
