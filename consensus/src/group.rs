@@ -213,7 +213,7 @@ impl Group {
 
     /// Waits until this node's state reflects every command acknowledged anywhere before the call.
     /// Returns the applied index. On any member; waits through elections until the deadline. A follower
-    /// that lags and whose disk is full does not wait: ask the leader then.
+    /// that lags and has no room for the entries does not wait: ask the leader then.
     pub async fn read_barrier(&self, deadline: Instant) -> Result<u64, ReadError> {
         self.read_barrier_by(Barrier::Quorum, deadline).await
     }

@@ -74,6 +74,7 @@ pub(crate) type Answer = Result<ResponseBody, Refusal>;
 async fn append_entries(group: &Group, append: proto::Append) -> Answer {
     let from_reserve = append.from_reserve;
     let request = wire::append_from_wire(append)?;
+    group.reads().set_leader_uses_reserve(from_reserve);
     // A heartbeat has no entries, and goes on to tell who leads.
     if !request.entries.is_empty() && !group.inner.room.takes_entries(from_reserve) {
         return Err(no_room());

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use openraft::LinearizerOption;
@@ -42,7 +43,7 @@ const ROUND_MAX_READS: usize = 16 * 1024;
 /// Longest a single round may take before it is tried again; a read's own deadline bounds the tries.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Pause before a round is tried again when nobody leads.
+/// Pause before a round is tried again when nobody leads, and between two checks of a full disk.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// Why a round gave no index.
@@ -62,6 +63,8 @@ pub(crate) struct ReadIndex {
     rounds: BTreeMap<bool, mpsc::Sender<oneshot::Sender<RoundResult>>>,
     commit_wanted: CommitWanted,
     room: Arc<SharedRoom>,
+    /// As of the last append or heartbeat received.
+    leader_uses_reserve: AtomicBool,
 }
 
 impl ReadIndex {
@@ -95,6 +98,7 @@ impl ReadIndex {
                 rounds,
                 commit_wanted,
                 room,
+                leader_uses_reserve: AtomicBool::new(false),
             },
             tasks,
         )
@@ -186,11 +190,21 @@ impl ReadIndex {
         }
     }
 
-    /// A follower whose disk is full refuses the entries that a read would wait for. A leader has them.
+    /// Records whether the leader's entries may be stored in the owner's part of the disk reserve.
+    pub(crate) fn set_leader_uses_reserve(&self, uses_reserve: bool) {
+        self.leader_uses_reserve
+            .store(uses_reserve, Ordering::Relaxed);
+    }
+
+    /// Returns when this node is a follower that refuses the entries that a read would wait for.
     async fn until_entries_are_refused(&self) {
-        self.room.until_full().await;
-        if self.raft.is_leader() {
-            std::future::pending::<()>().await;
+        loop {
+            self.room.until_full().await;
+            let from_reserve = self.leader_uses_reserve.load(Ordering::Relaxed);
+            if !self.raft.is_leader() && !self.room.takes_entries(from_reserve) {
+                return;
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
 

@@ -8,9 +8,9 @@ use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use yunbase_consensus::{
-    ClusterId, DiskRoom, Group, GroupId, GrpcNetwork, Host, HostOptions, Lane, LogEngine,
-    LogOptions, Parties, Peer, PeerError, PeerNetwork, PeerRequest, PeerResponse, ProposeError,
-    ReadError, UnknownReason, plain_endpoints,
+    Admission, ClusterId, DiskRoom, Group, GroupId, GrpcNetwork, Host, HostOptions, Lane,
+    LogEngine, LogOptions, Parties, Peer, PeerError, PeerNetwork, PeerRequest, PeerResponse,
+    ProposeError, ReadError, UnknownReason, plain_endpoints,
 };
 
 use crate::cluster::{CLUSTER, Cluster, soon};
@@ -129,6 +129,34 @@ async fn a_follower_whose_disk_is_full_holds_no_read() {
     let refused = following.read_barrier(deadline).await.unwrap_err();
     assert!(refused.to_string().contains("disk"), "{refused}");
     assert!(Instant::now() < deadline);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_read_waits_for_entries_that_a_follower_stores_in_its_reserve() {
+    let cluster = Cluster::start(3, 1).await;
+    let group = GroupId(0);
+    cluster.put(group, "a=1").await;
+    cluster.converge(group).await;
+    let leader = cluster.leader(group).await;
+    let follower = 1 + leader % 3;
+    let (leading, following) = (cluster.group(leader, group), cluster.group(follower, group));
+    let set_admission = |node, admission| cluster.nodes[&node].host.set_admission(admission);
+    let write = |text| leading.propose_up_to(Admission::Owner, Bytes::from_static(text), soon());
+    set_admission(leader, Admission::Owner);
+    set_admission(follower, Admission::Owner);
+    write(b"b=1").await.unwrap();
+    cluster.converge(group).await;
+
+    *cluster.state(follower, group).apply_delay.lock().unwrap() = Duration::from_millis(300);
+    write(b"c=1").await.unwrap();
+    let written = leading.read_barrier(soon()).await.unwrap();
+    assert!(following.read_barrier(soon()).await.unwrap() >= written);
+
+    // With room on a majority, the leader sends ordinary entries, which the follower refuses.
+    set_admission(leader, Admission::All);
+    cluster.put(group, "d=1").await;
+    let refused = following.read_barrier(soon()).await.unwrap_err();
+    assert!(refused.to_string().contains("disk"), "{refused}");
 }
 
 /// Waits until nothing is under way: a proposal's place is given back a moment after its answer.
