@@ -31,6 +31,9 @@ test('each selected document is updated once, also when the update changes the f
   const apply = dialog.getByRole('button', { name: 'Update documents' });
   await dialog.getByRole('textbox').fill('{ $inc: { stock: 1 }, sold: true }');
   await expect(apply).toHaveAttribute('aria-disabled', 'true');
+  // Replacing highlighted text makes Chromium apply its colour inline, which the content security policy reports.
+  await dialog.getByRole('textbox').press('ControlOrMeta+a');
+  await dialog.getByRole('textbox').press('Backspace');
   await dialog.getByRole('textbox').fill('{ $inc: { stock: 1 } }');
   await apply.click();
   await expect(page.getByText('Updated 1,200 documents.')).toBeVisible();
