@@ -2,6 +2,7 @@
 import type { Page } from '@playwright/test';
 import { apiOf, type Call, newName } from '../api.ts';
 import { expect, expectAccessible, prefer, signIn, test } from '../console.ts';
+import { write } from '../editor.ts';
 import { cluster } from '../environment.ts';
 
 const env = cluster?.env ?? '';
@@ -23,13 +24,6 @@ async function products(call: Call): Promise<string> {
   await call('Data/Execute', { env, createIndex: { collection, name: 'by_name', fields: [{ path: 'name' }], unique: true } });
   await call('Data/Execute', { env, insert: { collection, documents } });
   return collection;
-}
-
-async function write(page: Page, name: RegExp, text: string): Promise<void> {
-  // The suggestions for an earlier text may cover the editor, so it is not clicked.
-  await page.getByRole('textbox', { name }).first().focus();
-  await page.keyboard.press('Control+a');
-  await page.keyboard.insertText(text);
 }
 
 async function add(page: Page, collection: string, text: string): Promise<void> {
@@ -127,8 +121,7 @@ test('a wrong operator in a rule is marked before the review, and other mistakes
 });
 
 test('a function that does not load is explained', async ({ page, allowed }) => {
-  // When typing replaces highlighted text, Chromium itself tries to keep its style.
-  allowed.push(/status of 400/, /Applying inline style/);
+  allowed.push(/status of 400/);
   await page.goto(`${env}/functions`);
   await page.getByRole('button', { name: '新建云函数' }).first().click();
   await page.getByRole('dialog').getByRole('textbox').fill(newName('f'));

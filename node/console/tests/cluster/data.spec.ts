@@ -3,6 +3,7 @@ import type { Download, Page } from '@playwright/test';
 import type { BsonDocument } from '../../src/api/types.ts';
 import { addOperator, apiOf, type Call, newName } from '../api.ts';
 import { expect, expectAccessible, prefer, signIn, test } from '../console.ts';
+import { write } from '../editor.ts';
 import { cluster } from '../environment.ts';
 
 const env = cluster?.env ?? '';
@@ -35,13 +36,6 @@ const grid = (page: Page) => page.getByRole('grid', { name: 'Documents' });
 const cell = (page: Page, text: string) => grid(page).getByRole('gridcell', { name: text, exact: true }).first();
 const panel = (page: Page, id: string) => page.getByRole('complementary', { name: id, exact: true });
 const contentOf = async (file: Download) => readFile(await file.path(), 'utf8');
-
-/** Writes a whole text into an editor. */
-async function write(page: Page, text: string): Promise<void> {
-  await page.getByRole('textbox', { name: 'Document as JSON' }).click();
-  await page.keyboard.press('Control+a');
-  await page.keyboard.insertText(text);
-}
 
 test('a collection is created, renamed and dropped', async ({ page }) => {
   // There is another one, so the list is not empty at the end.
@@ -85,7 +79,7 @@ test('a document is added, changed in each way, duplicated, removed and brought 
   await expect(page.locator('[data-point="U+202E"]').first()).toBeVisible();
 
   await page.keyboard.press('n');
-  await write(page, '{ "_id": "b", "title": "second", "n": 2 }');
+  await write(page, 'Document as JSON', '{ "_id": "b", "title": "second", "n": 2 }');
   await page.getByRole('button', { name: 'Add', exact: true }).click();
   await expect(panel(page, 'b')).toContainText('second');
   await page.keyboard.press('Escape');
@@ -106,7 +100,7 @@ test('a document is added, changed in each way, duplicated, removed and brought 
   await expectAccessible(page);
 
   await open.getByRole('radio', { name: 'JSON' }).check();
-  await write(page, '{ "_id": "a", "n": 1.0 }');
+  await write(page, 'Document as JSON', '{ "_id": "a", "n": 1.0 }');
   await page.keyboard.press('Control+s');
   await expect.poll(() => find(call, collection, { _id: 'a' })).toEqual([{ _id: 'a', n: { $numberDouble: '1.0' } }]);
 
@@ -132,14 +126,14 @@ test('two people who change the same document see both versions', async ({ page 
   await signIn(page);
   await page.goto(`${env}/data/${collection}/documents/a`);
   await panel(page, 'a').getByRole('radio', { name: 'JSON' }).check();
-  await write(page, '{ "_id": "a", "title": "mine", "n": 1 }');
+  await write(page, 'Document as JSON', '{ "_id": "a", "title": "mine", "n": 1 }');
   await other({ n: int(2) });
   await page.keyboard.press('Control+s');
   const dialog = page.getByRole('dialog', { name: 'Edit conflict' });
   await expect(dialog.locator('.cm-content')).toHaveCount(2);
   await expectAccessible(page);
   await dialog.getByRole('button', { name: 'Keep editing' }).click();
-  await write(page, '{ "_id": "a", "title": "mine", "n": 2 }');
+  await write(page, 'Document as JSON', '{ "_id": "a", "title": "mine", "n": 2 }');
   await page.keyboard.press('Control+s');
   await expect.poll(() => find(call, collection)).toEqual([{ _id: 'a', title: 'mine', n: int(2) }]);
 

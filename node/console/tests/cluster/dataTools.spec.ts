@@ -3,6 +3,7 @@ import type { Locator, Page } from '@playwright/test';
 import type { Request, Response } from '../../src/api/types.ts';
 import { addOperator, apiOf, type Call, newName } from '../api.ts';
 import { expect, expectAccessible, prefer, signIn, test } from '../console.ts';
+import { write } from '../editor.ts';
 import { cluster } from '../environment.ts';
 
 const env = cluster?.env ?? '';
@@ -25,13 +26,6 @@ const open = (page: Page, collection: string, tab: string) => page.goto(`${env}/
 
 const indexesOf = async (call: Call, collection: string) =>
   (await database(call, { listIndexes: { collection } })).described?.documents ?? [];
-
-/** Writes into an editor of code in the place of what is there. */
-async function write(page: Page, label: string | RegExp, text: string): Promise<void> {
-  await page.getByRole('textbox', { name: label }).click();
-  await page.keyboard.press('Control+a');
-  await page.keyboard.insertText(text);
-}
 
 /** Fills a field that makes suggestions, and leaves it: as long as they are open, nothing else can be reached. */
 async function fill(field: Locator, text: string): Promise<void> {

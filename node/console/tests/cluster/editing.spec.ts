@@ -2,6 +2,7 @@
 import type { BsonDocument } from '../../src/api/types.ts';
 import { apiOf, type Call, newName } from '../api.ts';
 import { expect, expectAccessible, signIn, test } from '../console.ts';
+import { replaceText } from '../editor.ts';
 import { cluster } from '../environment.ts';
 
 const env = cluster?.env ?? '';
@@ -29,12 +30,9 @@ test('each selected document is updated once, also when the update changes the f
   await page.getByRole('button', { name: 'Update', exact: true }).click();
   const dialog = page.getByRole('dialog', { name: 'Update 1,200 documents' });
   const apply = dialog.getByRole('button', { name: 'Update documents' });
-  await dialog.getByRole('textbox').fill('{ $inc: { stock: 1 }, sold: true }');
+  await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1 }, sold: true }');
   await expect(apply).toHaveAttribute('aria-disabled', 'true');
-  // Replacing highlighted text makes Chromium apply its colour inline, which the content security policy reports.
-  await dialog.getByRole('textbox').press('ControlOrMeta+a');
-  await dialog.getByRole('textbox').press('Backspace');
-  await dialog.getByRole('textbox').fill('{ $inc: { stock: 1 } }');
+  await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1 } }');
   await apply.click();
   await expect(page.getByText('Updated 1,200 documents.')).toBeVisible();
   expect(await count(call, collection, { stock: 2 })).toBe(1200);
@@ -42,7 +40,7 @@ test('each selected document is updated once, also when the update changes the f
   await page.goto(`${env}/data/${collection}/documents?filter=${encodeURIComponent('{"stock":0}')}`);
   await page.getByRole('gridcell', { name: 'Select row 1' }).click();
   await page.getByRole('button', { name: 'Update', exact: true }).click();
-  await page.getByRole('dialog').getByRole('textbox').fill("{ state: 'sold out' }");
+  await replaceText(page.getByRole('dialog').getByRole('textbox'), "{ state: 'sold out' }");
   await page.getByRole('button', { name: 'Update documents' }).click();
   await expect(page.getByText('Updated 1 document.')).toBeVisible();
   expect(await count(call, collection, { stock: 0, state: 'sold out' })).toBe(1);

@@ -1,6 +1,7 @@
 import type { Page } from '@playwright/test';
 import { addOperator, apiOf, type Call, newName } from '../api.ts';
 import { expect, expectAccessible, prefer, signIn, test } from '../console.ts';
+import { write } from '../editor.ts';
 import { cluster } from '../environment.ts';
 
 const env = cluster?.env ?? '';
@@ -22,13 +23,6 @@ async function addFunction(call: Call, files: Record<string, string> = { 'index.
 }
 
 const liveOf = async (call: Call, name: string) => (await call('Functions/Describe', { env, name })).function?.version;
-
-/** Takes the place of the whole text of an editor. */
-async function write(page: Page, label: string, text: string): Promise<void> {
-  await page.getByRole('textbox', { name: label }).click();
-  await page.keyboard.press('Control+a');
-  await page.keyboard.insertText(text);
-}
 
 const saved = (page: Page, number: number) => expect(page.getByText(`Version ${number} is live`)).toBeVisible();
 

@@ -2,6 +2,7 @@
 import type { Page } from '@playwright/test';
 import { addOperator, apiOf, type Call, newName } from '../api.ts';
 import { expect, expectAccessible, expectFits, prefer, signIn, test } from '../console.ts';
+import { write } from '../editor.ts';
 import { cluster } from '../environment.ts';
 import { runInMiniProgram } from '../miniProgram.ts';
 
@@ -167,7 +168,7 @@ test('a script counts a change before it is confirmed, and runs as a user', asyn
   const unpaid = async () =>
     (await call('Data/Execute', { env, find: { collection, filter: { paid: false } } })).found?.documents;
   const run = async (statement: string) => {
-    await page.getByRole('textbox', { name: 'Script' }).fill(`db.collection('${collection}').${statement}`);
+    await write(page, 'Script', `db.collection('${collection}').${statement}`);
     await page.getByRole('button', { name: 'Run', exact: true }).click();
   };
   const result = page.getByRole('region', { name: 'Result' });

@@ -1,5 +1,6 @@
 import type { Page } from '@playwright/test';
 import { expect, expectAccessible, expectFits, prefer, test } from '../console.ts';
+import { write } from '../editor.ts';
 import { fake } from '../fake.ts';
 import { scrollThrough } from '../work.ts';
 
@@ -100,10 +101,7 @@ test('two versions stand beside each other', async ({ page }) => {
 
 test('the editor marks what is no document', async ({ page }) => {
   await gallery(page);
-  const editor = page.getByRole('textbox', { name: 'Document' });
-  await editor.click();
-  await page.keyboard.press('Control+a');
-  await page.keyboard.insertText('{"a": 1 "b": 2}');
+  await write(page, 'Document', '{"a": 1 "b": 2}');
   await expect(page.locator('.cm-lintRange-error')).toBeVisible();
   await page.locator('.cm-lintRange-error').hover();
   await expect(page.getByText('Expected a comma or }')).toBeVisible();

@@ -1,15 +1,8 @@
-import type { Page } from '@playwright/test';
 import type { DeploySourceRequest } from '../../src/api/types.ts';
 import { expect, expectAccessible, expectFits, test } from '../console.ts';
+import { write } from '../editor.ts';
 import { asOperator, Failure, fake } from '../fake.ts';
 import { answers } from '../views/functions.ts';
-
-/** Writes into the file that is open. */
-async function write(page: Page, path: string, text: string): Promise<void> {
-  await page.getByRole('textbox', { name: path }).click();
-  await page.keyboard.press('Control+a');
-  await page.keyboard.insertText(text);
-}
 
 const conflict = new Failure(400, { code: 'failed_precondition', message: 'at version 8', reason: 'FUNCTION_CONFLICT' });
 

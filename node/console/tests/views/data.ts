@@ -1,5 +1,6 @@
 import type { Page } from '@playwright/test';
 import { documentAnswers, HOSTILE } from '../documents.ts';
+import { write } from '../editor.ts';
 import type { View } from './index.ts';
 
 const view = (name: string, path: string, prepare?: View['prepare']): View => ({
@@ -54,7 +55,7 @@ export const views: View[] = [
     answers: documentAnswers(({ insert }) => insert && { failure: duplicate }),
     prepare: async (page) => {
       await page.getByRole('button', { name: /^(New document|新建文档)$/ }).click();
-      await page.getByRole('textbox', { name: /JSON/ }).fill("{\n  _id: '00000001', // a comment\n  at: new Date(),\n}");
+      await write(page, /JSON/, "{\n  _id: '00000001', // a comment\n  at: new Date(),\n}");
       await page.keyboard.press('Control+s');
       await page.getByRole('alert').waitFor();
     },
