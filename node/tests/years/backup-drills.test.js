@@ -36,10 +36,9 @@ function atFirstBlock(work) {
   bucket.intercept = (method, key) => method === 'GET' && isBlock(key) && (done ??= work());
 }
 
-/** Leaves this much free, and waits until the node knows. */
+/** Keeps this much free, and waits until the node knows. */
 async function leave(mib) {
-  disk.clear();
-  await disk.leave(mib);
+  disk.hold(mib);
   await until(async () => {
     const response = await fetch(`${site.url}/metrics`, { headers: { authorization: `Bearer ${site.metricsToken}` } });
     return Math.abs(/^yunbase_disk_free_bytes (\S+)/m.exec(await response.text())[1] / MIB - disk.freeMib) < 2;
@@ -84,7 +83,7 @@ describe('drills', () => {
   });
 
   it('without room, a restore is refused, and a drill records its error while writes go on', { skip }, async () => {
-    await leave(300);
+    await leave(290);
     const refusal = /needs about 1[67] MiB on node 1, which has \d+ MiB of free disk space and must keep 320 MiB .*; delete and purge data, enlarge the disk/;
     await site.refuses(backup('restore', '--as', 'copy', '--yes'), 7, refusal);
     await site.cli(...backup('schedule', 'set'));
@@ -101,7 +100,7 @@ describe('drills', () => {
       let wasOpen;
       atFirstBlock(async () => {
         wasOpen = await isOpen(target);
-        await leave(300);
+        await leave(290);
       });
       await site.refuses(backup(...words), exit, /was stopped, because node 1 has \d+ MiB of free disk space and must keep 320 MiB/);
       assert.equal(wasOpen, true);

@@ -1,6 +1,7 @@
 'use strict';
 // A small ext4 file system of a node's own, and another program that takes its space. Mounting it needs root.
 
+const { spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const { run, succeed } = require('../internet/programs');
@@ -9,6 +10,8 @@ const MIB = 2 ** 20;
 
 class SmallDisk {
   #fillers = 0;
+  /** @type {NodeJS.Timeout | undefined} */
+  #holding;
 
   /** @param {string} folder */
   constructor(folder) {
@@ -28,6 +31,7 @@ class SmallDisk {
   }
 
   unmount() {
+    clearInterval(this.#holding);
     return run('umount', ['--lazy', this.folder]);
   }
 
@@ -45,8 +49,25 @@ class SmallDisk {
     if (bytes > 0 || mib === 0) await run('fallocate', ['--length', String(mib === 0 ? bytes + 256 * MIB : bytes), file]);
   }
 
-  /** Returns all that `leave` took. */
+  /** Keeps `mib` free until `clear`, while the node writes, or frees tens of MiB by purging its Raft log. @param {number} mib */
+  hold(mib) {
+    fs.mkdirSync(this.others, { recursive: true });
+    const file = path.join(this.others, 'held');
+    fs.appendFileSync(file, '');
+    const adjust = () => {
+      const excess = Math.trunc(this.freeMib - mib) * MIB;
+      const size = Math.max(0, fs.statSync(file).size + excess);
+      if (excess > 0) spawnSync('fallocate', ['--length', String(size), file]);
+      if (excess < 0) fs.truncateSync(file, size);
+    };
+    clearInterval(this.#holding);
+    adjust();
+    this.#holding = setInterval(adjust, 20);
+  }
+
+  /** Returns all that `leave` and `hold` took. */
   clear() {
+    clearInterval(this.#holding);
     fs.rmSync(this.others, { recursive: true, force: true });
   }
 }
