@@ -22,6 +22,8 @@ const PASSWORD = 'test-only-password-1';
 const COLLECTIONS = ['orders', 'products', 'shipments', 'payments', 'messages'];
 const DOCUMENTS = '/v1/database/instances/(default)/databases/(default)/collections';
 const PRELUDE = "const cloud = require('wx-server-sdk');\ncloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });\nconst db = cloud.database();\n";
+/** The daily quotas that each customer uses. */
+const QUOTAS = ['documents', 'bytes', 'calls', 'ai_tokens'];
 const QUIET_MS = 700;
 
 /** One function receives all events, so that the node starts few processes. */
@@ -230,7 +232,9 @@ class Shop {
     await retry(async () => {
       const state = await stateOf(this);
       for (const { openid } of customers) {
-        for (const name of ['_sys.usage', '_sys.ai_usage', '_sys.function_dead_letters', '_sys.function_logs']) assert.ok(JSON.stringify(state[name]).includes(openid), name);
+        // Tallies are saved every few seconds, so a save can fall between a customer's requests.
+        for (const quota of QUOTAS) assert.ok(state['_sys.usage'].some(({ _id }) => _id.endsWith(`/user.${quota}_per_day/${openid}`)), quota);
+        for (const name of ['_sys.ai_usage', '_sys.function_dead_letters', '_sys.function_logs']) assert.ok(JSON.stringify(state[name]).includes(openid), name);
         assert.ok((await read(this, 'messages')).some(({ _openid }) => _openid === openid));
       }
       await sleep(QUIET_MS);
