@@ -63,7 +63,14 @@ pub struct Layout(PathBuf);
 impl Layout {
     /// The folder `dir`, which need not exist.
     pub fn new(dir: &Path) -> io::Result<Self> {
-        std::path::absolute(dir).map(Self)
+        let dir = std::path::absolute(dir)?;
+        // Nodes keep this path, so it must not lead through a working directory that may be renamed.
+        let above = dir.ancestors().find(|path| path.ends_with(".."));
+        let direct = above.and_then(|above| {
+            let rest = dir.strip_prefix(above).ok()?;
+            Some(above.canonicalize().ok()?.join(rest))
+        });
+        Ok(Self(direct.unwrap_or(dir)))
     }
 
     /// The folder itself.
@@ -215,6 +222,17 @@ impl DevJson {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_folder_outlives_the_directory_that_it_was_named_from() {
+        let root = tempfile::tempdir().unwrap();
+        let work = root.path().join("work");
+        std::fs::create_dir(&work).unwrap();
+        let layout = Layout::new(&work.join("../dev")).unwrap();
+        std::fs::remove_dir(work).unwrap();
+        std::fs::create_dir(root.path().join("dev")).unwrap();
+        assert!(layout.path().is_dir());
+    }
 
     #[test]
     fn ports_follow_the_contract() {
