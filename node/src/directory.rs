@@ -11,9 +11,7 @@ use std::time::Instant;
 
 use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::cluster::refresh;
 use yunbase_base::functions::keys::FunctionKeys;
-use yunbase_consensus::GroupId;
 use yunbase_router::Router;
 
 /// The directory of a node.
@@ -24,29 +22,13 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// Looks up in `map`, and catches up through `router`'s replica of group 0.
+    /// Looks up in `map`, and catches up through `router`.
     pub fn new(map: SharedMap, router: Arc<Router>) -> Self {
         Self {
             functions: FunctionKeys::of_cluster(map.clone()),
             map,
             router,
         }
-    }
-
-    /// Loads everything that the cluster has acknowledged into the map. Returns `false` if this node's replica of group 0
-    /// does not have it by `deadline`.
-    pub(crate) async fn refresh(&self, deadline: Instant) -> bool {
-        let Some(cluster) = self.router.group(GroupId(0)) else {
-            return false;
-        };
-        let late = tokio::time::Instant::from_std(deadline);
-        if cluster.group().read_barrier(late).await.is_err() {
-            return false;
-        }
-        // Other callers may rely on this reload, so it must finish even if this request is dropped.
-        let (database, map) = (cluster.database().clone(), self.map.clone());
-        let reload = tokio::spawn(async move { refresh::refresh(&database, &map).await });
-        reload.await.is_ok()
     }
 }
 
@@ -78,7 +60,7 @@ impl KeyDirectory for Directory {
     fn catch_up(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
         Box::pin(async move {
             // Without a quorum, nothing new can have been acknowledged either, as far as this node can determine.
-            self.refresh(deadline).await;
+            self.router.refresh_map(deadline).await;
         })
     }
 }

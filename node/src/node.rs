@@ -46,6 +46,9 @@ use self::replication::Replication;
 use self::services::Services;
 use crate::config::NodeConfig;
 
+/// Longest wait for the current cluster map before clients are served. Without a majority, it does not arrive.
+const MAP_WAIT: Duration = Duration::from_secs(3);
+
 /// A running node.
 pub struct Node {
     opened: Opened,
@@ -128,6 +131,8 @@ impl Node {
         disk::start(&node, opened.chunks.clone());
         tasks::start(&node, &services, disks, checked.issues);
         space::start(&node, &services);
+        // The stored map may hold keys that were revoked while this node was down.
+        node.router.refresh_map(Instant::now() + MAP_WAIT).await;
         let http = routes::serve(&node, &services, ports)?;
         alerts::start(&node, &services);
         tracing::info!(

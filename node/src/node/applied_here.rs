@@ -16,8 +16,7 @@ use yunbase_base::policy::POLICIES;
 use yunbase_base::token_salt::TOKEN_SALTS;
 use yunbase_docdb::op::Op;
 use yunbase_faas::record::FUNCTIONS;
-
-use crate::directory::Directory;
+use yunbase_router::Router;
 
 /// The collections of the cluster map that decide access. Membership and placement are left out: a node writes them
 /// while it joins or leaves, when its own replica may receive nothing.
@@ -40,7 +39,7 @@ const IN_REPLICA: &[&str] = &[FUNCTIONS, PATHS];
 /// An executor whose successful writes are in force on this node.
 pub(super) struct AppliedHere {
     pub(super) inner: Arc<dyn Execute>,
-    pub(super) directory: Arc<Directory>,
+    pub(super) router: Arc<Router>,
 }
 
 impl Execute for AppliedHere {
@@ -49,12 +48,12 @@ impl Execute for AppliedHere {
         if !writes_to(&call.op, if is_cluster { IN_MAP } else { IN_REPLICA }) {
             return self.inner.execute(call);
         }
-        let (inner, directory) = (self.inner.clone(), self.directory.clone());
+        let (inner, router) = (self.inner.clone(), self.router.clone());
         let (env, deadline, id) = (call.env.clone(), call.deadline, call.request_id.clone());
         Box::pin(async move {
             let reply = inner.execute(call).await?;
             let is_applied = match is_cluster {
-                true => directory.refresh(deadline).await,
+                true => router.refresh_map(deadline).await,
                 false => wait_for_replica(&*inner, env, deadline, id).await,
             };
             is_applied.then_some(reply).ok_or_else(not_applied)

@@ -14,7 +14,7 @@ use yunbase_base::durable_file;
 use yunbase_base::spill::SpillFolder;
 use yunbase_cluster::inspect::own_views_of_leaders;
 use yunbase_cluster::peer::PeerCalls;
-use yunbase_consensus::{GroupId, MembershipError, NodeId, Peer};
+use yunbase_consensus::{Admission, GroupId, MembershipError, NodeId, Peer};
 use yunbase_docdb::Database;
 use yunbase_docdb::rocks_options::RocksShared;
 use yunbase_router::group_runtime::GroupRuntime;
@@ -145,6 +145,8 @@ impl Groups {
         let belongs = self.node.map.get().belongs(id, own);
         let group = match (self.node.router.group(id), self.closed.get(&id)) {
             (Some(group), _) => group,
+            // The map is also updated while the disk has no room for a new replica.
+            (None, _) if self.node.host.admission() == Admission::Nothing => return Ok(()),
             (None, None) if belongs || founders.is_some() => self.open_one(id).await?,
             (None, Some(database)) if belongs && database.strong_count() == 0 => {
                 self.open_one(id).await?

@@ -119,7 +119,7 @@ impl Replication {
         let replication = Self {
             execute: Arc::new(AppliedHere {
                 inner: Arc::new(RouterHandle(router.clone())),
-                directory: directory.clone(),
+                router: router.clone(),
             }),
             directory,
             scan_threads: opened.scan_threads.clone(),
@@ -156,7 +156,7 @@ impl Replication {
     pub(super) fn fail_fast_applied(&self) -> Arc<dyn Execute> {
         Arc::new(AppliedHere {
             inner: self.fail_fast(),
-            directory: self.directory.clone(),
+            router: self.router.clone(),
         })
     }
 

@@ -1,12 +1,14 @@
 //! The long-running tasks of a node: the peer port, and all background work.
 
 use std::sync::Arc;
+use std::time::Duration;
 use yunbase_backup_service::{OwnNode, Scheduler};
 use yunbase_cluster::balancer::Balancer;
 use yunbase_cluster::deletions::purge::Purger;
 use yunbase_cluster::divergence::Checker;
 use yunbase_cluster::moves::Mover;
 
+use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -22,6 +24,7 @@ use yunbase_cluster::{encryption, join, monitor, reconcile, removal};
 use yunbase_faas::NodeFunctions;
 use yunbase_files::blobs::server::ChunkService;
 use yunbase_insight::PeerInsight;
+use yunbase_jobs::every;
 use yunbase_net::lanes;
 use yunbase_router::forward::ForwardServer;
 use yunbase_router::maintenance;
@@ -32,6 +35,9 @@ use super::opened::Opened;
 use super::registration::{Registration, register};
 use super::replication::Replication;
 use super::services::Services;
+
+/// About how long a node whose replica of group 0 stores nothing still accepts a revoked key.
+const MAP_SYNC_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Serves the peer port. Raft's lane runs on Raft's own threads.
 pub(super) fn serve_peers(
@@ -121,6 +127,11 @@ pub(super) fn start(
 }
 
 fn start_placement(jobs: &Spawner) {
+    jobs.spawn("cluster-map-sync", |node, _, stop| {
+        let router = node.router.clone();
+        let passes = every(MAP_SYNC_INTERVAL, stop).cancel_on_stop();
+        Box::pin(async move { passes.run(|| router.sync_map().map(|()| None)).await })
+    });
     jobs.spawn("mover", |node, services, stop| {
         let mover = Mover {
             router: node.router.clone(),

@@ -184,7 +184,8 @@ impl Fixture {
             }
         };
         if call.env == CLUSTER_ENV {
-            self.map.install(refresh::load(&self.database).unwrap());
+            let documents = refresh::MapDocuments::read(&self.database).unwrap();
+            documents.install(&self.map).unwrap();
         }
         Ok(reply)
     }

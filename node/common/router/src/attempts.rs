@@ -114,7 +114,7 @@ impl Router {
         while maps.changed().await.is_ok() && self.map.get().belongs(local.id(), self.node_id) {}
     }
 
-    fn request(
+    pub(crate) fn request(
         &self,
         group: GroupId,
         env: &str,

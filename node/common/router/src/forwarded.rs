@@ -12,12 +12,15 @@ use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, level}
 use crate::group_runtime::{Attempt, WriteRequest};
 use crate::outcome::unknown;
 use crate::transaction::TurnRequest;
-use crate::{Router, watch_source};
+use crate::{Router, map_sync, watch_source};
 
 impl Router {
     pub(crate) async fn lead(&self, request: ForwardRequest) -> ForwardResponse {
         if let Some(turns) = TurnRequest::of(&request.body) {
             return Box::pin(self.serve_turns(turns)).await;
+        }
+        if let Some(after) = map_sync::requested_after(&request) {
+            return Box::pin(self.serve_map(after)).await;
         }
         let deadline =
             Instant::now() + Duration::from_millis(request.remaining_ms).min(self.timeout);

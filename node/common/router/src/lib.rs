@@ -20,6 +20,7 @@ mod handle;
 pub mod leader_hints;
 mod leadership;
 pub mod maintenance;
+mod map_sync;
 mod outcome;
 mod output;
 mod rates;
@@ -67,6 +68,8 @@ pub use handle::{Leaders, OpenSessions, RouterHandle, SessionFuture};
 pub struct Router {
     node_id: NodeId,
     map: SharedMap,
+    /// When the last confirmed copy of another node's map began. Locked during a copy.
+    map_copied_at: tokio::sync::Mutex<Option<Instant>>,
     groups: RwLock<HashMap<GroupId, Arc<GroupRuntime>>>,
     contacts: RwLock<HashMap<GroupId, Arc<Contact>>>,
     forward: ForwardPool,
@@ -95,6 +98,7 @@ impl Router {
         Arc::new_cyclic(|this| Self {
             node_id,
             map,
+            map_copied_at: tokio::sync::Mutex::default(),
             groups: RwLock::default(),
             contacts: RwLock::default(),
             forward,

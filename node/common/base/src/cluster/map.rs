@@ -13,6 +13,7 @@ use bson::RawDocumentBuf;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 use yunbase_consensus_types::{GroupId, NodeId};
+use yunbase_docdb_core::Position;
 
 use super::aliases::Aliases;
 use super::placement::{Candidate, Placement, place};
@@ -221,6 +222,8 @@ struct Encryption {
 struct Refreshes {
     begun: AtomicU64,
     alone: Arc<tokio::sync::Mutex<()>>,
+    /// Of the installed map, which is ahead of the local replica if another node has supplied it.
+    position: parking_lot::Mutex<Position>,
 }
 
 impl Default for SharedMap {
@@ -250,15 +253,25 @@ impl SharedMap {
         self.changes.send_modify(|version| *version += 1);
     }
 
-    /// Replaces everything with what was read from group 0. Keeps the old map if this node cannot decrypt the new one.
+    /// The last change of group 0 that the map is known to reflect.
+    pub fn position(&self) -> Position {
+        *self.refreshes.position.lock()
+    }
+
+    /// Replaces everything with what was read from group 0, unless that is older or this node cannot decrypt it.
     pub(crate) fn install(&self, loaded: Loaded) {
         let Loaded {
+            position,
             mut map,
             aliases,
             policies,
             lifecycle,
             token_salts,
         } = loaded;
+        let mut installed = self.refreshes.position.lock();
+        if position < *installed {
+            return;
+        }
         let settings = map.settings.as_ref();
         let is_active = settings.is_some_and(|s| master_key::is_encrypted(&s.authority_key));
         if let Err(error) = self.decrypt_secrets(&mut map) {
@@ -271,6 +284,7 @@ impl SharedMap {
         self.lifecycle.store(Arc::new(lifecycle));
         self.token_salts.store(Arc::new(token_salts));
         self.set(map);
+        *installed = position;
     }
 
     fn decrypt_secrets(&self, map: &mut ClusterMap) -> Result<(), MasterKeyError> {

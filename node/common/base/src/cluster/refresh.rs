@@ -9,10 +9,11 @@ use super::lifecycle::{
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use bson::RawDocumentBuf;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
-use yunbase_docdb_core::{Budget, Database, ErrorCode};
+use yunbase_docdb_core::{Budget, Database, ErrorCode, Position};
 
 use super::aliases::{ALIASES, Aliases, PINNED_ALIASES};
 use super::map::{ClusterMap, SharedMap, records};
@@ -23,8 +24,30 @@ use crate::token_salt::{TOKEN_SALTS, TokenSalt};
 /// Reads of the map while group 0 keeps changing. The change that spoils the last one starts another refresh.
 const LOADS_MAX: usize = 4;
 
+/// The collections of group 0 that the map is built from.
+const COLLECTIONS: &[&str] = &[
+    ALIASES,
+    BALANCER,
+    DELETED,
+    ENVIRONMENTS,
+    FEATURE_LEVEL,
+    GROUPS,
+    KEYS,
+    MOVES,
+    NODES,
+    PINNED_ALIASES,
+    POLICIES,
+    RECOVERIES,
+    REMOVED_NODES,
+    RESTORED,
+    RESTORES,
+    SETTINGS,
+    TOKEN_SALTS,
+];
+
 /// Everything that a node keeps in memory of group 0, with secrets as they are stored.
 pub(crate) struct Loaded {
+    pub(crate) position: Position,
     pub(crate) map: ClusterMap,
     pub(crate) aliases: Aliases,
     pub(crate) policies: HashMap<String, Arc<Policy>>,
@@ -55,25 +78,81 @@ pub async fn refresh(database: &Arc<Database>, map: &SharedMap) {
     let Some(_alone) = map.begin_refresh().await else {
         return;
     };
-    let database = database.clone();
-    match tokio::task::spawn_blocking(move || load(&database)).await {
-        Ok(Ok(loaded)) => map.install(loaded),
+    let (database, map) = (database.clone(), map.clone());
+    let reload = move || MapDocuments::read(&database)?.install(&map);
+    match tokio::task::spawn_blocking(reload).await {
+        Ok(Ok(())) => {}
         Ok(Err(reason)) => tracing::warn!(reason, "failed to read the cluster map"),
         Err(error) => tracing::warn!(%error, "failed to read the cluster map"),
     }
 }
 
-/// Reads the map from a replica of group 0.
-pub(crate) fn load(database: &Database) -> Result<Loaded, String> {
-    // Each collection is read from its own view, so a record that moves between two could be missed in both.
-    let position = || database.last_change().map_err(|error| error.to_string());
-    for _ in 1..LOADS_MAX {
-        let (before, loaded) = (position()?, load_once(database)?);
-        if position()? == before {
-            return Ok(loaded);
+/// The stored documents that the map is built from. A node whose own replica lags gets them from another node.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct MapDocuments {
+    /// They reflect at least the changes of group 0 up to here.
+    pub position: Position,
+    /// By collection.
+    pub collections: BTreeMap<String, Vec<RawDocumentBuf>>,
+}
+
+impl MapDocuments {
+    /// Reads them from a replica of group 0.
+    pub fn read(database: &Database) -> Result<Self, String> {
+        // Each collection is read from its own view, so a record that moves between two could be missed in both.
+        let position = || database.last_change().map_err(|error| error.to_string());
+        let mut read = Self::default();
+        for _ in 0..LOADS_MAX {
+            read.position = position()?;
+            for &name in COLLECTIONS {
+                let documents = read_collection(database, name)?;
+                read.collections.insert(name.to_owned(), documents);
+            }
+            if position()? == read.position {
+                break;
+            }
+        }
+        Ok(read)
+    }
+
+    /// Replaces the contents of `map`, unless those are newer.
+    pub fn install(&self, map: &SharedMap) -> Result<(), String> {
+        map.install(parse(self)?);
+        Ok(())
+    }
+}
+
+fn read_collection(database: &Database, collection: &str) -> Result<Vec<RawDocumentBuf>, String> {
+    let mut documents = Vec::new();
+    let mut after = Vec::new();
+    loop {
+        let op = Op::Find {
+            collection: collection.to_owned(),
+            find: FindOp {
+                after,
+                ..FindOp::default()
+            },
+        };
+        match database.read(CLUSTER_ENV, &op, &Budget::new(&|| false), 0) {
+            Ok(OpReply::Found {
+                documents: page,
+                next,
+            }) => {
+                documents.extend(page);
+                if next.is_empty() {
+                    return Ok(documents);
+                }
+                after = next;
+            }
+            Ok(other) => {
+                return Err(format!("unexpected reply from the database: {other:?}"));
+            }
+            // The bootstrapping node has not created it yet.
+            Err(error) if error.code == ErrorCode::CollectionNotExist => return Ok(documents),
+            Err(error) => return Err(error.to_string()),
         }
     }
-    load_once(database)
 }
 
 fn by_name<T>(records: Vec<T>, name: fn(&T) -> &String) -> BTreeMap<String, T> {
@@ -81,69 +160,43 @@ fn by_name<T>(records: Vec<T>, name: fn(&T) -> &String) -> BTreeMap<String, T> {
     named.map(|one| (name(&one).clone(), one)).collect()
 }
 
-fn load_once(database: &Database) -> Result<Loaded, String> {
-    let all = |collection: &str| {
-        let mut documents = Vec::new();
-        let mut after = Vec::new();
-        loop {
-            let op = Op::Find {
-                collection: collection.to_owned(),
-                find: FindOp {
-                    after,
-                    ..FindOp::default()
-                },
-            };
-            match database.read(CLUSTER_ENV, &op, &Budget::new(&|| false), 0) {
-                Ok(OpReply::Found {
-                    documents: page,
-                    next,
-                }) => {
-                    documents.extend(page);
-                    if next.is_empty() {
-                        return Ok(documents);
-                    }
-                    after = next;
-                }
-                Ok(other) => {
-                    return Err(format!("unexpected reply from the database: {other:?}"));
-                }
-                // The bootstrapping node has not created it yet.
-                Err(error) if error.code == ErrorCode::CollectionNotExist => return Ok(documents),
-                Err(error) => return Err(error.to_string()),
-            }
-        }
+fn parse(documents: &MapDocuments) -> Result<Loaded, String> {
+    let all = |name: &str| {
+        let found = documents.collections.get(name);
+        found.ok_or_else(|| format!("collection `{name}` is missing from the cluster map"))
     };
     let mut map = ClusterMap::from_documents(
-        &all(NODES)?,
-        &all(REMOVED_NODES)?,
-        &all(ENVIRONMENTS)?,
-        &all(KEYS)?,
-        &all(SETTINGS)?,
+        all(NODES)?,
+        all(REMOVED_NODES)?,
+        all(ENVIRONMENTS)?,
+        all(KEYS)?,
+        all(SETTINGS)?,
     )?;
-    let policies = records::<PolicyRecord>(&all(POLICIES)?)?.into_iter();
+    let policies = records::<PolicyRecord>(all(POLICIES)?)?.into_iter();
     let policies = policies.map(|record| (record.env.clone(), Arc::new(record.into())));
-    let level = records::<LevelRecord>(&all(FEATURE_LEVEL)?)?.pop();
-    let groups = records::<GroupRecord>(&all(GROUPS)?)?.into_iter();
+    let level = records::<LevelRecord>(all(FEATURE_LEVEL)?)?.pop();
+    let groups = records::<GroupRecord>(all(GROUPS)?)?.into_iter();
     let layout = Layout {
         groups: groups.map(|group| (group.id, group)).collect(),
-        moves: by_name::<MoveRecord>(records(&all(MOVES)?)?, |one| &one.env),
-        balancer: records(&all(BALANCER)?)?.pop().unwrap_or_default(),
+        moves: by_name::<MoveRecord>(records(all(MOVES)?)?, |one| &one.env),
+        balancer: records(all(BALANCER)?)?.pop().unwrap_or_default(),
     };
     layout.apply(&mut map);
     let lifecycle = Lifecycle {
         layout,
-        deleted: by_name::<DeletedEnv>(records(&all(DELETED)?)?, |one| &one.name),
-        restores: by_name::<OpenRestore>(records(&all(RESTORES)?)?, |one| &one.env),
-        restored: by_name::<FinishedRestore>(records(&all(RESTORED)?)?, |one| &one.env),
+        deleted: by_name::<DeletedEnv>(records(all(DELETED)?)?, |one| &one.name),
+        restores: by_name::<OpenRestore>(records(all(RESTORES)?)?, |one| &one.env),
+        restored: by_name::<FinishedRestore>(records(all(RESTORED)?)?, |one| &one.env),
         level: level.map(|record| record.level),
         recoveries: all(RECOVERIES)?.len(),
         active: map.environments.clone(),
     };
     Ok(Loaded {
+        position: documents.position,
         lifecycle,
         map,
-        aliases: Aliases::new(records(&all(ALIASES)?)?).with_pins(records(&all(PINNED_ALIASES)?)?),
-        token_salts: by_name::<TokenSalt>(records(&all(TOKEN_SALTS)?)?, |one| &one.env),
+        aliases: Aliases::new(records(all(ALIASES)?)?).with_pins(records(all(PINNED_ALIASES)?)?),
+        token_salts: by_name::<TokenSalt>(records(all(TOKEN_SALTS)?)?, |one| &one.env),
         policies: policies.collect(),
     })
 }

@@ -1,0 +1,250 @@
+//! Keeps the cluster map current while this node's replica of group 0 is not.
+//!
+//! A replica stops following when its disk is full, when it is quarantined, or when it cannot reach its leader. The node
+//! can still forward requests, and would admit them with revoked keys and route them to purged environments. It therefore
+//! copies the map from other nodes, into memory only. A replica holds only committed changes, so any newer map is valid.
+
+use std::time::{Duration, Instant};
+
+use bson::{RawArrayBuf, RawDocumentBuf, rawdoc};
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
+use tokio::task::spawn_blocking;
+use yunbase_base::cluster::refresh::{self, MapDocuments};
+use yunbase_consensus::{Barrier, GroupId};
+use yunbase_docdb_core::{Database, Position};
+
+use crate::Router;
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
+use crate::outcome::unknown;
+
+const CLUSTER: GroupId = GroupId(0);
+/// Marks a request for changes as one for the map. No environment has this name, and earlier releases send no map for it.
+const MAP_ENV: &str = "$map";
+/// A replica that takes longer to catch up is considered to lag.
+const BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
+/// Longest wait for other nodes, including their own barriers.
+const COPY_TIMEOUT: Duration = Duration::from_secs(3);
+
+impl Router {
+    /// Loads everything that the cluster has acknowledged into the map. Returns `false` if that fails by `deadline`.
+    pub async fn refresh_map(&self, deadline: Instant) -> bool {
+        let soon = deadline.min(Instant::now() + BARRIER_TIMEOUT);
+        if self.reload_map(soon).await {
+            return true;
+        }
+        tokio::select! {
+            true = self.reload_map(deadline) => true,
+            Ok(true) = tokio::time::timeout_at(deadline.into(), self.copy_map()) => true,
+            else => false,
+        }
+    }
+
+    /// Copies the map from other nodes if the local replica lags. Call it periodically.
+    pub async fn sync_map(&self) {
+        if self.map.get().nodes.len() > 1 && !self.has_current_replica(Barrier::Lease).await {
+            self.copy_map().await;
+        }
+    }
+
+    async fn has_current_replica(&self, barrier: Barrier) -> bool {
+        let Some(local) = self.group(CLUSTER) else {
+            return false;
+        };
+        let deadline = tokio::time::Instant::now() + BARRIER_TIMEOUT;
+        let passed = local.group().read_barrier_by(barrier, deadline).await;
+        passed.is_ok()
+    }
+
+    /// Loads the map from the local replica. Returns `false` if that has not caught up by `deadline`.
+    async fn reload_map(&self, deadline: Instant) -> bool {
+        let Some(local) = self.group(CLUSTER) else {
+            return false;
+        };
+        if local.group().read_barrier(deadline.into()).await.is_err() {
+            return false;
+        }
+        // Other callers may rely on this reload, so it must finish even if this request is dropped.
+        let (database, map) = (local.database().clone(), self.map.clone());
+        let reload = tokio::spawn(async move { refresh::refresh(&database, &map).await });
+        reload.await.is_ok()
+    }
+
+    /// Installs the newer maps of other nodes. Returns whether a majority has confirmed one as current. Callers that
+    /// arrive during a copy share the next one.
+    async fn copy_map(&self) -> bool {
+        let called = Instant::now();
+        let mut copied_at = self.map_copied_at.lock().await;
+        if *copied_at > Some(called) {
+            return true;
+        }
+        let (began, map) = (Instant::now(), self.map.get());
+        let body = ForwardBody::Changes {
+            after: self.map.position(),
+            count_max: 1,
+            bytes_max: 0,
+        };
+        let request = self.request(CLUSTER, MAP_ENV, body, None, "");
+        let mut responses = FuturesUnordered::new();
+        for &node in map.nodes.keys().filter(|&&node| node != self.node_id) {
+            responses.push(self.forward.call(node, &request, began + COPY_TIMEOUT));
+        }
+        while let Some(response) = responses.next().await {
+            let Some(reply) = response.ok().and_then(Reply::decode) else {
+                continue;
+            };
+            if let Some(documents) = reply.newer
+                && let Err(reason) = self.install_map(documents).await
+            {
+                tracing::warn!(reason, "failed to read the cluster map of another node");
+            } else if reply.is_confirmed {
+                *copied_at = Some(began);
+                return true;
+            }
+        }
+        false
+    }
+
+    async fn install_map(&self, documents: MapDocuments) -> Result<(), String> {
+        let map = self.map.clone();
+        let installed = spawn_blocking(move || documents.install(&map)).await;
+        installed.map_err(|error| error.to_string())?
+    }
+
+    /// Answers a node whose map is at `after`. Followers answer too, because that node may not reach the leader.
+    pub(crate) async fn serve_map(&self, after: Position) -> ForwardResponse {
+        let is_confirmed = self.has_current_replica(Barrier::Quorum).await;
+        let Some(local) = self.group(CLUSTER).filter(|local| local.is_replica()) else {
+            return ForwardResponse::NotLeader { leader: None };
+        };
+        match spawn_blocking(move || read_newer(local.database(), after)).await {
+            Ok(Ok(newer)) => Reply {
+                is_confirmed,
+                newer,
+            }
+            .encode(),
+            Ok(Err(reason)) => unknown(reason).into(),
+            Err(error) => unknown(error.to_string()).into(),
+        }
+    }
+}
+
+/// The position of the sender's map, if `request` asks for a newer one.
+pub(crate) fn requested_after(request: &ForwardRequest) -> Option<Position> {
+    match request.body {
+        ForwardBody::Changes { after, .. } if request.env == MAP_ENV => Some(after),
+        _ => None,
+    }
+}
+
+fn read_newer(database: &Database, after: Position) -> Result<Option<MapDocuments>, String> {
+    let position = database.last_change().map_err(|error| error.to_string())?;
+    (position > after)
+        .then(|| MapDocuments::read(database))
+        .transpose()
+}
+
+/// The reply to a request for the map. It is sent as a header and one document for each collection.
+struct Reply {
+    /// Whether the sender had every change that was acknowledged before the request.
+    is_confirmed: bool,
+    newer: Option<MapDocuments>,
+}
+
+impl Reply {
+    fn encode(self) -> ForwardResponse {
+        let map = self.newer.unwrap_or_default();
+        let mut documents = vec![rawdoc! { "confirmed": self.is_confirmed }];
+        for (name, records) in map.collections {
+            documents.push(rawdoc! { "name": name, "records": RawArrayBuf::from_iter(records) });
+        }
+        let position = map.position;
+        ForwardResponse::Watched {
+            documents,
+            position,
+        }
+    }
+
+    fn decode(response: ForwardResponse) -> Option<Self> {
+        let ForwardResponse::Watched {
+            documents,
+            position,
+        } = response
+        else {
+            return None;
+        };
+        let (header, collections) = documents.split_first()?;
+        let mut map = MapDocuments::default();
+        map.position = position;
+        for collection in collections {
+            let mut records: Vec<RawDocumentBuf> = Vec::new();
+            for record in collection.get_array("records").ok()? {
+                records.push(record.ok()?.as_document()?.to_owned());
+            }
+            let name = collection.get_str("name").ok()?;
+            map.collections.insert(name.to_owned(), records);
+        }
+        Some(Self {
+            is_confirmed: header.get_bool("confirmed").ok()?,
+            newer: (!collections.is_empty()).then_some(map),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use yunbase_base::cluster::map::SharedMap;
+    use yunbase_base::policy::Preset;
+    use yunbase_base::testing::{ENV, Fixture};
+
+    use super::*;
+
+    fn received(fixture: &Fixture, map: &SharedMap, is_confirmed: bool) -> Option<MapDocuments> {
+        let newer = read_newer(fixture.database(), map.position()).unwrap();
+        let reply = Reply::decode(
+            Reply {
+                is_confirmed,
+                newer,
+            }
+            .encode(),
+        )
+        .unwrap();
+        assert_eq!(reply.is_confirmed, is_confirmed);
+        reply.newer
+    }
+
+    #[test]
+    fn a_map_is_sent_only_when_it_is_newer() {
+        let (fixture, map) = (Fixture::new(), SharedMap::default());
+        received(&fixture, &map, false)
+            .unwrap()
+            .install(&map)
+            .unwrap();
+        assert_eq!(map.get().group_of(ENV), Some(GroupId(1)));
+        assert!(received(&fixture, &map, true).is_none());
+    }
+
+    #[test]
+    fn a_lagging_replica_does_not_undo_a_copied_map() {
+        let (fixture, map) = (Fixture::new(), SharedMap::default());
+        let older = MapDocuments::read(fixture.database()).unwrap();
+        older.install(&map).unwrap();
+        assert!(map.policy(ENV).is_none());
+        fixture.set_policy(Preset::Production, &[]);
+        received(&fixture, &map, true)
+            .unwrap()
+            .install(&map)
+            .unwrap();
+        older.install(&map).unwrap();
+        assert!(map.policy(ENV).is_some());
+    }
+
+    #[test]
+    fn an_incomplete_map_is_refused() {
+        let (fixture, map) = (Fixture::new(), SharedMap::default());
+        let mut documents = received(&fixture, &map, true).unwrap();
+        documents.collections.pop_last();
+        assert!(documents.install(&map).is_err());
+        assert_eq!(map.position(), Position::default());
+    }
+}
