@@ -20,6 +20,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use tower::ServiceExt as _;
 use yunbase_base::call::KeyDirectory;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::Scope;
 use yunbase_base::traffic::Kind;
 use yunbase_net::{head, own_cors};
@@ -149,18 +150,26 @@ impl Hosts {
             return false;
         };
         let env = &scope.env;
-        // Without a readable replica, the site reports the failure.
         let route = self.functions.route(&scope, parts.uri.path()).await;
         let target = parts
             .uri
             .path_and_query()
             .map_or("/", |target| target.as_str());
-        let (Ok(Some(route)), Ok(uri)) = (route, format!("{ROOT}{env}{target}").parse()) else {
+        let Ok(uri) = format!("{ROOT}{env}{target}").parse() else {
             return false;
         };
-        // At `/`, an event function would replace the site's page for unknown paths.
-        let is_root = route.record.path.trim_matches(['/', '*']).is_empty();
-        let is_moved = route.is_server || (!is_root && self.is_left_by_site(parts).await);
+        let is_moved = match route {
+            Ok(Some(route)) => {
+                // At `/`, an event function would replace the site's page for unknown paths.
+                let is_root = route.record.path.trim_matches(['/', '*']).is_empty();
+                route.is_server || (!is_root && self.is_left_by_site(parts).await)
+            }
+            // Without a quorum, the caller of a function must get a retryable error, not the site's 404.
+            Err(failure) if failure.code == ErrorCode::ServerTimeout => {
+                self.is_left_by_site(parts).await
+            }
+            Ok(None) | Err(_) => false,
+        };
         if is_moved {
             // HTTP/2 has the host only in the URI.
             let host = head::host(parts).to_owned();

@@ -3,10 +3,13 @@
 //! Each call reads the function's document, from the local replica if there is one, which takes a few microseconds. A
 //! deployment or rollback therefore takes effect as soon as the replica has it, with no notification that could be
 //! delayed or lost. Version data is immutable and is cached, as is the result for an unchanged function document.
+//!
+//! A replica that is cut off from its leader would keep serving deleted and restricted functions. It is therefore trusted
+//! only for a short time after a linearizable read has shown it to be current.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bson::RawDocumentBuf;
 use moka::sync::Cache;
@@ -26,6 +29,8 @@ use crate::sharing;
 const KNOWN_MAX: u64 = 10_000;
 /// Idle time before a cached version expires.
 const KNOWN_LIFE: Duration = Duration::from_secs(3600);
+/// How long calls rely on the local replica after the start of a linearizable read.
+const REPLICA_TRUST: Duration = Duration::from_secs(2);
 
 /// A runnable version. Do not log it: it holds secrets.
 pub(crate) struct Runnable {
@@ -53,6 +58,8 @@ pub(crate) struct Registry {
     paths: Paths,
     secrets: Secrets,
     has_replica: HasReplica,
+    /// When the local replica was last known to be current, by environment.
+    confirmed: Cache<String, Instant>,
     /// By [`worker_id`].
     known: Cache<String, Arc<Runnable>>,
     /// By [`worker_prefix`].
@@ -73,6 +80,7 @@ impl Registry {
             store,
             secrets,
             has_replica,
+            confirmed: cache(),
             known: cache(),
             live: cache(),
         }
@@ -83,6 +91,25 @@ impl Registry {
             true => ReadLevel::Stale,
             false => ReadLevel::Linearizable,
         }
+    }
+
+    fn is_confirmed(&self, scope: &Scope) -> bool {
+        let confirmed = self.confirmed.get(&scope.env);
+        confirmed.is_some_and(|at| at.elapsed() < REPLICA_TRUST)
+    }
+
+    /// Awaits a linearizable read, and records that it has brought the local replica up to date.
+    async fn confirm_by<T>(
+        &self,
+        scope: &Scope,
+        read: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        let (began, is_local) = (Instant::now(), (self.has_replica)(&scope.env));
+        let found = read.await?;
+        if is_local {
+            self.confirmed.insert(scope.env.clone(), began);
+        }
+        Ok(found)
     }
 
     /// Reads from the local replica, if there is one.
@@ -102,9 +129,14 @@ impl Registry {
         scope: &Scope,
         path: &str,
     ) -> Result<Option<PathRecord>, Failure> {
-        (self.paths)
-            .route_at(scope, path, self.read_level(scope))
-            .await
+        let (level, is_confirmed) = (self.read_level(scope), self.is_confirmed(scope));
+        let lookup = |level| self.paths.route_at(scope, path, level);
+        let found = lookup(level).await?;
+        // A miss is not confirmed: every page of a site is one, and sites stay up without a quorum.
+        if found.is_none() || level != ReadLevel::Stale || is_confirmed {
+            return Ok(found);
+        }
+        Box::pin(self.confirm_by(scope, lookup(ReadLevel::Linearizable))).await
     }
 
     /// What a call of `function` runs: its live version, or the one of `qualifier`.
@@ -114,12 +146,14 @@ impl Registry {
         function: &str,
         qualifier: Option<&str>,
     ) -> Result<Arc<Runnable>, Failure> {
-        let level = self.read_level(scope);
         let lookup = |level| self.store.document(scope, FUNCTIONS, function, level);
-        let mut found = lookup(level).await?;
-        if found.is_none() && level == ReadLevel::Stale {
-            // Perhaps it was deployed a moment ago, through another node.
-            found = lookup(ReadLevel::Linearizable).await?;
+        let mut found = None;
+        if (self.has_replica)(&scope.env) && self.is_confirmed(scope) {
+            found = lookup(ReadLevel::Stale).await?;
+        }
+        // The replica may also lack a function that was deployed a moment ago, through another node.
+        if found.is_none() {
+            found = Box::pin(self.confirm_by(scope, lookup(ReadLevel::Linearizable))).await?;
         }
         let document = found.ok_or_else(|| no_function(function))?;
         if let Some(number) = named_version(qualifier) {

@@ -11,7 +11,7 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
-use yunbase_base::functions::paths::AUTH_PREFIX;
+use yunbase_base::functions::paths::{AUTH_PREFIX, bare};
 use yunbase_base::system_store::Scope;
 use yunbase_functions::{Ended, Runner};
 use yunbase_proxy::{
@@ -144,6 +144,12 @@ fn as_error_of_call(mut failure: Failure) -> Failure {
     failure
 }
 
+/// Whether a version with `http_paths` requires credentials at `path`; `None` if it does not have that path.
+fn needs_credentials(http_paths: &[String], path: &str) -> Option<bool> {
+    let listed = http_paths.iter().filter(|listed| bare(listed) == path);
+    listed.map(|listed| listed.starts_with(AUTH_PREFIX)).max()
+}
+
 impl HttpFunctions for Calls {
     fn route<'a>(
         &'a self,
@@ -151,17 +157,23 @@ impl HttpFunctions for Calls {
         path: &'a str,
     ) -> BoxFuture<'a, Result<Option<Route>, Failure>> {
         Box::pin(async move {
-            let Some(record) = self.0.registry.route(scope, path).await? else {
-                return Ok(None);
-            };
-            let runnable = self.0.registry.find(scope, &record.function, None).await?;
-            let config = &runnable.version.config;
-            let is_this = |path: &String| path.strip_prefix(AUTH_PREFIX) == Some(&record.path);
-            Ok(Some(Route {
-                is_server: config.is_server(),
-                needs_credentials: config.http_paths.iter().any(is_this),
-                record,
-            }))
+            // A deployment between the two reads can remove the path, and with it the need for credentials.
+            for _ in 0..2 {
+                let Some(record) = self.0.registry.route(scope, path).await? else {
+                    break;
+                };
+                let runnable = self.0.registry.find(scope, &record.function, None).await?;
+                let config = &runnable.version.config;
+                if let Some(needs_credentials) = needs_credentials(&config.http_paths, &record.path)
+                {
+                    return Ok(Some(Route {
+                        is_server: config.is_server(),
+                        needs_credentials,
+                        record,
+                    }));
+                }
+            }
+            Ok(None)
         })
     }
 
@@ -210,5 +222,18 @@ impl HttpFunctions for Calls {
             self.exchange(&runner, (&call, &runnable), request, slot)
                 .await
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_that_the_version_lacks_is_not_open() {
+        let paths = ["/open".to_owned(), format!("{AUTH_PREFIX}/member")];
+        assert_eq!(needs_credentials(&paths, "/open"), Some(false));
+        assert_eq!(needs_credentials(&paths, "/member"), Some(true));
+        assert_eq!(needs_credentials(&paths, "/removed"), None);
     }
 }
