@@ -1,5 +1,5 @@
 'use strict';
-// Opens the data folder and the backup repository that each release since 0.2.0 wrote, and checks their contents.
+// Opens the data folder, the backup repository and any recovery file that each release since 0.2.0 wrote, and checks their contents.
 // A failure means that this build cannot read data that users already have. Fix the build, not the fixture.
 // It uses the same ports as the other tests in this folder.
 
@@ -15,11 +15,13 @@ const client = require('./client');
 const content = require('./release-0.2.0/content');
 const { archived, backup, backupCommand, bootstrap, cli, enterScratch, execute, rpc, start } = require('./release-0.2.0/operator');
 const checks030 = require('./release-0.3.0/checks');
+const checks040 = require('./release-0.4.0/checks');
+const { assertRecoveredFiles, recover } = require('./release-0.4.0/recovery');
 const { HTTP_ADDRESS } = require('./server');
 
 const { COPY_ENV, DELETED_ENV, ENV, FUTURE_ENV, KEY, PURGED_ENV, STAGES } = content;
 /** The checks of what each release adds to the contents of 0.2.0. */
-const RELEASES = { '0.2.0': {}, '0.3.0': checks030 };
+const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040 };
 /** The generated values of the release that is unpacked. */
 let expected;
 
@@ -104,12 +106,16 @@ async function assertTriggers() {
   });
 }
 
+function testEach(checks) {
+  for (const [name, check] of Object.entries(checks)) test(name, () => check(expected));
+}
+
 for (const [release, added] of Object.entries(RELEASES)) {
   describe(`the data folder of ${release}`, () => {
     let server;
     before(async () => {
       unpack(release, 'data', 'repository');
-      server = await start();
+      server = await start(added.configure?.());
     });
     after(() => server?.kill());
 
@@ -128,7 +134,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
     test('the live session is renewed, and the ended one is not', assertSessions);
     test('the timer and the change trigger run', assertTriggers);
 
-    for (const [name, check] of Object.entries({ ...added.environment, ...added.expiring, ...added.cluster })) test(name, check);
+    testEach({ ...added.environment, ...added.expiring, ...added.cluster });
 
     test('the dropped collection, the deleted file and the deleted environment come back', async () => {
       assert.deepEqual(names((await rpc('Cluster/ListEnvironments')).environments), [COPY_ENV, FUTURE_ENV, ENV]);
@@ -154,7 +160,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await backup('restore', '--at', expected.moments.earlier, '--yes');
       await assertStage(ENV, 'earlier');
       await assertKeys();
-      for (const check of Object.values(added.environment ?? {})) await check();
+      for (const check of Object.values(added.environment ?? {})) await check(expected);
     });
   });
 
@@ -188,12 +194,13 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await assertTriggers();
     });
 
-    for (const [name, check] of Object.entries({ ...added.environment, ...added.expiring })) test(name, check);
+    testEach({ ...added.environment, ...added.expiring, ...added.backedUp });
 
     for (const [stage, moment] of Object.entries(require(`./release-${release}/expected.json`).moments)) {
       test(`the moment "${stage}" is restored as a copy`, async () => {
         await backup('restore', '--as', stage, '--at', moment, '--yes');
         await assertStage(stage, stage);
+        await added.assertCopy?.(stage, expected);
       });
     }
 
@@ -210,6 +217,33 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await backup('restore', '--as', 'today', '--at', from, '--yes');
       await assertStage('today', 'latest');
       assert.deepEqual(await find('today', 'added'), [{ _id: 'added' }, { _id: 'today' }]);
+    });
+  });
+
+  if (!added.recoveryFile) continue;
+  describe(`the recovery file of ${release}, on an empty machine`, () => {
+    let server;
+    before(async () => {
+      unpack(release, 'repository');
+      server = await recover(added.recoveryFile);
+    });
+    after(() => server?.kill());
+
+    test('the configuration and the master key are written', assertRecoveredFiles);
+
+    test('the environments, the operator, the keys and the sessions are restored', async () => {
+      assert.deepEqual(names((await rpc('Cluster/ListEnvironments')).environments), [COPY_ENV, FUTURE_ENV, ENV]);
+      await assertStage(ENV, 'latest');
+      await assertDatabase(COPY_ENV, STAGES.full);
+      await assertKeys();
+      await assertSessions();
+    });
+
+    testEach(added.backedUp);
+
+    test('the triggers and the backups continue, and the copy stays paused', async () => {
+      assert.deepEqual([await setting(ENV, 'triggers'), await setting(COPY_ENV, 'triggers')], ['true', 'false']);
+      await archived(Math.max(...expected.backups.map(({ until }) => Date.parse(until))));
     });
   });
 }

@@ -8,6 +8,14 @@ const HTTP_ADDRESS = '127.0.0.1:17900';
 const PEER_ADDRESS = '127.0.0.1:17901';
 const S3_ADDRESS = '127.0.0.1:17902';
 const WECHAT_PORT = 17903;
+/** The configuration of every node. */
+const SETTINGS = {
+  YUNBASE_HTTP_ADDRESS: HTTP_ADDRESS,
+  YUNBASE_PEER_ADDRESS: PEER_ADDRESS,
+  YUNBASE_S3_ADDRESS: S3_ADDRESS,
+  // The maximum, so that the fixture's audit entries are never too old.
+  YUNBASE_AUDIT_RETENTION_DAYS: '36500',
+};
 
 /**
  * Returns an environment variable that must be set.
@@ -36,22 +44,12 @@ function cleanEnvironment() {
  */
 
 /**
- * Starts YUNBASE_BIN on a data folder and waits until it is ready.
- * @param {string} dataDir
- * @param {Record<string, string>} [variables] Additional environment variables.
+ * Starts YUNBASE_BIN and waits until it is ready.
+ * @param {Record<string, string>} variables Its whole configuration, except the runtime of functions.
  * @returns {Promise<Server>}
  */
-async function startServer(dataDir, variables = {}) {
-  const env = {
-    ...cleanEnvironment(),
-    YUNBASE_DATA_DIR: dataDir,
-    YUNBASE_HTTP_ADDRESS: HTTP_ADDRESS,
-    YUNBASE_PEER_ADDRESS: PEER_ADDRESS,
-    YUNBASE_S3_ADDRESS: S3_ADDRESS,
-    // The maximum, so that the fixture's audit entries are never too old.
-    YUNBASE_AUDIT_RETENTION_DAYS: '36500',
-    ...variables,
-  };
+async function serve(variables) {
+  const env = { ...cleanEnvironment(), ...variables };
   const server = start(requiredVariable('YUNBASE_BIN'), ['serve'], { env });
   process.on('exit', server.kill);
   server.child.on('exit', () => process.off('exit', server.kill));
@@ -69,4 +67,11 @@ async function startServer(dataDir, variables = {}) {
   };
 }
 
-module.exports = { HTTP_ADDRESS, S3_ADDRESS, WECHAT_PORT, cleanEnvironment, requiredVariable, startServer };
+/**
+ * Starts a node with SETTINGS on a data folder.
+ * @param {string} dataDir
+ * @param {Record<string, string>} [variables] Additional environment variables.
+ */
+const startServer = (dataDir, variables) => serve({ ...SETTINGS, YUNBASE_DATA_DIR: dataDir, ...variables });
+
+module.exports = { HTTP_ADDRESS, S3_ADDRESS, SETTINGS, WECHAT_PORT, cleanEnvironment, requiredVariable, serve, startServer };

@@ -32,17 +32,17 @@ function enterScratch() {
 /** Starts a node on the folder `data`. @param {Record<string, string>} [variables] */
 const start = (variables) => startServer(path.resolve('data'), variables);
 
-/** Creates a cluster without environments. @param {import('../client').Key} key */
-const bootstrap = ({ secretId, secretKey }) =>
-  start({ YUNBASE_BOOTSTRAP: 'true', YUNBASE_GROUPS: '3', YUNBASE_BOOTSTRAP_SECRET_ID: secretId, YUNBASE_BOOTSTRAP_SECRET_KEY: secretKey });
+/** Creates a cluster without environments. @param {import('../client').Key} key @param {Record<string, string>} [variables] */
+const bootstrap = ({ secretId, secretKey }, variables) =>
+  start({ YUNBASE_BOOTSTRAP: 'true', YUNBASE_GROUPS: '3', YUNBASE_BOOTSTRAP_SECRET_ID: secretId, YUNBASE_BOOTSTRAP_SECRET_KEY: secretKey, ...variables });
 
 /**
- * Waits until the schedule has stored a moment of ENV, and returns the last restorable one.
+ * Waits until the schedule has stored a moment of an environment, and returns the last restorable one.
  * @param {number} moment
  * @returns {Promise<string>}
  */
-const archived = (moment) => retry(async () => {
-  const { until } = (await backup('list')).at(-1);
+const archived = (moment, env = ENV) => retry(async () => {
+  const { until } = (await backup('list', '--env', env)).at(-1);
   assert.ok(Date.parse(until) > moment, `the backup ends at ${until}`);
   return until;
 });

@@ -141,6 +141,7 @@ async function writeHistory(revokedKey) {
 /**
  * What a later release adds in each phase. The results are saved in expected.json.
  * @typedef {object} Additions
+ * @property {() => Record<string, string>} [configure] Writes the files that the node needs, and returns the variables of every start.
  * @property {Record<string, string>} [variables] For the node, while its clock is in the future.
  * @property {() => Promise<object | void>} [expiring] Runs while the node's clock is in the future.
  * @property {() => Promise<object | void>} [lasting] Runs before the first backup of ENV.
@@ -148,20 +149,21 @@ async function writeHistory(revokedKey) {
  */
 
 /** @param {string} destination @param {Additions} additions */
-async function write(destination, { variables, expiring, lasting, last } = {}) {
+async function write(destination, { configure, variables, expiring, lasting, last } = {}) {
   const expected = path.join(destination, 'expected.json');
   assert.ok(!fs.existsSync(expected), `${expected} already exists`);
   enterScratch();
-  let server = await bootstrap(KEY);
+  const configuration = configure?.();
+  let server = await bootstrap(KEY, configuration);
   await writeEnvironments();
   await server.stop();
 
-  server = await start({ ...futureClock(), ...variables });
+  server = await start({ ...configuration, ...futureClock(), ...variables });
   const added = { ...await expiring?.() };
   const sessions = await writeExpiringRecords();
   await server.stop();
 
-  server = await start();
+  server = await start(configuration);
   // The clock of group 1 stays in the future.
   assert.equal((await rpc('Cluster/CreateEnvironment', { name: ENV })).group, 2);
   const accounts = await writeAccounts();
@@ -181,4 +183,4 @@ async function write(destination, { variables, expiring, lasting, last } = {}) {
 // An unhandled rejection ends the process, which also kills the node.
 if (require.main === module) write(__dirname);
 
-module.exports = { deploy, file, putFile, write };
+module.exports = { createCollection, deploy, file, putFile, write };

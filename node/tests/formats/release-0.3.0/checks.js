@@ -3,18 +3,17 @@
 
 const assert = require('node:assert/strict');
 const { createHmac, randomUUID, verify } = require('node:crypto');
-const fs = require('node:fs');
-const path = require('node:path');
 const { retry } = require('../../lib/wait');
 const client = require('../client');
 const { FUTURE } = require('../format-1/content');
 const { ENV, FUTURE_ENV, KEY, OPERATOR, WECHAT } = require('../release-0.2.0/content');
 const { cli, execute, rpc } = require('../release-0.2.0/operator');
 const content = require('./content');
-const { cloudPay, push, scan, send, withOutside } = require('./outside');
+const { cloudPay, payRecords, push, scan, send, withOutside } = require('./outside');
 
 const { FORM, ORDERS, RECEIVER, REFUND } = content;
-const expected = JSON.parse(fs.readFileSync(path.join(__dirname, 'expected.json'), 'utf8'));
+
+/** @typedef {Record<string, (expected: any) => Promise<unknown>>} Checks By test name. Each gets the expected.json of a release. */
 
 /** @type {(rows: any[], ...fields: string[]) => unknown[][]} */
 const columns = (rows, ...fields) => rows.map((row) => fields.map((field) => row[field])).sort();
@@ -24,29 +23,29 @@ const lastRequest = ({ requests }, start) => requests.findLast((request) => requ
 const read = (route, headers) => send(route, { headers }).then(async (response) => (response.ok ? response.text() : response.status));
 const userToken = async () => (await client.auth(ENV, 'signin', { username: content.MAIL_USER.email, password: content.MAIL_USER.password })).access_token;
 
-/** ENV has these at every stage. */
+/** ENV has these at every stage. @type {Checks} */
 const environment = {
-  'the publishable key reads what visitors may, and the revoked one reads nothing': async () => {
+  'the publishable key reads what visitors may, and the revoked one reads nothing': async (expected) => {
     const route = `${client.documentsRoute('inbox')}/public`;
     assert.equal((await client.rest(expected.publishableKey, route)).public, true);
     assert.equal(await read(route, { authorization: `Bearer ${expected.revokedPublishableKey}` }), 401);
   },
 
-  'the lasting link serves its file': async () => assert.equal(await read(expected.link), 'linked'),
+  'the lasting link serves its file': async (expected) => assert.equal(await read(expected.link), 'linked'),
 
   'the text index separates letters from digits': async () => {
     const { found } = await execute({ find: { collection: 'inbox', filter: { $text: { $search: 'iphone' } } } });
     assert.deepEqual(columns(found.documents, 'name'), [[content.ROW.name]]);
   },
 
-  'the user with an e-mail address signs in, and the sender has its password': () => withOutside(async ({ mail }) => {
+  'the user with an e-mail address signs in, and the sender has its password': (expected) => withOutside(async ({ mail }) => {
     assert.equal((await client.rest(await userToken(), '/auth/v1/user/me')).sub, expected.mailUid);
     await rpc('CodeSenders/TestCodeSender', { env: ENV, to: 'test@example.com' });
     assert.ok(mail.includes(`AUTH PLAIN ${btoa(`\0${content.SENDER.user}\0${content.SENDER_SECRET}`)}`));
     assert.match(mail.join('\n'), /^MAIL FROM:<shop@example.com>[^]*^Your code: \d+$/m);
   }),
 
-  'the service and the AI provider are reached with their settings': () => withOutside(async (received) => {
+  'the service and the AI provider are reached with their settings': (expected) => withOutside(async (received) => {
     const token = client.apiKey(expected.key);
     await client.rest(token, `/v1/cloudrun/stock/items?env=${ENV}`);
     assert.equal(lastRequest(received, '/service').path, '/service/items');
@@ -69,22 +68,23 @@ const environment = {
   },
 };
 
-/** FUTURE_ENV has these. */
+/** FUTURE_ENV has these. @type {Checks} */
 const expiring = {
-  'the orders, the refund and the notices are listed': async () => {
-    const list = (/** @type {string} */ method) => rpc(method, { env: FUTURE_ENV });
-    assert.deepEqual(columns((await list('Payments/ListPayOrders')).orders, 'kind', 'number', 'amount'), [
+  'the orders, the refund and the notices are listed': async (expected) => {
+    /** @type {(method: string) => Promise<any[]>} */
+    const list = async (method) => (await payRecords(method)).filter(({ id }) => !expected.addedPayIds?.includes(id));
+    assert.deepEqual(columns(await list('Payments/ListPayOrders'), 'kind', 'number', 'amount'), [
       ['payment', 'open-order', ORDERS['open-order']], ['refund', REFUND.number, REFUND.fen],
     ]);
-    assert.deepEqual(columns((await list('Wechat/ListPayNotices')).notices, 'kind', 'outTradeNo', 'amount', 'function'), [
+    assert.deepEqual(columns(await list('Wechat/ListPayNotices'), 'kind', 'outTradeNo', 'amount', 'function'), [
       ['message', 'text', 0, 'receiver'], ['payment', 'undelivered-order', ORDERS['undelivered-order'], 'receiver'],
     ]);
-    const finished = (await list('Payments/ListFinishedPayNotices')).notices.map((/** @type {any} */ { notice }) => notice);
+    const finished = await list('Payments/ListFinishedPayNotices');
     assert.deepEqual(columns(finished, 'outTradeNo', 'amount'), [['delivered-order', ORDERS['delivered-order']], ['refunded-order', ORDERS['refunded-order']]]);
-    assert.deepEqual(columns((await list('Payments/ListRefusedPayNotices')).notices, 'id'), [['payment/1900000110/unknown-order']]);
+    assert.deepEqual(columns(await list('Payments/ListRefusedPayNotices'), 'id'), [['payment/1900000110/unknown-order']]);
   },
 
-  'the merchant signs with its key': () => withOutside(async (received) => {
+  'the merchant signs with its key': (expected) => withOutside(async (received) => {
     await cloudPay('queryOrder', { out_trade_no: 'delivered-order' });
     const { target, headers } = lastRequest(received, '/v3/pay/transactions/out-trade-no/delivered-order');
     const fields = Object.fromEntries([...String(headers.authorization).matchAll(/(\w+)="([^"]*)"/g)].map(([, name, value]) => [name, value]));
@@ -92,7 +92,7 @@ const expiring = {
     assert.ok(verify('sha256', signed, expected.merchantKey, Buffer.from(fields.signature, 'base64')));
   }),
 
-  'the last visit, the used tokens and the export job are known': async () => {
+  'the last visit, the used tokens and the export job are known': async (expected) => {
     const { visits } = await rpc('Visits/GetLastVisits', { env: FUTURE_ENV, uids: [expected.sessions.uid] });
     assert.equal(new Date(visits[0].atMs).toISOString().slice(0, 10), FUTURE.slice(0, 10));
     const { models } = await rpc('Upstreams/GetAiUsage', { env: FUTURE_ENV });
@@ -102,11 +102,11 @@ const expiring = {
   },
 };
 
-/** Only the data folder has these; release 0.3.0 does not back them up. */
-const cluster = {
+/** The cluster has these. Backups have them from release 0.4.0. @type {Checks} */
+const settings = {
   'the editor uses the form, and nothing else': async () => {
     const { accessToken } = await client.rpc(undefined, 'Operators/SignIn', content.EDITOR);
-    const { forms } = await rpc('Forms/ListForms');
+    const { forms } = await rpc('Forms/ListForms', { env: ENV });
     assert.deepEqual(columns(forms, 'env', ...Object.keys(FORM)), [[ENV, ...Object.values(FORM)]]);
     const form = { env: ENV, collection: FORM.collection };
     const { rows } = await client.rpc(accessToken, 'Forms/ListFormRows', { ...form, search: content.ROW.name });
@@ -126,12 +126,15 @@ const cluster = {
     assert.equal(sign, createHmac('sha256', `${timestamp}\n${RECEIVER.secret}`).digest('base64'));
     assert.match(text, /\p{Script=Han}/u);
   }),
+};
 
-  'the drills have their interval and their results': async () => {
+/** Only the data folder has these. @type {Checks} */
+const status = {
+  'the drills have their interval and their results': async (expected) => {
     const { everyS, drills } = await rpc('Restores/ListDrills');
     const fields = Object.keys(expected.drills[0]);
     assert.deepEqual([everyS, columns(drills, ...fields)], [content.DRILL_EVERY_S, columns(expected.drills, ...fields)]);
   },
 };
 
-module.exports = { cluster, environment, expiring };
+module.exports = { cluster: { ...settings, ...status }, columns, environment, expiring, lastRequest, settings };

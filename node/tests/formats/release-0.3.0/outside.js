@@ -10,6 +10,7 @@ const { buffer } = require('node:stream/consumers');
 const { Api, image } = require('../../wechat/stand-in/api');
 const client = require('../client');
 const { FUTURE_ENV, KEY } = require('../release-0.2.0/content');
+const { rpc } = require('../release-0.2.0/operator');
 const { HTTP_ADDRESS } = require('../server');
 const { APP, OPERATOR_OPENID, OUTSIDE_PORT, OUTSIDE_URL, PUSH, SMTP_PORT } = require('./content');
 
@@ -70,6 +71,12 @@ async function cloudPay(method, request) {
   return (await send('/admin', { method: 'POST', body, headers: { authorization: `Bearer ${client.apiKey(KEY)}` } })).json();
 }
 
+/** Lists orders or notices of FUTURE_ENV. @param {string} method @returns {Promise<any[]>} */
+async function payRecords(method) {
+  const { orders, notices } = await rpc(method, { env: FUTURE_ENV });
+  return orders ?? notices.map((/** @type {any} */ row) => row.notice ?? row);
+}
+
 /** Pushes a message as WeChat does in safe mode, and returns the response. @param {string} env @param {string} appid @param {object} message */
 async function push(env, appid, message) {
   const text = Buffer.from(JSON.stringify({ ToUserName: 'gh_1', FromUserName: 'o-ann', CreateTime: 1, MsgType: 'text', ...message }));
@@ -94,4 +101,4 @@ async function scan(shown) {
   return client.rpc(undefined, 'WechatSignIn/TakeWechatScan', { secret: shown.secret });
 }
 
-module.exports = { cloudPay, push, scan, send, withOutside };
+module.exports = { cloudPay, payRecords, push, scan, send, withOutside };

@@ -21,10 +21,9 @@ const { cloudPay, push, scan, withOutside } = require('./outside');
 const { APP, EDITOR, ORDERS, OUTSIDE_URL, REFUND } = content;
 const pay = new Pay('1900000110', [APP.appid]);
 
-/** @param {string} number @returns {Promise<Record<string, string>>} */
-async function placeOrder(number) {
-  const fen = ORDERS[/** @type {keyof ORDERS} */ (number)];
-  const placed = await cloudPay('unifiedOrder', { body: '茶', out_trade_no: number, total_fee: fen, openid: 'o-ann', env_id: FUTURE_ENV, function_name: 'receiver' });
+/** @param {string} number @param {number} fen @param {string} callback @returns {Promise<Record<string, string>>} */
+async function placeOrder(number, fen, callback) {
+  const placed = await cloudPay('unifiedOrder', { body: '茶', out_trade_no: number, total_fee: fen, openid: 'o-ann', env_id: FUTURE_ENV, function_name: callback });
   assert.ok(placed.payment, JSON.stringify(placed));
   return placed.payment;
 }
@@ -34,16 +33,17 @@ async function writePayments() {
   await rpc('Auth/SetWechat', { env, ...APP, baseUrl: OUTSIDE_URL });
   await rpc('Wechat/SetPayMerchant', { env, ...pay.credentials, baseUrl: OUTSIDE_URL });
   await deploy('receiver', "exports.main = async (event) => { if (/undelivered/.test(JSON.stringify(event))) throw new Error('not now'); return { errcode: 0 }; };", {}, env);
-  for (const number of Object.keys(ORDERS)) {
-    const payment = await placeOrder(number);
+  for (const [number, fen] of Object.entries(ORDERS)) {
+    const payment = await placeOrder(number, fen, 'receiver');
     if (number === 'open-order') continue;
     const notice = pay.requestPayment(payment);
     assert.equal(await pay.send(notice), 204);
     if (number === 'delivered-order') await pay.send({ ...notice, resource: { ...notice.resource, out_trade_no: 'unknown-order' } });
   }
+  // A payment that is refunded before its delivery may be held.
+  await retry(async () => assert.equal((await rpc('Payments/ListFinishedPayNotices', { env })).notices.length, 2));
   const refund = { out_trade_no: 'refunded-order', out_refund_no: REFUND.number, total_fee: ORDERS['refunded-order'], refund_fee: REFUND.fen, function_name: 'receiver' };
   assert.ok((await cloudPay('refund', refund)).refund_id);
-  await retry(async () => assert.equal((await rpc('Payments/ListFinishedPayNotices', { env })).notices.length, 2));
   await rpc('MessagePush/SetPushApp', { env, appid: APP.appid, ...content.PUSH });
   await push(env, APP.appid, { Content: 'undelivered' });
   return createPublicKey(pay.credentials.privateKey).export({ type: 'spki', format: 'pem' });
@@ -60,12 +60,12 @@ async function writeExpiringRecords() {
   return { merchantKey, exportJob };
 }
 
-/** WeChat's signatures include the time, so the stand-in needs the node's clock. */
-async function expiring() {
+/** WeChat's signatures include the time, so the stand-in needs the node's clock. @param {() => Promise<object>} work */
+async function inFuture(work) {
   const { now } = Date;
   const offset = Date.parse(`${FUTURE}Z`) - now();
   Date.now = () => now() + offset;
-  return withOutside(writeExpiringRecords, pay).finally(() => (Date.now = now));
+  return withOutside(work, pay).finally(() => (Date.now = now));
 }
 
 async function writeOperators() {
@@ -131,4 +131,8 @@ async function last() {
   });
 }
 
-write(__dirname, { variables: { YUNBASE_PUBLIC_URL: `http://${HTTP_ADDRESS}` }, expiring, lasting, last });
+const additions = { variables: { YUNBASE_PUBLIC_URL: `http://${HTTP_ADDRESS}` }, expiring: () => inFuture(writeExpiringRecords), lasting, last };
+
+if (require.main === module) write(__dirname, additions);
+
+module.exports = { additions, inFuture, pay, placeOrder };
