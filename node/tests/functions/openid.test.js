@@ -180,6 +180,29 @@ test('every way to read the id is noticed, and only in the call that reads it', 
   assert.match((await ask({ source: 'unread' }, webUser.token)).get, REFUSED);
 });
 
+test('no event removes the id that a function reads from `userInfo`', async () => {
+  const [reader, passing] = [newFunction(), newFunction()];
+  const data = JSON.stringify({ name, cases: ['get', 'owner'], source: 'event', member: 'buyer' });
+  const forward = `require('@cloudbase/node-sdk').init().callFunction({ name: '${inner}', data: { ...${data}, buyer: event?.userInfo?.openId } })`;
+  await cliAside('deploy', folderOf({
+    [reader]: { source: `${run}; exports.main = (event) => run({ ...${data}, ...event?.filter }, { event: () => event?.userInfo?.openId })`, timeout: 60 },
+    [passing]: { source: `exports.main = async (event) => (await ${forward}).result`, timeout: 60 },
+  }));
+  const assertRefused = ({ get, owner }) => [get, owner].forEach((outcome) => assert.match(String(outcome), REFUSED));
+  for (const target of [reader, passing]) {
+    const send = (event, { token }) => call(target, event, { token, node });
+    for (const value of ['', 'Ann', 0, true, [{}], null]) {
+      assert.deepEqual(await send({ userInfo: value }, ann), { get: 1, owner: 1 });
+      for (const [event, user] of [[{ userInfo: value }, webUser], [value, ann], [value, webUser]]) assertRefused(await send(event, user));
+    }
+    assertRefused(await send({}, webUser));
+  }
+  for (const openId of [ann.openid, { $ne: '' }]) assertRefused(await ask({ target: reader, reads: false, userInfo: { openId } }, webUser.token, relaying));
+  // Optional filters still work where the function has no use for `userInfo`, or has none in this call.
+  const filter = { cases: ['optional'], source: 'unread' };
+  assert.deepEqual([await ask({ ...filter, userInfo: '' }, webUser.token), await ask({ filter }, webUser.token, reader)], [{ optional: 2 }, { optional: 2 }]);
+});
+
 test('a WeChat user without a UNIONID is refused a condition on it, and keeps her optional filters', async () => {
   const { token } = await newWechatUser({ hasUnionid: false });
   const { unionid, optional } = await ask({ cases: ['unionid', 'optional'], source: 'union' }, token);

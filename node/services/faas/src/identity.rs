@@ -259,9 +259,8 @@ fn event(call: &FunctionCall, user: Option<&EndUser>, known: &KnownAs) -> Bytes 
         text => text,
     };
     let info = user.and_then(|user| match user.login_type {
-        LoginType::Wechat => with_identity(text, user, known),
-        // An event that one function sends to another is passed unchanged.
-        _ if call.depth > 0 => None,
+        LoginType::Wechat => Some(with_identity(text, user, known)),
+        // Also in a nested call, because many functions pass on what the page sent.
         _ => without_claim(text).map(|info| info.to_string().into_bytes()),
     });
     let changed = info.and_then(|info| appended(text, &[b"\"userInfo\":", &info[..]].concat()));
@@ -287,12 +286,14 @@ fn user_info(event: &[u8]) -> serde_json::Result<Option<&str>> {
     Ok(event.user_info.map(RawValue::get))
 }
 
-/// The event's `userInfo` with the user's ids; `None` if the page sent something that cannot have members.
-fn with_identity(event: &[u8], user: &EndUser, known: &KnownAs) -> Option<Vec<u8>> {
+/// The event's `userInfo` with the user's ids. Functions query by them, so a page must not be able to remove them: anything
+/// that cannot have members moves to the member `value`.
+fn with_identity(event: &[u8], user: &EndUser, known: &KnownAs) -> Vec<u8> {
     let sent = user_info(event).ok().flatten().unwrap_or("{}");
     let appid = json!(known.appid.as_deref().unwrap_or_default());
     let ids = format!(r#""appId":{appid},"openId":{}"#, json!(user.openid));
     appended(sent.as_bytes(), ids.as_bytes())
+        .unwrap_or_else(|| format!(r#"{{"value":{sent},{ids}}}"#).into_bytes())
 }
 
 /// The event's `userInfo` with any claimed identity removed; `None` if it claims none.
@@ -442,10 +443,15 @@ mod tests {
             ),
             json!({ "userInfo": { "nickName": "Ann", "appId": "", "openId": "o1" } })
         );
-        assert_eq!(
-            of(r#"{"userInfo":"Ann"}"#, Some(&wechat)),
-            json!({ "userInfo": "Ann" })
-        );
+        for sent in [json!(""), json!("{}"), json!(0), json!(true), json!([{}])] {
+            assert_eq!(
+                of(&json!({ "userInfo": sent }).to_string(), Some(&wechat)),
+                json!({ "userInfo": { "value": sent, "appId": "", "openId": "o1" } })
+            );
+        }
+        for text in [r#"{"userInfo":null}"#, r#"{"userInfo":1,"userInfo":""}"#] {
+            assert_eq!(of(text, Some(&wechat)), json!({ "userInfo": info }));
+        }
         assert_eq!(of("", None), json!({}));
         assert_eq!(of("[1]", Some(&wechat)), json!([1]));
         assert_eq!(of(r#"{"a":1}"#, Some(&web)), json!({ "a": 1 }));
@@ -456,6 +462,10 @@ mod tests {
         assert_eq!(of(&info.to_string(), Some(&web)), info);
         let twice = r#"{"userInfo":{},"userInfo":{"openId":"other"}}"#;
         assert_eq!(of(twice, Some(&web)), json!({ "userInfo": {} }));
+        let mut nested = call(named, Caller::System);
+        nested.depth = 1;
+        let passed_on = event(&nested, Some(&web), &known);
+        assert_eq!(serde_json::from_slice(&passed_on).ok(), Some(info));
         // Servers are trusted.
         let theirs: Value = serde_json::from_str(forged).expect("JSON");
         assert_eq!(of(forged, None), theirs);

@@ -15,7 +15,8 @@ const threads = require('node:worker_threads');
 
 /**
  * @typedef {object} Caller
- * @property {{hasReadMissingId?: boolean, hasWarnedOfId?: boolean}} call Holds what is noted for one call.
+ * @property {{hasReadMissingId?: boolean, hasWarnedOfId?: boolean, hasHiddenId?: boolean}} call Holds what is noted for one call.
+ *   `hasHiddenId` marks a WeChat user whose event cannot hold her id. She counts as a user without an OPENID.
  * @property {string} [openid]
  * @property {string} [uid]
  * @property {boolean} [isPrivileged] An administrator or the node itself, which may see the documents of all users anyway.
@@ -67,6 +68,9 @@ function noteRead(name) {
   raise(caller, WAS_READ);
 }
 
+/** @type {WeakSet<object>} Events whose absent `userInfo` counts as a missing id. */
+const withoutUserInfo = new WeakSet();
+
 /** As a prototype, this sees the reads of absent members. Unlike an accessor, it leaves `'OPENID' in context` false. */
 const WATCHER = new Proxy(Object.prototype, {
   get: function get(prototype, name, receiver) {
@@ -74,6 +78,8 @@ const WATCHER = new Proxy(Object.prototype, {
       const trace = { stack: '' };
       if (name === 'WX_OPENID') Error.captureStackTrace(trace, get);
       if (!USER_INFO_FRAME.test(String(trace.stack).split('\n')[1] ?? '')) noteRead(name);
+    } else if (name === 'userInfo' && withoutUserInfo.has(receiver)) {
+      noteRead('OPENID');
     } else if (Object.hasOwn(receiver, COPIED)) {
       if (name === 'toJSON') noteRead('OPENID');
       // Keeps the symbol out of logs.
@@ -97,18 +103,33 @@ function markEvent(text) {
   return lacksId(caller) && caller.call.hasReadMissingId ? text.replace(/^[{[]/, `$&${READ_MARK}`) : text;
 }
 
+/** @type {(value: unknown) => boolean} */
+const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value);
+
 /**
  * @param {any} event Of the current call.
  * @param {string} text Its JSON.
- * @param {string} [source] The call's `TCB_SOURCE`.
+ * @param {string | undefined} source The call's `TCB_SOURCE`.
+ * @param {() => boolean} mentionsUserInfo Whether the function may read `event.userInfo.openId`.
  */
-function watchEvent(event, text, source) {
+function watchEvent(event, text, source, mentionsUserInfo) {
   watch(event?.userInfo);
   const caller = currentCaller();
-  if (!source?.endsWith(',scf') || !lacksId(caller)) return;
-  if (text[1] === READ_MARK) caller.call.hasReadMissingId = true;
-  // Only known releases of the SDK send the mark. Without a uid, the first caller may be an administrator on an HTTP path.
-  else if (caller.uid) watch(event);
+  if (caller.isPrivileged) return;
+  const isNested = Boolean(source?.endsWith(',scf'));
+  const mayMissUserInfo = !isObject(event?.userInfo) && mentionsUserInfo();
+  const isAbsent = isObject(event) && event.userInfo === undefined;
+  // A value other than an object neither holds an id nor shows a read, so the call counts as one that has read a missing id.
+  if ((mayMissUserInfo && !isAbsent) || (isNested && text[1] === READ_MARK)) {
+    caller.call.hasHiddenId = Boolean(caller.openid);
+    caller.call.hasReadMissingId = true;
+  } else if (mayMissUserInfo) {
+    withoutUserInfo.add(event);
+    watch(event);
+  } else if (isNested && !caller.openid && caller.uid) {
+    // Only known releases of the SDK send the mark. Without a uid, the first caller may be an administrator on an HTTP path.
+    watch(event);
+  }
 }
 
 /** @param {object} context A result of `getWXContext()`. */
@@ -186,7 +207,8 @@ function check(conditions) {
   if (path === undefined) return;
   const problem = `${path.length > 0 ? `the condition on \`${path.join('.')}\`` : 'a condition'} is undefined, and would match the documents of all users`;
   if (!caller.isPrivileged) {
-    const remedy = caller.openid ? 'no UNIONID, so test for that first' : 'no OPENID, so test for that first, or admit only WeChat users to the function';
+    let remedy = caller.openid ? 'no UNIONID, so test for that first' : 'no OPENID, so test for that first, or admit only WeChat users to the function';
+    if (caller.call.hasHiddenId) remedy = 'no OPENID in its event, so send an object as the event';
     const message = `${problem}; this call has ${remedy}; if the condition is an optional filter, omit it when it has no value`;
     throw Object.assign(new Error(message), { code: 'INVALID_PARAM' });
   }
@@ -251,9 +273,10 @@ function start(caller) {
  * @param {Record<string, string | undefined>} identity
  * @returns {Caller}
  */
-const callerOfVariables = (call, identity) => (
-  { call, openid: identity.WX_OPENID, uid: identity.TCB_UUID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) }
-);
+function callerOfVariables(call, identity) {
+  if (call.hasHiddenId) return { call, uid: identity.WX_OPENID };
+  return { call, openid: identity.WX_OPENID, uid: identity.TCB_UUID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) };
+}
 
 /** @param {{current(): Caller['call'] & {identity?: object} | undefined, identityOf(call: object): Record<string, string>}} calls */
 function startForCalls(calls) {

@@ -43,6 +43,12 @@ function guardVariables(own) {
   return openid.variablesForChild(own, () => (code.mentionsId ??= require('./sources').mentions(code.folder, /(OPEN|UNION)ID|\bopenId\b/)));
 }
 
+/** @returns {boolean} Whether the source of the current function has both words of `userInfo.openId`. */
+function mentionsUserInfo() {
+  const code = calls.instance()?.version ?? assignment;
+  return (code.mentionsUserInfo ??= [/\buserInfo\b/, /\bopenId\b/].every((word) => require('./sources').mentions(code.folder, word)));
+}
+
 /** Prepares the process: `{environment, network, preload: {folder, names, isAhead}, python, lineBytesMax, logBytesMax, resultBytesMax}`. */
 function start(options) {
   Object.assign(process.env, options.environment);
@@ -140,7 +146,7 @@ function invoke(id, payload, instance) {
       context.environ = environ(identity);
       const text = payload.toString('utf8', contextEnd);
       const event = JSON.parse(text);
-      openid.watchEvent(event, text, identity.TCB_SOURCE);
+      openid.watchEvent(event, text, identity.TCB_SOURCE, mentionsUserInfo);
       const { module, member } = instance?.target ?? target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value));
       const returned = module[member](event, context, answer);

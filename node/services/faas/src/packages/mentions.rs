@@ -15,8 +15,8 @@ pub(super) const PACKAGES_MAX: u64 = 10_000;
 const FILE_BYTES_MAX: u64 = 16 << 20;
 const SOURCE_EXTENSIONS: [&str; 5] = ["js", "cjs", "mjs", "ts", "py"];
 const DEPENDENCY_FOLDERS: [&str; 2] = ["node_modules", "site-packages"];
-/// In the context or the variables, in the event, and in the headers of an HTTP function.
-const OPENID_NAMES: [&str; 3] = ["OPENID", "userInfo.openId", "x-wx-openid"];
+/// The words of each way to read it: in the context or the variables, in the event, and in the headers of an HTTP function.
+const OPENID_WORDS: [&[&str]; 3] = [&["OPENID"], &["userInfo", "openId"], &["x-wx-openid"]];
 
 /// What a function's code mentions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -58,7 +58,7 @@ fn search(package: PathBuf) -> io::Result<Mentions> {
                 let mut bytes = Vec::new();
                 (File::open(path)?.take(FILE_BYTES_MAX)).read_to_end(&mut bytes)?;
                 let text = String::from_utf8_lossy(&bytes);
-                found.openid |= OPENID_NAMES.iter().any(|name| text.contains(name));
+                found.openid |= mentions_openid(&text);
                 found.orders |= text.contains("unifiedOrder")
                     || text.contains("cloudPay[")
                     || (text.contains("cloudPay") && text.contains("functionName"));
@@ -68,7 +68,24 @@ fn search(package: PathBuf) -> io::Result<Mentions> {
     Ok(found)
 }
 
+fn mentions_openid(source: &str) -> bool {
+    let has_all = |words: &[&str]| words.iter().all(|word| source.contains(word));
+    OPENID_WORDS.into_iter().any(has_all)
+}
+
 fn is_source(path: &Path) -> bool {
     let extension = path.extension().unwrap_or_default();
     SOURCE_EXTENSIONS.iter().any(|known| extension == *known)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_syntax_for_the_id_in_the_event_is_a_mention() {
+        assert!(mentions_openid("event.userInfo?.openId"));
+        assert!(mentions_openid("const { openId } = event.userInfo || {}"));
+        assert!(!mentions_openid("event.userInfo.nickName"));
+    }
 }
