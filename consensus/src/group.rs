@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
@@ -292,7 +293,18 @@ impl Group {
         expected: MembershipVersion,
         deadline: Instant,
     ) -> Result<Members, MembershipError> {
-        membership::change(&self.inner.raft, change, expected, deadline).await
+        self.change_members_boxed(change, expected, deadline).await
+    }
+
+    fn change_members_boxed(
+        &self,
+        change: MembershipChange,
+        expected: MembershipVersion,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Members, MembershipError>> {
+        Box::pin(
+            async move { membership::change(&self.inner.raft, change, expected, deadline).await },
+        )
     }
 
     /// Starts to send the log to a new member that does not vote yet.

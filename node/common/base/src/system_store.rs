@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bson::{Document, RawDocumentBuf, rawdoc};
+use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
@@ -304,25 +305,28 @@ impl SystemStore {
     }
 
     /// Carries out a write to `collections`, which come to be with it.
-    async fn run_creating(
-        &self,
-        scope: &Scope,
-        collections: &[&str],
+    fn run_creating<'a>(
+        &'a self,
+        scope: &'a Scope,
+        collections: &'a [&'a str],
         op: Op,
-    ) -> Result<OpReply, Failure> {
-        self.lay_out_once(scope, collections).await?;
-        match self.run(scope, op.clone()).await {
-            // One that was there has gone with its environment, whose name is in use again.
-            Err(failure) if is_missing(&failure) => {
-                self.lay_out(scope, collections).await?;
-                self.run(scope, op).await
+    ) -> BoxFuture<'a, Result<OpReply, Failure>> {
+        Box::pin(async move {
+            self.lay_out_once(scope, collections).await?;
+            match self.run(scope, op.clone()).await {
+                // One that was there has gone with its environment, whose name is in use again.
+                Err(failure) if is_missing(&failure) => {
+                    self.lay_out(scope, collections).await?;
+                    self.run(scope, op).await
+                }
+                outcome => outcome,
             }
-            outcome => outcome,
-        }
+        })
     }
 }
 
 /// Writes a record.
+#[inline(never)]
 pub fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
     bson::serialize_to_raw_document_buf(record).map_err(|error| {
         let message = format!("failed to encode a system record: {error}");
@@ -331,6 +335,8 @@ pub fn raw<T: Serialize>(record: &T) -> Result<RawDocumentBuf, Failure> {
 }
 
 /// Reads a record.
+// Without this attribute, an optimized build compiles the decoder of a type again in every crate that reads it.
+#[inline(never)]
 pub fn record<T: DeserializeOwned>(document: &RawDocumentBuf) -> Result<T, Failure> {
     bson::deserialize_from_slice(document.as_bytes()).map_err(|error| {
         let message = format!("failed to decode a system record: {error}");

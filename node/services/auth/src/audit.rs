@@ -29,6 +29,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
 
 use bson::{RawDocumentBuf, rawdoc};
+use futures::future::BoxFuture;
 use yunbase_base::audit::limits::{
     DETAIL_BYTES_MAX, REQUEST_ID_BYTES_MAX, TARGET_BYTES_MAX, WRITE_TIMEOUT,
 };
@@ -90,40 +91,52 @@ impl Audit {
     /// Writes down an act in `env` that has come to `outcome`. That this fails does not undo the act: it goes to the
     /// node's own log.
     pub async fn record(&self, env: &str, origin: &Origin, act: Act, outcome: &str) {
-        let mut record = self.record_of(origin, &act, outcome);
-        if outcome != OK {
-            let Some(omitted) = self.floods.admit(env, &record) else {
-                tracing::info!(
+        self.record_boxed(env, origin, act, outcome).await;
+    }
+
+    fn record_boxed<'a>(
+        &'a self,
+        env: &'a str,
+        origin: &'a Origin,
+        act: Act,
+        outcome: &'a str,
+    ) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let mut record = self.record_of(origin, &act, outcome);
+            if outcome != OK {
+                let Some(omitted) = self.floods.admit(env, &record) else {
+                    tracing::info!(
+                        env,
+                        by = record.by,
+                        from = record.from,
+                        action = record.action,
+                        target = record.target,
+                        outcome = record.outcome,
+                        "omitted a repeated failure from the audit log"
+                    );
+                    return;
+                };
+                if omitted > 0 {
+                    let detail = format!(
+                        "{omitted} earlier failures like this one were omitted; {}",
+                        record.detail
+                    );
+                    record.detail = bounded(detail.trim_end_matches("; "), DETAIL_BYTES_MAX);
+                }
+            }
+            if let Err(failure) = self.append(env, &record).await {
+                tracing::error!(
                     env,
                     by = record.by,
-                    from = record.from,
                     action = record.action,
                     target = record.target,
                     outcome = record.outcome,
-                    "omitted a repeated failure from the audit log"
+                    request_id = record.request_id,
+                    %failure,
+                    "failed to write an audit log entry"
                 );
-                return;
-            };
-            if omitted > 0 {
-                let detail = format!(
-                    "{omitted} earlier failures like this one were omitted; {}",
-                    record.detail
-                );
-                record.detail = bounded(detail.trim_end_matches("; "), DETAIL_BYTES_MAX);
             }
-        }
-        if let Err(failure) = self.append(env, &record).await {
-            tracing::error!(
-                env,
-                by = record.by,
-                action = record.action,
-                target = record.target,
-                outcome = record.outcome,
-                request_id = record.request_id,
-                %failure,
-                "failed to write an audit log entry"
-            );
-        }
+        })
     }
 
     fn record_of(&self, origin: &Origin, act: &Act, outcome: &str) -> AuditRecord {

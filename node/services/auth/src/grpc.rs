@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use futures::future::BoxFuture;
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Status};
 use yunbase_base::audit::record::{Act, Origin};
@@ -112,31 +113,41 @@ impl Authenticator {
 
     /// Who makes a call of `method`. A key that this node has not heard of yet gets a second look.
     pub async fn admit<T>(&self, request: &Request<T>, method: &str) -> Result<Admitted, Status> {
-        let metadata = request.metadata();
-        let address = address_of(request);
-        if let Some(token) = operator_token(request) {
-            let operator = self
-                .operators
-                .authenticate(token)
-                .await
-                .map_err(|error| not_admitted(&error))?;
-            return Ok(Admitted {
-                // Behind the endpoints, an operator acts as an administrator whose operations the gate has checked.
-                caller: Caller::Administrator {
-                    key_id: Access::Operator(operator.clone()).by(),
-                },
-                env: None,
-                access: Access::Operator(operator),
+        self.admit_boxed(request.metadata(), address_of(request), method)
+            .await
+    }
+
+    fn admit_boxed<'a>(
+        &'a self,
+        metadata: &'a MetadataMap,
+        address: Option<IpAddr>,
+        method: &'a str,
+    ) -> BoxFuture<'a, Result<Admitted, Status>> {
+        Box::pin(async move {
+            if let Some(token) = operator_token(metadata) {
+                let operator = self
+                    .operators
+                    .authenticate(token)
+                    .await
+                    .map_err(|error| not_admitted(&error))?;
+                return Ok(Admitted {
+                    // Behind the endpoints, an operator acts as an administrator whose operations the gate has checked.
+                    caller: Caller::Administrator {
+                        key_id: Access::Operator(operator.clone()).by(),
+                    },
+                    env: None,
+                    access: Access::Operator(operator),
+                    address,
+                });
+            }
+            if key_id(metadata).is_some_and(|id| self.keys.find(id).is_none()) {
+                self.catch_up().await;
+            }
+            let admitted = admit(&self.keys, metadata, method)?;
+            Ok(Admitted {
                 address,
-            });
-        }
-        if key_id(metadata).is_some_and(|id| self.keys.find(id).is_none()) {
-            self.catch_up().await;
-        }
-        let admitted = admit(&self.keys, metadata, method)?;
-        Ok(Admitted {
-            address,
-            ..admitted
+                ..admitted
+            })
         })
     }
 
@@ -188,25 +199,40 @@ impl Authenticator {
         action: Action,
         place: Place<'_>,
     ) -> Result<(Admitted, Origin), Status> {
-        // Another node may have created it a moment ago.
-        if matches!(place, Place::Environment(env) if !self.keys.has_env(env)) {
-            self.catch_up().await;
-        }
-        let admitted = self.admit(request, method).await?;
-        let origin = admitted.origin(&yunbase_base::ids::request_id());
-        if let Err(failure) = admitted.access.check(action, place) {
-            if let Access::Operator(operator) = &admitted.access {
-                let env = match place {
-                    Place::Environment(env) => Some(env),
-                    Place::Cluster | Place::Anywhere => None,
-                };
-                self.operators
-                    .refused(&origin, operator, action, env, &failure)
-                    .await;
+        let (metadata, address) = (request.metadata(), address_of(request));
+        self.authorize_boxed(metadata, address, method, action, place)
+            .await
+    }
+
+    fn authorize_boxed<'a>(
+        &'a self,
+        metadata: &'a MetadataMap,
+        address: Option<IpAddr>,
+        method: &'a str,
+        action: Action,
+        place: Place<'a>,
+    ) -> BoxFuture<'a, Result<(Admitted, Origin), Status>> {
+        Box::pin(async move {
+            // Another node may have created it a moment ago.
+            if matches!(place, Place::Environment(env) if !self.keys.has_env(env)) {
+                self.catch_up().await;
             }
-            return Err(Status::permission_denied(failure.message));
-        }
-        Ok((admitted, origin))
+            let admitted = self.admit_boxed(metadata, address, method).await?;
+            let origin = admitted.origin(&yunbase_base::ids::request_id());
+            if let Err(failure) = admitted.access.check(action, place) {
+                if let Access::Operator(operator) = &admitted.access {
+                    let env = match place {
+                        Place::Environment(env) => Some(env),
+                        Place::Cluster | Place::Anywhere => None,
+                    };
+                    self.operators
+                        .refused(&origin, operator, action, env, &failure)
+                        .await;
+                }
+                return Err(Status::permission_denied(failure.message));
+            }
+            Ok((admitted, origin))
+        })
     }
 
     /// Authorizes `action` in an environment that must exist. `status_of` converts a refusal of the environment, with
@@ -238,8 +264,8 @@ impl Authenticator {
 }
 
 /// The access token of an operator that a call carries.
-fn operator_token<T>(request: &Request<T>) -> Option<&str> {
-    let value = request.metadata().get("authorization")?.to_str().ok()?;
+fn operator_token(metadata: &MetadataMap) -> Option<&str> {
+    let value = metadata.get("authorization")?.to_str().ok()?;
     match Authorization::parse(value).ok()? {
         Authorization::Bearer(token) if is_access_token(token) => Some(token),
         _ => None,

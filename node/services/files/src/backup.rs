@@ -7,6 +7,7 @@ use crate::blobs::PinnedContent;
 use crate::blobs::activity::RESTORES;
 use bson::RawDocument;
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use serde::Deserialize;
 use yunbase_chunkstore::{Chunk, ChunkHash};
 use yunbase_protocol::proto::Extent;
@@ -64,41 +65,57 @@ pub fn extents(collection: &str, document: &RawDocument) -> StorageResult<Vec<Ex
 impl Files {
     /// The chunks of one block of an extent. The first block of a list includes the list.
     pub async fn read_block(&self, extent: &Extent, block: u32) -> StorageResult<Vec<Bytes>> {
-        let content = Content {
-            pieces: extent.pieces.to_vec(),
-            are_lists: extent.is_list,
-        };
-        self.blobs().note_backup(0);
-        let mut parts = self.blobs().parts(&content)?;
-        let (list, pieces) = parts.next().await?.unwrap_or_default();
-        let mut hashes: Vec<ChunkHash> = list.filter(|_| block == 0).into_iter().collect();
-        let mut offset = 0;
-        for piece in pieces {
-            if offset / BLOCK_BYTES == u64::from(block) {
-                hashes.push(piece.hash);
+        self.read_block_boxed(extent, block).await
+    }
+
+    fn read_block_boxed<'a>(
+        &'a self,
+        extent: &'a Extent,
+        block: u32,
+    ) -> BoxFuture<'a, StorageResult<Vec<Bytes>>> {
+        Box::pin(async move {
+            let content = Content {
+                pieces: extent.pieces.to_vec(),
+                are_lists: extent.is_list,
+            };
+            self.blobs().note_backup(0);
+            let mut parts = self.blobs().parts(&content)?;
+            let (list, pieces) = parts.next().await?.unwrap_or_default();
+            let mut hashes: Vec<ChunkHash> = list.filter(|_| block == 0).into_iter().collect();
+            let mut offset = 0;
+            for piece in pieces {
+                if offset / BLOCK_BYTES == u64::from(block) {
+                    hashes.push(piece.hash);
+                }
+                offset += u64::from(piece.bytes);
             }
-            offset += u64::from(piece.bytes);
-        }
-        let mut chunks = Vec::with_capacity(hashes.len());
-        for part in hashes.chunks(CALL_CHUNKS_MAX) {
-            chunks.extend(self.blobs().fetch(part).await?);
-        }
-        let bytes: usize = chunks.iter().map(Bytes::len).sum();
-        self.blobs().note_backup(bytes as u64);
-        Ok(chunks)
+            let mut chunks = Vec::with_capacity(hashes.len());
+            for part in hashes.chunks(CALL_CHUNKS_MAX) {
+                chunks.extend(self.blobs().fetch(part).await?);
+            }
+            let bytes: usize = chunks.iter().map(Bytes::len).sum();
+            self.blobs().note_backup(bytes as u64);
+            Ok(chunks)
+        })
     }
 
     /// Stores chunks. They are kept for the grace period, within which a document must reference them.
     pub async fn write_chunks(&self, chunks: Vec<Bytes>) -> StorageResult<()> {
-        self.blobs().note_staged(RESTORES);
-        let pinned = self.blobs().begin();
-        for part in chunks.chunks(CALL_CHUNKS_MAX) {
-            let part = part.iter().cloned().map(Chunk::new);
-            let part = part.collect::<Result<_, _>>();
-            let part = part.map_err(|error| StorageError::Invalid(error.to_string()))?;
-            self.blobs().put(pinned.upload(), part).await?;
-        }
-        Ok(())
+        self.write_chunks_boxed(chunks).await
+    }
+
+    fn write_chunks_boxed(&self, chunks: Vec<Bytes>) -> BoxFuture<'_, StorageResult<()>> {
+        Box::pin(async move {
+            self.blobs().note_staged(RESTORES);
+            let pinned = self.blobs().begin();
+            for part in chunks.chunks(CALL_CHUNKS_MAX) {
+                let part = part.iter().cloned().map(Chunk::new);
+                let part = part.collect::<Result<_, _>>();
+                let part = part.map_err(|error| StorageError::Invalid(error.to_string()))?;
+                self.blobs().put(pinned.upload(), part).await?;
+            }
+            Ok(())
+        })
     }
 
     /// Keeps the chunks that a document references until the result is dropped. Fails if one is missing.
@@ -107,11 +124,21 @@ impl Files {
         collection: &str,
         document: &RawDocument,
     ) -> StorageResult<Option<PinnedContent>> {
-        let Some(content) = content_of(collection, document)? else {
-            return Ok(None);
-        };
-        let pinned = self.blobs().begin();
-        self.pin_content(pinned.upload(), &content).await?;
-        Ok(Some(pinned))
+        self.pin_document_boxed(collection, document).await
+    }
+
+    fn pin_document_boxed<'a>(
+        &'a self,
+        collection: &'a str,
+        document: &'a RawDocument,
+    ) -> BoxFuture<'a, StorageResult<Option<PinnedContent>>> {
+        Box::pin(async move {
+            let Some(content) = content_of(collection, document)? else {
+                return Ok(None);
+            };
+            let pinned = self.blobs().begin();
+            self.pin_content(pinned.upload(), &content).await?;
+            Ok(Some(pinned))
+        })
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bson::{Document, RawDocumentBuf, doc};
+use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use yunbase_docdb_core::op::{FindOp, Op};
@@ -83,29 +84,31 @@ impl ClusterStore {
         found.into_iter().map(Kept::of).collect()
     }
 
-    async fn documents(
-        &self,
+    fn documents<'a>(
+        &'a self,
         level: ReadLevel,
-        collection: &str,
-        filter: &Document,
-    ) -> Result<Vec<RawDocumentBuf>, Failure> {
-        let (mut documents, mut after) = (Vec::new(), Vec::new());
-        loop {
-            let find = FindOp {
-                filter: raw(filter)?,
-                after,
-                ..FindOp::default()
-            };
-            let (page, next) = self
-                .0
-                .find_existing(&scope(), collection, find, level)
-                .await?;
-            documents.extend(page);
-            if next.is_empty() {
-                return Ok(documents);
+        collection: &'a str,
+        filter: &'a Document,
+    ) -> BoxFuture<'a, Result<Vec<RawDocumentBuf>, Failure>> {
+        Box::pin(async move {
+            let (mut documents, mut after) = (Vec::new(), Vec::new());
+            loop {
+                let find = FindOp {
+                    filter: raw(filter)?,
+                    after,
+                    ..FindOp::default()
+                };
+                let (page, next) = self
+                    .0
+                    .find_existing(&scope(), collection, find, level)
+                    .await?;
+                documents.extend(page);
+                if next.is_empty() {
+                    return Ok(documents);
+                }
+                after = next;
             }
-            after = next;
-        }
+        })
     }
 
     /// The record with `id`, likewise.
@@ -132,24 +135,30 @@ impl ClusterStore {
     /// Carries out all of `changes`, in one commit; `false`, and nothing has happened, when something is not as they
     /// expect it to be. Makes collections that are missing.
     pub async fn commit(&self, changes: Changes) -> Result<bool, Failure> {
-        let collections = changes.collections();
-        let (scope, op) = (scope(), changes.into_commit());
-        let outcome = match self.0.run(&scope, op.clone()).await {
-            Err(failure) if is_missing(&failure) => {
-                for collection in collections {
-                    self.ensure_collection(&collection).await?;
-                    if collection == CLUSTER_AUDIT {
-                        let index = index_by_time();
-                        self.0
-                            .run(&scope, Op::CreateIndex { collection, index })
-                            .await?;
+        self.commit_boxed(changes).await
+    }
+
+    fn commit_boxed(&self, changes: Changes) -> BoxFuture<'_, Result<bool, Failure>> {
+        Box::pin(async move {
+            let collections = changes.collections();
+            let (scope, op) = (scope(), changes.into_commit());
+            let outcome = match self.0.run(&scope, op.clone()).await {
+                Err(failure) if is_missing(&failure) => {
+                    for collection in collections {
+                        self.ensure_collection(&collection).await?;
+                        if collection == CLUSTER_AUDIT {
+                            let index = index_by_time();
+                            self.0
+                                .run(&scope, Op::CreateIndex { collection, index })
+                                .await?;
+                        }
                     }
+                    self.0.run(&scope, op).await
                 }
-                self.0.run(&scope, op).await
-            }
-            outcome => outcome,
-        };
-        committed(outcome)
+                outcome => outcome,
+            };
+            committed(outcome)
+        })
     }
 
     /// Changes the one record with `id` and returns it as it is then; `None` when there is none.

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use moka::sync::Cache;
 use serde::Deserialize;
 use yunbase_docdb_core::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
@@ -130,34 +131,40 @@ impl SystemStore {
     }
 
     /// Makes those of `collections` that do not exist, and adds the indexes that the others lack.
-    pub(super) async fn lay_out(&self, scope: &Scope, collections: &[&str]) -> Result<(), Failure> {
-        let names = collections.iter().map(|name| (*name).to_owned());
-        let op = Op::DescribeCollections {
-            collections: names.collect(),
-        };
-        let OpReply::Described { documents } = self.run(scope, op).await? else {
-            return Err(unexpected());
-        };
-        let there: Vec<Described> = documents.iter().map(record).collect::<Result<_, _>>()?;
-        for collection in collections {
-            let layout = (self.layouts)(collection);
-            let known = there.iter().find(|known| known.name == *collection);
-            if known.is_none() {
-                self.create(scope, collection).await?;
-                // An existing collection without its total gets it on the first request for it.
-                if let Some(path) = layout.total {
-                    self.keep_total(scope, collection, path).await?;
+    pub(super) fn lay_out<'a>(
+        &'a self,
+        scope: &'a Scope,
+        collections: &'a [&'a str],
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(async move {
+            let names = collections.iter().map(|name| (*name).to_owned());
+            let op = Op::DescribeCollections {
+                collections: names.collect(),
+            };
+            let OpReply::Described { documents } = self.run(scope, op).await? else {
+                return Err(unexpected());
+            };
+            let there: Vec<Described> = documents.iter().map(record).collect::<Result<_, _>>()?;
+            for collection in collections {
+                let layout = (self.layouts)(collection);
+                let known = there.iter().find(|known| known.name == *collection);
+                if known.is_none() {
+                    self.create(scope, collection).await?;
+                    // An existing collection without its total gets it on the first request for it.
+                    if let Some(path) = layout.total {
+                        self.keep_total(scope, collection, path).await?;
+                    }
                 }
-            }
-            for index in layout.indexes {
-                // By its name: one of another definition, such as an expiry from before a setting was changed, stays.
-                if !known.is_some_and(|known| known.has(&index)) {
-                    self.index(scope, collection, index).await?;
+                for index in layout.indexes {
+                    // By its name: one of another definition, such as an expiry from before a setting was changed, stays.
+                    if !known.is_some_and(|known| known.has(&index)) {
+                        self.index(scope, collection, index).await?;
+                    }
                 }
+                self.laid_out.add(scope, collection);
             }
-            self.laid_out.add(scope, collection);
-        }
-        Ok(())
+            Ok(())
+        })
     }
 
     /// Creates a collection unless it exists.

@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bson::doc;
+use futures::future::BoxFuture;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::error_code::ErrorCode;
@@ -341,25 +342,32 @@ impl Operators {
     }
 
     /// The sign-in of this id, if it has not ended.
-    pub(super) async fn live_session(&self, id: &str) -> AuthResult<Kept<OperatorSession>> {
-        let session: Option<Kept<OperatorSession>> =
-            self.store.kept_one(OPERATOR_SESSIONS, id).await?;
-        let now_ms = self.clock.now_unix_ms();
-        session
-            .filter(|session| session.record.expires_at_ms > now_ms)
-            .ok_or_else(ended)
+    pub(super) fn live_session<'a>(
+        &'a self,
+        id: &'a str,
+    ) -> BoxFuture<'a, AuthResult<Kept<OperatorSession>>> {
+        Box::pin(async move {
+            let session: Option<Kept<OperatorSession>> =
+                self.store.kept_one(OPERATOR_SESSIONS, id).await?;
+            let now_ms = self.clock.now_unix_ms();
+            session
+                .filter(|session| session.record.expires_at_ms > now_ms)
+                .ok_or_else(ended)
+        })
     }
 
     /// The session's operator, if that may still be signed in under it.
-    pub(super) async fn in_force(
-        &self,
-        session: &OperatorSession,
-    ) -> AuthResult<Kept<OperatorRecord>> {
-        let operator: Option<Kept<OperatorRecord>> =
-            self.store.kept_one(OPERATORS, &session.operator).await?;
-        operator
-            .filter(|known| known.record.credential_version == session.credential_version)
-            .ok_or_else(ended)
+    pub(super) fn in_force<'a>(
+        &'a self,
+        session: &'a OperatorSession,
+    ) -> BoxFuture<'a, AuthResult<Kept<OperatorRecord>>> {
+        Box::pin(async move {
+            let operator: Option<Kept<OperatorRecord>> =
+                self.store.kept_one(OPERATORS, &session.operator).await?;
+            operator
+                .filter(|known| known.record.credential_version == session.credential_version)
+                .ok_or_else(ended)
+        })
     }
 }
 
