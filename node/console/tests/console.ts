@@ -51,7 +51,10 @@ export async function signIn(page: Page, operator = cluster?.operator): Promise<
 /** No fault that keeps people from using the page. */
 export async function expectAccessible(page: Page): Promise<void> {
   // What is announced names buttons that may be gone a moment later.
-  const { violations } = await new AxeBuilder({ page }).exclude('[data-live-announcer]').analyze();
+  const scan = new AxeBuilder({ page }).exclude('[data-live-announcer]');
+  // By default, axe describes every element that passes, and opens a second page to merge results from frames of other origins.
+  scan.options({ resultTypes: ['violations'] }).setLegacyMode();
+  const { violations } = await scan.analyze();
   const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
   expect(serious.map(({ id, nodes }) => `${id}: ${nodes.map(({ target }) => target.join(' ')).join(', ')}`)).toEqual([]);
 }

@@ -4,7 +4,7 @@
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const { inspect } = require('node:util');
-const { call, deploy, deployProject, dev, failure, newFunction, newName, packages, sdk, options, together } = require('./harness');
+const { call, deploy, deployWithoutPackages, dev, failure, newFunction, newName, packages, sdk, options, together } = require('./harness');
 const { newUser, newWechatUser, pages, servers } = require('./callers');
 
 const [echo, who, many] = [newFunction(), newFunction(), newFunction()];
@@ -18,7 +18,7 @@ const WHO = `
   }`;
 
 test.before(() => {
-  deployProject('login', 'refund', 'total');
+  deployWithoutPackages('login', 'refund', 'total');
   deploy({ [echo]: 'exports.main = async (event) => event', [who]: WHO, [many]: { source: WHO, concurrency: 20 } });
 });
 
@@ -82,8 +82,9 @@ test('FN03: an administrator is nobody to a function', async () => {
 
 test('FN03: two users at once are never taken for each other', async () => {
   const users = await Promise.all([newUser(), newUser()]);
+  const calls = process.env.YUNBASE_TEST_FULL ? 1000 : 100;
   // One call at a time in a process, and twenty.
-  for (const [name, count] of [[who, 1000], [many, 2000]]) {
+  for (const [name, count] of [[who, calls], [many, 2 * calls]]) {
     await together(count, 24, async (n) => {
       const { uid, token } = users[n % 2];
       assert.deepEqual(await call(name, { n }, { token }), { n, first: uid, second: uid });

@@ -67,14 +67,14 @@ function temporary() {
 }
 
 /** A copy of the Mini Program project with some of its functions, ready to be deployed. */
-function project(...names) {
+function project(names, prepare) {
   const folder = temporary();
   const source = path.join(__dirname, 'project');
   cpSync(path.join(source, 'project.config.json'), path.join(folder, 'project.config.json'));
   for (const name of names) {
     const own = path.join(folder, 'cloudfunctions', name);
     cpSync(path.join(source, 'cloudfunctions', name), own, { recursive: true });
-    install(own);
+    prepare(own);
   }
   return folder;
 }
@@ -103,7 +103,13 @@ function refusal(...words) {
 }
 
 /** Deploys functions of the Mini Program project, all at once. */
-const deployProject = (...names) => cli('deploy', project(...names));
+const deployProject = (...names) => cli('deploy', project(names, install));
+
+/**
+ * The same with the runtime's SDK, which is much faster. For tests that are not about packages.
+ * @param {string[]} names
+ */
+const deployWithoutPackages = (...names) => cli('deploy', project(names, (own) => rmSync(path.join(own, 'package.json'), { force: true })));
 
 /** A folder with functions without packages: `{name: source}`, or `{name: {source, ...what config.json says}}`. */
 function folderOf(functions) {
@@ -156,5 +162,5 @@ async function together(count, atOnce, work) {
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 module.exports = {
-  ...cluster, ANEW, call, cli, cliAside, deploy, deployProject, folderOf, install, newFunction, nextNode, pause, refusal, rows, together,
+  ...cluster, ANEW, call, cli, cliAside, deploy, deployProject, deployWithoutPackages, folderOf, install, newFunction, nextNode, pause, refusal, rows, together,
 };

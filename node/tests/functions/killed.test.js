@@ -5,7 +5,7 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const { readFileSync, readdirSync } = require('node:fs');
 const { nodes, run, status } = require('../js/own-cluster')({ portOffset: 450 });
-const { call, db, deploy, deployProject, eventually, newFunction, newName, pause } = require('./harness');
+const { call, db, deploy, deployWithoutPackages, eventually, newFunction, newName, pause } = require('./harness');
 
 const CALLERS = 6;
 /** Longest that a call may take here: the nodes notice a dead leader within a few seconds. */
@@ -46,7 +46,7 @@ const note = (about, node) => call('journal', { about }, { node, headers: { 'ide
 
 test.before(async () => {
   await db().createCollection('journal');
-  deployProject('journal');
+  deployWithoutPackages('journal');
   deploy({ [echo]: 'exports.main = async (event) => event' });
 });
 

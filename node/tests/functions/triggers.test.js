@@ -3,7 +3,7 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { call, cli, db, deployProject, eventually, newName, pause, together } = require('./harness');
+const { call, cli, db, deployWithoutPackages, eventually, newName, pause, together } = require('./harness');
 
 /** Long enough for a second run to show, had there been one. */
 const QUIET_MS = 500;
@@ -17,14 +17,14 @@ test.before(async () => {
       if (error.code !== 'DATABASE_COLLECTION_ALREADY_EXIST') throw error;
     });
   }
-  deployProject('journal');
+  deployWithoutPackages('journal');
 });
 
 const entries = async (query) => (await db().collection('journal').where(query).limit(1000).get()).data;
 
 test('FN06: a timer runs once for each due time, whatever the number of nodes', async () => {
   const runs = async () => (await db().collection('reminders').orderBy('Time', 'asc').limit(1000).get()).data;
-  deployProject('remind');
+  deployWithoutPackages('remind');
   try {
     await eventually(1, async () => assert.ok((await runs()).length >= 3));
   } finally {

@@ -12,8 +12,6 @@ use yunbase_client::{Client, filter, update};
 use crate::cluster::Cluster;
 
 const WRITERS: usize = 64;
-const LEADER_KILLS: usize = 10;
-const FULL_KILLS: usize = 3;
 /// Promised: service is back within this of a leader's death.
 const OUTAGE_MAX: Duration = Duration::from_secs(3);
 /// Longer than an outage, so that a writer's call spans it instead of failing.
@@ -121,8 +119,8 @@ async fn check(client: &Client, ledgers: BTreeMap<usize, Ledger>) {
     }
 }
 
-/// Steps: 64 writers insert and increment through all nodes; the leader is killed ten times and comes back each
-/// time; all nodes are killed at once three times; then every acknowledged write must be there, once.
+/// Steps: 64 writers insert and increment through all nodes; the leader is killed several times and comes back each
+/// time; all nodes are killed at once; then every acknowledged write must be there, once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn t50_acknowledged_writes_survive_kills_and_count_once() {
     let mut cluster = Cluster::start(3, 18_100);
@@ -148,15 +146,17 @@ async fn t50_acknowledged_writes_survive_kills_and_count_once() {
         }
     }
 
+    let is_full = std::env::var("YUNBASE_TEST_FULL").is_ok_and(|value| !value.is_empty());
+    let (leader_kills, full_kills) = if is_full { (10, 3) } else { (3, 1) };
     let mut worst = Duration::ZERO;
-    for _ in 0..LEADER_KILLS {
+    for _ in 0..leader_kills {
         tokio::time::sleep(SETTLE).await;
         let leader = (1..=3).find_map(|k| cluster.leader(k)).expect("a leader");
         cluster.kill(leader);
         worst = worst.max(outage(&seen).await);
         cluster.restart(leader);
     }
-    for _ in 0..FULL_KILLS {
+    for _ in 0..full_kills {
         tokio::time::sleep(SETTLE).await;
         (1..=3).for_each(|k| cluster.kill(k));
         cluster.start_again();

@@ -238,15 +238,14 @@ const allSteps = (port, count) => async (t) => {
 };
 
 // Side by side, because they mostly wait.
-test.describe('one node', { skip, concurrency: true }, () => {
-  test.it('the disk fills under load, the owner deletes, and writes resume without a restart', async (t) => fillsUnderLoad(await open(t, 29000, 1)));
-  test.it('another program fills the disk', allSteps(29100, 1));
-  test.it('a database flush and a chunk disk run out of space', failsToFlush);
+test.describe('one node', { concurrency: true }, () => {
+  test.it('the disk fills under load, the owner deletes, and writes resume without a restart', { skip }, async (t) => fillsUnderLoad(await open(t, 29000, 1)));
+  test.it('another program fills the disk', { skip }, allSteps(29100, 1));
+  test.it('a database flush and a chunk disk run out of space', { skip }, failsToFlush);
 });
 
-if (process.env.YUNBASE_TEST_FULL) {
-  test.describe('three nodes', { skip }, () => {
-    test.it('the disks fill under load, the owner deletes, and writes resume without a restart', async (t) => fillsUnderLoad(await open(t, 29300, 3)));
-    test.it('another program fills the disks', allSteps(29400, 3));
-  });
-}
+test.describe('three nodes', () => {
+  const options = { skip: skip || (!process.env.YUNBASE_TEST_FULL && 'it takes minutes') };
+  test.it('the disks fill under load, the owner deletes, and writes resume without a restart', options, async (t) => fillsUnderLoad(await open(t, 29300, 3)));
+  test.it('another program fills the disks', options, allSteps(29400, 3));
+});
