@@ -1,33 +1,37 @@
-# Sourced by common.sh: the target folder, RocksDB, and the three ways to compile.
+# Sourced by common.sh: the build that all clones share, RocksDB, and the three ways to compile.
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # root and cache are set by common.sh.
 
 # Prints the version of the RocksDB that librocksdb-sys bundles, which its own version carries after the plus sign.
 rocksdb_version() { sed -n '/^name = "librocksdb-sys"$/{n;s/.*+\(.*\)"/\1/p;}' "$root/Cargo.lock"; }
 
-# Gives this clone a target folder of its own, so that clones neither wait for each other nor overwrite each other's
-# builds. A new folder starts with the compiled dependencies of the last one used, which `$cache/target` points to.
-ensure_target() {
-  [[ $CARGO_TARGET_DIR == "$cache"/targets/* ]] || return 0
-  local last=$cache/target other
-  mkdir -p "$cache/targets"
-  # Release 0.1.0 built in this folder itself, with another profile.
-  [[ -L $last || ! -d $last ]] || rm -rf "$last"
-  if [[ ! -d $CARGO_TARGET_DIR ]]; then
-    mkdir -p "$CARGO_TARGET_DIR.partial"
-    if [[ -d $last ]]; then
-      say "copying the compiled dependencies of another clone"
-      # Without the workspace's own crates: cargo compares only modification times, and could take them for current.
-      rsync --archive --hard-links --exclude='*yunbase*' --exclude='*jepsen*' --exclude=incremental --exclude=/bin \
-        --exclude=examples --exclude=/chaos "$last/" "$CARGO_TARGET_DIR.partial/"
-    fi
-    printf '%s\n' "$root" >"$CARGO_TARGET_DIR.partial/clone"
-    mv "$CARGO_TARGET_DIR.partial" "$CARGO_TARGET_DIR"
-    for other in "$cache"/targets/*/clone; do
-      [[ -d $(<"$other") ]] || rm -rf "$(dirname "$other")"
-    done
-  fi
-  ln -sfn "$CARGO_TARGET_DIR" "$last"
+# Cargo compiles this copy of the source. It compares paths and modification times, which differ between clones of one commit.
+source_copy=$cache/source
+# The programs that were last built from this clone. A build of another clone does not replace them.
+programs=$cache/programs/$(printf '%s' "$root" | sha256sum | cut -c1-12)
+
+# Creates that folder, and removes those of clones that no longer exist.
+register_clone() {
+  local other
+  mkdir -p "$programs"
+  ln -sfn "$root" "$programs/clone"
+  for other in "$cache"/programs/*/clone; do [[ -e $other ]] || rm -rf "${other%/clone}"; done
+}
+
+# Waits until no other process uses the shared build. The calling shell holds the lock until it ends.
+lock_build() {
+  [[ ! ${build_lock:-} ]] || return 0
+  mkdir -p "$cache"
+  exec {build_lock}>"$cache/build.lock"
+  flock --nonblock "$build_lock" || { say "waiting for another build to end" && flock "$build_lock"; }
+}
+
+# Updates the copy of the source. Times are not copied, so exactly the files whose content has changed look new to cargo.
+copy_source() {
+  # Releases 0.2.0 to 0.4.0 had a target folder for each clone, and this link to the last one used.
+  [[ ! -L $cache/target ]] || rm -rf "$cache/target" "$cache/targets"
+  rsync --recursive --links --executability --checksum --delete --delete-excluded --exclude=/.git --filter=':- .gitignore' \
+    --exclude="${cache#"$root"}" --exclude="${CARGO_TARGET_DIR#"$root"}" "$root/" "$source_copy/"
 }
 
 # Makes cargo link conda-forge's RocksDB. Returns 1 if it cannot be installed.
@@ -77,25 +81,36 @@ isolate_network() {
 # Makes clippy the compiler of the workspace's crates in development builds, which saves checking everything a second time.
 lint_while_compiling() { RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) && export RUSTC_WORKSPACE_WRAPPER; }
 
-# Sets the compiler and the profile of deploy/test, so that another build can share its crates. Fails if clippy is missing.
-use_test_flags() {
-  # A CI run compiles each crate once, so incremental state and line tables would only cost time.
-  [[ ! ${CI:-} ]] || export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
-  lint_while_compiling
-}
-
-# Runs cargo with this clone's target folder and the cached RocksDB. Release builds always link the static library:
-# conda-forge's has no hardware CRC32, and a binary that links it runs only on this machine.
-compile() (
-  ensure_target
+# Runs cargo in the clone, with the cached RocksDB. Release builds always link the static library: conda-forge's has no
+# hardware CRC32, and a binary that links it runs only on this machine.
+run_cargo() (
   if [[ " $* " == *" --release "* || " $* " == *" -r "* || " $* " == *" --profile dist "* || $1 == bench ]]; then
     unset RUSTC_WORKSPACE_WRAPPER
     [[ ${ROCKSDB_LIB_DIR:-} ]] || use_static_rocksdb
   else
     [[ ${ROCKSDB_LIB_DIR:-} ]] || use_prebuilt_rocksdb || use_static_rocksdb
   fi
-  cd "$root" && exec "${cargo_prefix[@]}" cargo "$@"
+  # A process that outlives its test must not keep the lock.
+  [[ ! ${build_lock:-} ]] || exec {build_lock}>&-
+  # Tests that rewrite a generated file find the clone in YUNBASE_CLONE.
+  cd "$root" && YUNBASE_CLONE=$root exec "${cargo_prefix[@]}" cargo "$@"
 )
+
+# cargo_on_copy <cargo command> <argument ...>: runs cargo on the copy as it is. Relative paths still start at the clone.
+cargo_on_copy() { run_cargo "$1" --manifest-path "$source_copy/Cargo.toml" "${@:2}"; }
+
+# compile <cargo command> <argument ...>: updates the copy and runs cargo on it. A change to the lock file goes back to the clone.
+compile() (
+  local locked status=0
+  lock_build && copy_source || return
+  locked=$(<"$source_copy/Cargo.lock")
+  cargo_on_copy "$@" || status=$?
+  [[ $locked == "$(<"$source_copy/Cargo.lock")" ]] || cp "$source_copy/Cargo.lock" "$root/"
+  return "$status"
+)
+
+# Runs a cargo command that writes to the source or needs its own layout. It must not leave anything in the shared build.
+cargo_in_clone() { register_clone && CARGO_TARGET_DIR=$programs/target run_cargo "$@"; }
 
 # Builds programs that serve requests.
 build() { compile build --locked --release "$@"; }
@@ -104,17 +119,18 @@ build() { compile build --locked --release "$@"; }
 # the features that tests use; without them it would compile the workspace a second time.
 build_for_tests() { compile build --locked --workspace --test released_api "$@"; }
 
-# Links built programs into `$CARGO_TARGET_DIR/bin`, where a build with other settings does not replace them.
-# `$cache/bin` points to the folder that was built last.
+# Links built programs into `$programs`, and points `$cache/bin` to that folder. The caller has held the lock since it built them.
 link_programs() {
   local name
-  mkdir -p "$CARGO_TARGET_DIR/bin"
-  for name; do ln -f "$CARGO_TARGET_DIR/$profile/$name" "$CARGO_TARGET_DIR/bin/"; done
-  ln -sfn "$CARGO_TARGET_DIR/bin" "$cache/bin"
+  register_clone
+  for name; do
+    ln -f "$CARGO_TARGET_DIR/$profile/$name" "$programs/" 2>/dev/null || install "$CARGO_TARGET_DIR/$profile/$name" "$programs/" || return
+  done
+  ln -sfn "$programs" "$cache/bin"
 }
 
 # Builds and links the release programs of the named packages.
-install_programs() { build "${@/#/--package=}" --bins && link_programs "$@"; }
+install_programs() (lock_build && build "${@/#/--package=}" --bins && link_programs "$@")
 
 # Sets `yunbase` to the binary that is shipped. It takes much longer to build than that of `build_yunbase`.
 build_shipped() { yunbase=$("$root/deploy/lib/build-shipped"); }
@@ -124,10 +140,9 @@ build_yunbase() {
   if [[ $profile == release ]]; then
     install_programs yunbase
   else
-    use_test_flags || true
-    build_for_tests --bin yunbase
-    link_programs yunbase
+    lint_while_compiling || true
+    (lock_build && build_for_tests --bin yunbase && link_programs yunbase)
   fi
   # shellcheck disable=SC2034 # For the calling script.
-  yunbase=$CARGO_TARGET_DIR/bin/yunbase
+  yunbase=$programs/yunbase
 }

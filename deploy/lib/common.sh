@@ -3,8 +3,8 @@
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 cache=$(realpath -m "${YUNBASE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/yunbase}")
-# Outside the clone, so that a fresh clone on the same machine can start from the compiled dependencies.
-CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-$cache/targets/$(printf '%s' "$root" | sha256sum | cut -c1-12)}")
+# Outside the clone, so that all clones on a machine share one build.
+CARGO_TARGET_DIR=$(realpath -ms "${CARGO_TARGET_DIR:-$cache/target}")
 export CARGO_TARGET_DIR
 # `release`, or `debug` for a script that can use the development build.
 profile=release
@@ -78,13 +78,13 @@ npm_packages() {
   local folder=$1 key into
   key=$(cat "$folder/package.json" "$folder/package-lock.json" | sha256sum | cut -c1-16)
   into=$cache/npm/$(basename "$(dirname "$folder")")-$(basename "$folder")-$key
-  if [[ ! -e $into/installed ]]; then
+  mkdir -p "$into"
+  if flock 9; [[ ! -e $into/installed ]]; then
     say "installing npm packages of ${folder#"$root"/}"
-    mkdir -p "$into"
     cp "$folder/package.json" "$folder/package-lock.json" "$into/"
     (cd "$into" && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error >&2) || fail "npm could not install the packages of $folder"
     touch "$into/installed"
-  fi
+  fi 9<"$into"
   printf '%s\n' "$into"
 }
 

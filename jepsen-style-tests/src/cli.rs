@@ -28,9 +28,12 @@ enum Command {
     Run(RunArguments),
     /// Run the short suite (at most 8 minutes)
     Suite {
-        /// Run only these workloads
+        /// Run only these workloads; WORKLOAD:FAULT names one run by its first fault
         #[arg(long, value_delimiter = ',')]
         only: Vec<String>,
+        /// Seconds of load in each run, instead of the suite's own
+        #[arg(long)]
+        time: Option<u64>,
         #[command(flatten)]
         common: Common,
     },
@@ -124,7 +127,7 @@ pub(crate) fn main() -> ExitCode {
             Ok(true)
         }
         Command::Run(arguments) => runs::one(arguments),
-        Command::Suite { only, common } => runs::suite(&only, &common),
+        Command::Suite { only, time, common } => runs::suite(&only, time, &common),
         Command::Soak {
             minutes,
             seed,

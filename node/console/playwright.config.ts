@@ -4,8 +4,11 @@ import { defineConfig } from '@playwright/test';
 import { chromium, cluster, isBenchmark } from './tests/environment.ts';
 
 const port = 5199;
-const site = 'test-results/site';
-const serve = `npx vite build --mode parts --outDir ${site} && npx vite preview --outDir ${site} --host 127.0.0.1 --port ${port} --strictPort`;
+// `deploy/test` runs each file by itself, and the first one builds the page for all.
+const built = process.env.YUNBASE_CONSOLE_PARTS;
+const site = JSON.stringify(built ?? 'test-results/site');
+const preview = `npx vite preview --outDir ${site} --host 127.0.0.1 --port ${port} --strictPort`;
+const serve = built ? preview : `npm run build-parts -- --outDir ${site} && ${preview}`;
 
 export default defineConfig({
   testDir: cluster ? 'tests/cluster' : 'tests/parts',
@@ -22,7 +25,8 @@ export default defineConfig({
     launchOptions: chromium,
     locale: 'en-GB',
     contextOptions: { reducedMotion: 'reduce' },
-    trace: 'retain-on-failure',
+    // Recording a trace slows every test down. Repeat a failed one with `--trace on`.
+    screenshot: 'only-on-failure',
   },
   ...(cluster ? {} : { webServer: { command: serve, port, timeout: 600_000, reuseExistingServer: true } }),
 });

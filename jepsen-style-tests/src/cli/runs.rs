@@ -128,12 +128,18 @@ pub(super) fn one(arguments: RunArguments) -> anyhow::Result<bool> {
 }
 
 /// `suite`
-pub(super) fn suite(only: &[String], common: &Common) -> anyhow::Result<bool> {
+pub(super) fn suite(
+    only: &[String],
+    seconds: Option<u64>,
+    common: &Common,
+) -> anyhow::Result<bool> {
     let selected = suite_runs(only)?;
     let mut passed = 0;
     for &(at, pair) in &selected {
         let out = common.out.join(format!("{:02}-{}", at + 1, pair.workload));
-        let mut options = common.options(pair, SUITE_SEED + at as u64, out)?;
+        let time = seconds.map_or(pair.time, Duration::from_secs);
+        let pair = Pair { time, ..*pair };
+        let mut options = common.options(&pair, SUITE_SEED + at as u64, out)?;
         // Without root what happens between hosts and to disks cannot be; what is left still proves something.
         options
             .nemeses
@@ -159,17 +165,24 @@ pub(super) fn suite(only: &[String], common: &Common) -> anyhow::Result<bool> {
     Ok(failed == 0)
 }
 
-/// The runs of the suite whose workloads are named in `only`, or all, each with its index, which decides its seed.
+/// The workload and the first fault, which identify a run of the suite.
+fn run_name(pair: &Pair) -> String {
+    let fault = pair.nemeses.first().unwrap_or(&"none");
+    format!("{}:{fault}", pair.workload)
+}
+
+/// The runs of the suite that `only` names by workload or by [`run_name`], or all, each with its index, which decides its seed.
 fn suite_runs(only: &[String]) -> anyhow::Result<Vec<(usize, &'static Pair)>> {
-    let names: Vec<&str> = SUITE.iter().map(|pair| pair.workload).collect();
-    if let Some(unknown) = only.iter().find(|name| !names.contains(&name.as_str())) {
+    let is_named = |pair: &Pair, name: &str| name == pair.workload || name == run_name(pair);
+    let is_known = |name: &str| SUITE.iter().any(|pair| is_named(pair, name));
+    if let Some(unknown) = only.iter().find(|name| !is_known(name)) {
+        let names: Vec<String> = SUITE.iter().map(run_name).collect();
         bail!(
-            "the suite has no workload `{unknown}`; choose from {}",
+            "the suite has no workload or run `{unknown}`; choose from {}",
             names.join(", ")
         );
     }
-    let is_selected =
-        |pair: &Pair| only.is_empty() || only.iter().any(|name| name == pair.workload);
+    let is_selected = |pair: &Pair| only.is_empty() || only.iter().any(|name| is_named(pair, name));
     Ok(SUITE
         .iter()
         .enumerate()
@@ -330,5 +343,20 @@ mod tests {
             [(7, &SUITE[7]), (17, &SUITE[17])]
         );
         assert!(suite_runs(&["file".to_owned()]).is_err());
+    }
+
+    #[test]
+    fn each_suite_run_has_one_row_in_the_test_plan() {
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../node/tests/plan.tsv");
+        let plan = std::fs::read_to_string(file).unwrap();
+        let mut planned: Vec<Vec<usize>> = plan
+            .lines()
+            .filter_map(|line| line.strip_prefix("chaos:")?.split_whitespace().next())
+            .map(|name| suite_runs(&[name.to_owned()]).unwrap())
+            .map(|runs| runs.iter().map(|(at, _)| *at).collect())
+            .collect();
+        planned.sort();
+        let all: Vec<Vec<usize>> = (0..SUITE.len()).map(|at| vec![at]).collect();
+        assert_eq!(planned, all, "add a row `chaos:WORKLOAD:FAULT` to {file}");
     }
 }

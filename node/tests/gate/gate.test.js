@@ -1,5 +1,5 @@
 'use strict';
-// Runs deploy/test in a repository that has an empty file for each real test, and a stand-in for each program.
+// Runs deploy/test in a repository that has a small plan, and a stand-in for each program other than Node.js.
 
 const assert = require('node:assert/strict');
 const { execFileSync, spawnSync } = require('node:child_process');
@@ -7,18 +7,29 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { test } = require('node:test');
+const { setImmediate: nextTurn } = require('node:timers/promises');
+const { ROOT, parse } = require('../../../deploy/lib/gate/plan');
+const { count, summarize } = require('../../../deploy/lib/gate/results');
+const { limitSeconds, schedule } = require('../../../deploy/lib/gate/slots');
+const { start } = require('../lib/processes');
+const { until } = require('../lib/wait');
 
-const ROOT = path.join(__dirname, '../../..');
-const TESTS = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.test.js', 'node/console/tests/*.spec.ts'], { cwd: ROOT })
-  .toString().trim().split('\n').filter((file) => fs.existsSync(path.join(ROOT, file)));
+const PLAN = `formatting gate own 1
+warnings gate own 1
+rust:a gate own 1
+rust:a@slow full own 9 9 3
+chaos:set:pause gate exclusive 1
+js/a.test.js gate cluster 1
+js/b.test.js full own 1 1 4
+node/console/tests/parts/a.spec.ts gate own 1`;
 const PROGRAMS = [
-  ...['cargo', 'clippy-driver', 'node', 'python3', 'nginx', 'pebble', 'pebble-challtestsrv', 'promtool'].map((name) => `bin/${name}`),
-  'target/bin/yunbase', 'target/bin/jepsen-style-tests', 'client/js/run', 'node/console/run', 'deploy/lint/run', 'deploy/install/test', 'node/tests/s3/tools',
+  ...['cargo', 'clippy-driver', 'python3'].map((name) => `bin/${name}`), 'node/console/run',
+  ...['debug', 'release'].flatMap((profile) => [`target/${profile}/yunbase`, `target/${profile}/jepsen-style-tests`]),
 ];
 const WITHOUT_INSTALLING = `
-  ensure_build_tools() { :; }; ensure_packages() { :; }; install_tool() { :; }; ensure_chromium() { chromium=; }; link_programs() { :; }
-  npm_packages() { echo "$1"; }; python_packages() { echo "$1"; }; mongodb_programs() { echo mongodb; }`;
-const under = (folder) => TESTS.filter((file) => file.startsWith(`node/tests/${folder}/`)).sort();
+  ensure_packages() { :; }; unpack_packages() { :; }; install_tool() { :; }; ensure_chromium() { chromium=; }
+  npm_packages() { echo "$1"; }; python_packages() { echo "$1"; }`;
+const TEST_FILE = "require('node:test')('a', () => require('fs').appendFileSync(process.env.CALLS, `${__filename}\\n`));";
 
 function project(t) {
   const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'yunbase-gate-')));
@@ -29,136 +40,138 @@ function project(t) {
     fs.appendFileSync(at(file), text, { mode });
   };
   const install = (program) => write(program, fs.readFileSync(path.join(__dirname, 'stand-in.sh')), 0o755);
-  const env = { PATH: `${root}/bin:${process.env.PATH}`, HOME: root, PROJECT: root, CALLS: at('calls'), CARGO_TARGET_DIR: at('target'), ROCKSDB_LIB_DIR: root };
+  const env = { PATH: `${root}/bin:${process.env.PATH}`, HOME: root, TMPDIR: os.tmpdir(), CALLS: at('calls'), CARGO_TARGET_DIR: at('target'), ROCKSDB_LIB_DIR: root };
   const git = (...words) => execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@localhost', ...words], { cwd: root, env, stdio: 'pipe' });
-  const commit = (file) => {
-    write(file, '\n');
-    git('add', '--all');
-    git('commit', '--message', file);
-  };
+  const commit = () => git('commit', '--allow-empty', '--message', 'Empty');
 
-  for (const file of ['deploy/test', 'deploy/lib']) fs.cpSync(path.join(ROOT, file), at(file), { recursive: true });
+  for (const file of ['deploy/test', 'deploy/cargo', 'deploy/lib', 'node/tests/compat']) fs.cpSync(path.join(ROOT, file), at(file), { recursive: true });
   write('deploy/lib/common.sh', WITHOUT_INSTALLING);
-  write('deploy/lib/slices.sh', 'recent_commits=1\n');
-  for (const file of [...TESTS, 'Cargo.lock', 'deny.toml']) write(file);
-  for (const folder of ['node/console/dist', '.cache/yunbase/functions-runtime']) fs.mkdirSync(at(folder), { recursive: true });
+  write('node/tests/plan.tsv', PLAN);
+  write('.gitignore', '.cache\ncalls\n');
+  for (const { file } of parse(PLAN)) if (file) write(file, TEST_FILE);
+  for (const file of ['Cargo.lock', 'calls', '.cache/yunbase/functions-runtime/installed']) write(file);
   PROGRAMS.forEach(install);
   git('init');
-  commit('README.md');
-  commit('README.md');
+  commit();
 
-  function run(words, variables) {
+  function run(words, variables, script = 'deploy/test') {
     fs.writeFileSync(env.CALLS, '');
-    const { status, stdout, stderr } = spawnSync(at('deploy/test'), words.split(' ').filter(Boolean), { env: { ...env, ...variables }, encoding: 'utf8' });
-    const calls = fs.readFileSync(env.CALLS, 'utf8');
-    const files = [...calls.matchAll(/\S+\.(test\.js|spec\.ts)/g)].map(([file]) => file.replace(`${root}/`, '').replace(/^tests/, 'node/console/tests'));
-    return { status, stdout, stderr, calls, files: files.sort(), last: stdout.trimEnd().split('\n').at(-1) };
+    const { status, stdout, stderr } = spawnSync(at(script), words.split(' ').filter(Boolean), { env: { ...env, ...variables }, encoding: 'utf8' });
+    return { status, stdout, stderr, calls: fs.readFileSync(env.CALLS, 'utf8'), last: stdout.trimEnd().split('\n').at(-1) };
   }
-  return { at, commit, install, run, write };
+  const isHanging = () => spawnSync('flock', ['--nonblock', env.CALLS, 'true']).status !== 0;
+  return { at, commit, env, install, isHanging, run, write };
 }
 
-const inSlice = (slice, more) => ({ YUNBASE_TEST_SLICE: String(slice), ...more });
-const assertOrder = (calls, ...parts) => {
-  const places = parts.map((part) => calls.indexOf(part));
-  assert.ok(places.every((place, at) => place > (places[at - 1] ?? -1)), `${parts.join(', ')} are at ${places} in:\n${calls}`);
-};
-
-test('--full runs every test file, and only those of functions twice, with and without namespaces', (t) => {
+test('a run takes the gate rows part by part, counts the others, and also works without namespaces', (t) => {
   const { install, run } = project(t);
-  const assertAll = ({ last, files, stdout, stderr }) => {
-    assert.match(last, /^\d+ passed, 0 failed$/, stdout + stderr);
-    // deploy/install/test runs the tests of the packages.
-    assert.deepEqual([...new Set(files)], TESTS.filter((file) => !file.startsWith('deploy/install/')).sort());
-    const repeated = files.filter((file, at) => files.indexOf(file) < at);
-    assert.deepEqual([...new Set(repeated.map((file) => path.dirname(file)))], ['node/tests/functions']);
-  };
-  assertAll(run('--full'));
   install('bin/unshare');
-  assertAll(run('--full', { FAIL: '^bin/unshare' }));
+  const { status, calls, stdout, stderr } = run('', { FAIL: '^unshare' });
+  assert.equal(status, 0, stdout + stderr);
+  assert.match(calls, /cargo fmt.*binary_id\(=a\) - test\(slow\).*suite --only set:pause.*dev --nodes 3.*a\.test\.js.*dev stop.*a\.spec\.ts/s);
+  assert.doesNotMatch(calls, /b\.test\.js|& test\(slow\)/);
+  assert.match(stdout, /^omitted 7 tests in 2 rows that were not selected.*\n\d+ passed, 0 failed\n$/m);
+  assert.match(run('--full', { FAIL: '^unshare' }).calls, /--release.*& test\(slow\).*b\.test\.js/s);
 });
 
-test('a run checks the sources, then Rust, then the system, and the console waits for its Node.js', (t) => {
-  const { status, calls, files } = project(t).run('', { NODE_MAJOR: '18', ...inSlice(0) });
-  assert.equal(status, 0);
-  assertOrder(calls, 'cargo fmt', 'tests/docs/', 'fn setup', 'console/run check', 'nextest run', 'simulate', 'tests/js/', 'table.js', 'tests/cluster/');
-  const always = [...['formats', 'lifecycle', 'access'].flatMap(under), 'node/tests/state/table.test.js', 'node/tests/functions/killed.test.js', 'node/tests/js/query.test.js',
-    'node/tests/hosts/first-app.test.js'];
-  assert.deepEqual(always.filter((file) => !files.includes(file)), []);
-  for (const folder of ['functions', 'recovery', 'wechat', 'hostile']) assert.ok(under(folder).some((file) => !files.includes(file)), folder);
+test('a failure stops the run, only --resume remembers it, and the selection never changes', (t) => {
+  const { commit, run } = project(t);
+  const listed = run('--list').stdout;
+  const failed = run('', { FAIL: 'suite' });
+  assert.equal(failed.status, 1);
+  assert.match(failed.stdout, /^omitted 2 tests in 2 rows because the run ended early.*\nfailed rows: chaos:set:pause\n\d+ passed, 1 failed\n$/m);
+  commit();
+  assert.equal(run('--list', { YUNBASE_TEST_SLICE: '3', CI: 'true' }).stdout, listed);
+
+  const resumed = run('--resume');
+  assert.equal(resumed.status, 0);
+  assert.match(resumed.calls, /suite.*a\.test\.js/s);
+  assert.doesNotMatch(resumed.calls, /cargo fmt|nextest run/);
+  assert.match(resumed.stdout, /^passed with an earlier binary or source: formatting,warnings,rust:a$/m);
+
+  const again = run('--keep-going', { COMPILER_OUTPUT: 'warning: unused' });
+  assert.equal(again.status, 1);
+  assert.match(again.stdout, /^failed rows: warnings$/m);
+  assert.match(again.calls, /cargo fmt.*a\.spec\.ts/s);
 });
 
-test('a failed check ends the build and the run', (t) => {
+test('a failed check ends the build, and a failed build ends a run that keeps going', async (t) => {
+  const { isHanging, run } = project(t);
+  const check = run('', { FAIL: 'cargo fmt', HANG: 'cargo build' });
+  assert.deepEqual([check.status, check.last], [1, '0 passed, 1 failed']);
+  await until(() => !isHanging());
+  const build = run('--keep-going', { FAIL: 'cargo build' });
+  assert.deepEqual([build.status, build.last], [1, '1 passed, 1 failed']);
+  assert.doesNotMatch(build.calls, /nextest|suite/);
+});
+
+test('a signal or its time limit ends a row with its processes', async (t) => {
+  const { at, env, isHanging, run, write } = project(t);
+  const running = start(at('deploy/test'), ['--only', 'formatting'], { env: { ...env, HANG: 'cargo fmt' } });
+  await until(isHanging);
+  assert.deepEqual(await running.stop('SIGTERM'), [1, null]);
+  await until(() => !isHanging());
+
+  assert.deepEqual([1, 100].map((seconds) => limitSeconds({ seconds }, false)), [180, 500]);
+  write('deploy/lib/gate/slots.js', 'module.exports.limitSeconds = () => 0.5;');
+  assert.match(run('--only formatting', { HANG: 'cargo fmt' }).stdout, /stopped at its limit.*0 passed, 1 failed\n$/s);
+  await until(() => !isHanging());
+});
+
+test('source checks need no build, --record writes the plan, and a missing file fails', (t) => {
   const { at, run } = project(t);
-  const { status, last, stdout, calls } = run('', { FAIL: 'cargo fmt', HANG: 'cargo build' });
-  assert.deepEqual([status, last], [1, '1 passed, 1 failed']);
-  assert.match(stdout, /^failed steps: formatting\nsteps that did not run: docs,/m);
-  assert.doesNotMatch(calls, /--test-reporter|nextest/);
-  const { stdout: state } = spawnSync('cat', [`/proc/${fs.readFileSync(at('calls.pid'), 'utf8').trim()}/stat`], { encoding: 'utf8' });
-  assert.doesNotMatch(state, /\(sleep\) S/);
+  assert.doesNotMatch(run('--only formatting').calls, /cargo build/);
+  fs.rmSync(at('node/tests/js/a.test.js'));
+  assert.equal(run('--only js --keep-going --record').last, '1 passed, 1 failed');
+  assert.match(fs.readFileSync(at('node/tests/plan.tsv'), 'utf8'), /^js\/a.test.js gate cluster 1\njs\/b.test.js\tfull\town\t\d+\t\d+\t1$/m);
 });
 
-test('a failure stops the later steps, unless the run keeps going and has its programs', (t) => {
-  const { run } = project(t);
-  for (const [words, FAIL, continues] of [['', 'nextest', false], ['--keep-going', 'nextest', true], ['--keep-going', 'cargo build', false]]) {
-    const { status, last, files } = run(`--only formatting,rust,pull ${words}`, { FAIL });
-    assert.deepEqual([status, files], [1, continues ? under('pull') : []]);
-    assert.match(last, /^\d+ passed, 1 failed$/);
+test('only the content of a file makes it new to cargo, and `fmt` runs in the clone', (t) => {
+  const { at, run, write } = project(t);
+  const copy = (file) => at(`.cache/yunbase/source/${file}`);
+  const cargo = (words) => run(words, {}, 'deploy/cargo').calls;
+  for (const file of ['same.rs', 'changed.rs', 'removed.rs']) write(file, 'a');
+  assert.equal(cargo('build'), `cargo build --manifest-path ${copy('Cargo.toml')}\n`);
+  fs.writeFileSync(at('changed.rs'), 'b');
+  for (const file of [copy('same.rs'), copy('changed.rs'), at('changed.rs')]) fs.utimesSync(file, 1, 1);
+  fs.rmSync(at('removed.rs'));
+  cargo('build');
+  assert.deepEqual(['same.rs', 'changed.rs'].map((file) => fs.statSync(copy(file)).mtimeMs > 1000), [false, true]);
+  assert.deepEqual(['removed.rs', 'calls', 'target', '.git'].filter((file) => fs.existsSync(copy(file))), []);
+  assert.equal(cargo('fmt'), 'cargo fmt\n');
+});
+
+test('rows start longest first in two slots, and exclusive ones alone', async () => {
+  const [running, starts] = [new Set(), []];
+  await schedule(parse('x gate exclusive 9\na gate own 1\nb gate own 3\nc gate own 2\ny gate exclusive 1'), async ({ item }) => {
+    starts.push([...running.add(item)].join(''));
+    await nextTurn();
+    running.delete(item);
+  }, 2);
+  assert.deepEqual(starts, ['b', 'bc', 'ca', 'x', 'y']);
+});
+
+test('the output of each runner is counted', () => {
+  for (const [status, output, expected] of [
+    [100, '    test result: FAILED. 0 passed; 1 failed;\n     Summary [ 1.0s] 13 tests run: 12 passed (1 slow), 1 failed, 5 skipped', [12, 1, 0]],
+    [0, 'test result: ok. 17 passed; 0 failed; 0 ignored', [17, 0, 0]],
+    [1, 'ok 1 - a # SKIP needs root\n# pass 2\n# fail 3', [2, 3, 1]],
+    [1, '  2 failed\n  1 skipped\n  10 passed (3.1s)', [10, 2, 1]],
+    [0, ' Test Files  8 passed (8)\n      Tests  44 passed (44)', [44, 0, 0]],
+    [null, '# pass 2\n# fail 0', [2, 1, 0]],
+    [0, 'ok 1 - /empty.test.js\n# pass 1', [0, 1, 0]],
+    [77, '', [0, 0, 6]],
+  ]) {
+    const { passed, failed, skipped } = count({ tests: 6 }, status, output);
+    assert.deepEqual([passed, failed, skipped], expected, output);
   }
 });
 
-test('--only and --whole choose steps, and a step without files fails', (t) => {
-  const { at, run } = project(t);
-  assert.deepEqual(run('--only wechat').files, under('wechat'));
-  assert.deepEqual(run('--only recovery --whole recovery', inSlice(0)).files, under('recovery'));
-  const docs = run('--only docs');
-  assert.deepEqual([docs.last, docs.calls.includes('cargo build')], ['1 passed, 0 failed', false]);
-  assert.match(run('--only nothing').stderr, /unknown step nothing; the steps are: dependencies /);
-  fs.rmSync(at('node/tests/docs'), { recursive: true });
-  assert.equal(run('--only docs').last, '0 passed, 1 failed');
-});
-
-test('every file is in one slice, and an empty slice starts no runner', (t) => {
-  const { run } = project(t);
-  const runs = Array.from({ length: 9 }, (_, slice) => run('--only recovery,wechat', inSlice(slice)));
-  assert.deepEqual(runs.flatMap(({ files }) => files).sort(), [...under('recovery'), ...under('wechat')]);
-  for (const { calls } of runs) assert.doesNotMatch(calls, /^bin\/node --test (?!.*\.test\.js$)/m);
-});
-
-test('a slice that failed runs again until it passes', (t) => {
-  const { run } = project(t);
-  const recovery = (slice, FAIL = '') => run('--only recovery', inSlice(slice, { FAIL })).files;
-  const [first, second] = [recovery(1), recovery(0, 'tests/recovery')];
-  const both = [...first, ...second].sort();
-  assert.deepEqual([recovery(1, 'tests/recovery'), recovery(1), recovery(1)], [both, both, first]);
-});
-
-test('a changed crate runs all slices until they have passed at a commit, and a changed test runs itself', (t) => {
-  const { commit, run, write } = project(t);
-  const recovery = () => run('--only recovery', inSlice(0)).files;
-  commit('node/services/backup/src/lib.rs');
-  assert.deepEqual(recovery(), under('recovery'));
-  const slice = recovery();
-  assert.ok(slice.length < under('recovery').length / 2);
-
-  write('node/commands/cli/src/backup/new.rs');
-  assert.deepEqual([recovery(), recovery()], [under('recovery'), under('recovery')]);
-  // The change is older than the recent commits, but newer than the last pass.
-  for (const file of ['README.md', 'README.md']) commit(file);
-  assert.deepEqual(recovery(), under('recovery'));
-
-  const other = under('recovery').find((file) => !slice.includes(file));
-  commit(other);
-  assert.deepEqual(recovery(), [...slice, other].sort());
-});
-
-test('late in a run, a changed step runs its slice and says so, unless it was named', (t) => {
-  const { commit, run, write } = project(t);
-  write('deploy/lib/slices.sh', 'whole_before=0\n');
-  commit('node/services/backup/src/lib.rs');
-  const { files, stdout } = run('--only recovery', inSlice(0));
-  assert.ok(files.length < under('recovery').length / 2);
-  assert.match(stdout, /^no time for all slices of the changed step recovery; run deploy\/test --only recovery$/m);
-  assert.deepEqual(run('--only recovery').files, under('recovery'));
+test('a slow row is named, and a slow machine is not', () => {
+  const rows = parse('a gate own 10\nb gate own 100');
+  const lines = (...times) => summarize(rows, rows, new Map(rows.map(({ item }, at) => [item, { item, seconds: times[at], passed: 1, failed: 0, skipped: 0 }]))).lines;
+  assert.deepEqual(lines(30, 300), ['2 passed, 0 failed']);
+  assert.deepEqual(lines(30, 100), ['took twice their usual share of the run: a', '2 passed, 0 failed']);
 });
 
 test('the compatibility table needs a result for each row, unless an omitted file names it', (t) => {

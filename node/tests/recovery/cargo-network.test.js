@@ -17,7 +17,7 @@ test('tests have only loopback; fetching and building keep the network', { skip 
     if [ "$(readlink /proc/self/ns/net)" = '${fs.readlinkSync('/proc/self/ns/net')}' ]; then echo "$1 outside"
     else echo "$1 $(ip -brief link show up | cut -d' ' -f1)"; fi`;
   fs.writeFileSync(path.join(folder, 'cargo'), script, { mode: 0o755 });
-  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}`, CARGO_TARGET_DIR: folder, ROCKSDB_LIB_DIR: folder };
+  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}`, YUNBASE_CACHE: folder, CARGO_TARGET_DIR: folder, ROCKSDB_LIB_DIR: folder };
   const cargo = (...words) => execFileSync(path.join(__dirname, '../../../deploy/cargo'), words, { env, encoding: 'utf8' });
   assert.equal(cargo('test'), 'fetch outside\ntest lo\n');
   assert.equal(cargo('nextest', 'run', '--offline'), 'nextest lo\n');

@@ -366,6 +366,10 @@ mod tests {
         let text = serde_json::to_string_pretty(&made()).unwrap() + "\n";
         if std::env::var_os("YUNBASE_WRITE_OPENAPI").is_some() {
             std::fs::write(file, &text).unwrap();
+            // `deploy/cargo` compiles a copy of the source.
+            if let Ok(clone) = std::env::var("YUNBASE_CLONE") {
+                std::fs::write(format!("{clone}/node/console/openapi.json"), &text).unwrap();
+            }
         }
         assert!(
             std::fs::read_to_string(file).unwrap() == text,
