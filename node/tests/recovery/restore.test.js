@@ -114,20 +114,26 @@ test('documents of a copy do not expire until its triggers are started', async (
   await until(async () => (await site.ids('carts', 'paused')).length === 0);
 });
 
-test('--all restores the environments that existed at the moment', async () => {
+test('--all restores the environments and documents that existed at the moment', async () => {
   const all = ['--repo', path.join(scratch, 'continuous'), '--all'];
   const restored = async (...words) => (await site.rows('backup', 'restore', ...all, ...words)).map(({ environment }) => environment);
+  const insert = (_id) => site.cli('db', 'insert', 'carts', JSON.stringify({ _id }));
+  await insert('removed');
   await site.cli('key', 'create', '--env', 'paused');
   await site.cli('backup', 'create', ...repo, '--all');
   await site.cli('backup', 'schedule', 'set', ...all);
   await until(async () => (await site.rows('backup', 'list', ...all)).length === 4);
   for (const env of ['copy', 'paused']) await site.cli('env', 'delete', env, '--yes');
   await site.cli('env', 'purge', 'paused', '--yes');
+  await site.cli('db', 'delete', 'carts', '{"_id": "removed"}');
+  await insert('added');
   const at = new Date().toISOString();
   await site.cli('env', 'create', 'later');
+  await insert('too late');
   await retry(async () => assert.deepEqual(await restored('--dry-run'), ['_cluster', 'later', 'prod']));
   await site.archived(...all);
   assert.deepEqual(await restored('--at', at, '--yes'), ['_cluster', 'prod']);
+  assert.deepEqual((await site.ids('carts')).filter((id) => id !== 'cart'), ['added']);
   await site.cli('backup', 'schedule', 'remove');
 
   await site.refuses(restore('--all'), 0, /skip environment copy: it is deleted[^]*skip environment paused: it was purged.*`yunbase backup restore --env NAME`/);
