@@ -10,7 +10,7 @@ const path = require('node:path');
  * @property {string} tier
  * @property {string} needs
  * @property {number} seconds
- * @property {number} cpuSeconds
+ * @property {boolean} isRecorded Otherwise `seconds` is an estimate, and `tests` is 1.
  * @property {number} tests
  * @property {string} step
  * @property {string} part
@@ -41,7 +41,7 @@ const STEP_OF_FOLDER = {
   'node/console/tests/parts/': 'console-parts',
   'released_api/': 'released-api',
 };
-const ROW = /^(\S+)\s+(gate|full)\s+(own|cluster|root|exclusive)\s+([1-9]\d*)(?:\s+(\d+)\s+(\d+))?\s*$/;
+const ROW = /^(\S+)\s+(gate|full)\s+(own|cluster|root|exclusive)\s+([1-9]\d*)(?:\s+\d+\s+(\d+))?\s*$/;
 
 /** @type {(item: string) => string | undefined} */
 function fileOf(item) {
@@ -56,13 +56,13 @@ function parse(text) {
   const rows = [];
   for (const [index, line] of text.split('\n').entries()) {
     if (/^\s*(#|$)/.test(line)) continue;
-    const [, item, tier, needs, seconds, cpuSeconds = 0, tests = 1] = ROW.exec(line) ?? [];
+    const [, item, tier, needs, seconds, tests] = ROW.exec(line) ?? [];
     const place = `${PLAN}:${index + 1}`;
     if (!item) throw new Error(`${place}: expected "ITEM gate|full own|cluster|root|exclusive SECONDS [CPU TESTS]" with 1 second or more, found "${line}"`);
     if (rows.some((row) => row.item === item)) throw new Error(`${place}: ${item} has two rows; remove one`);
     const step = Object.entries(STEP_OF_FOLDER).find(([folder]) => item.startsWith(folder))?.[1] ?? item.split(/[:/]/)[0];
     const part = Object.entries(STEPS).find(([, steps]) => steps.includes(step))?.[0] ?? 'system';
-    rows.push({ item, tier, needs, seconds: Number(seconds), cpuSeconds: Number(cpuSeconds), tests: Number(tests), step, part, file: fileOf(item) });
+    rows.push({ item, tier, needs, seconds: Number(seconds), isRecorded: Boolean(tests), tests: Number(tests ?? 1), step, part, file: fileOf(item) });
   }
   return rows;
 }

@@ -55,7 +55,7 @@ function summarize(plan, selected, results, build) {
   /** @type {(title: string, rows: {item: string}[]) => string[]} */
   const list = (title, rows) => (rows.length > 0 ? [`${title}: ${rows.map((row) => row.item).join(',')}`] : []);
   /** @param {Row[]} rows */
-  const size = (rows) => `${sum(rows, (row) => row.tests)} tests in ${rows.length} rows`;
+  const size = (rows) => `${rows.every((row) => row.isRecorded) ? '' : 'at least '}${sum(rows, (row) => row.tests)} tests in ${rows.length} rows`;
   // A run that ended early never reads as a success.
   const failed = sum(ran, (one) => one.failed) || Number(waiting.length > 0);
   const lines = [

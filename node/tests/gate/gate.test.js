@@ -79,7 +79,7 @@ test('a failure stops the run, only --resume remembers it, and the selection nev
   const listed = run('--list').stdout;
   const failed = run('', { FAIL: 'suite' });
   assert.equal(failed.status, 1);
-  assert.match(failed.stdout, /^omitted 2 tests in 2 rows because the run ended early.*\nfailed rows: chaos:set:pause\n\d+ passed, 1 failed\n$/m);
+  assert.match(failed.stdout, /^omitted at least 2 tests in 2 rows because the run ended early.*\nfailed rows: chaos:set:pause\n\d+ passed, 1 failed\n$/m);
   commit();
   assert.equal(run('--list', { YUNBASE_TEST_SLICE: '3', CI: 'true' }).stdout, listed);
 

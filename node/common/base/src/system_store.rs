@@ -304,7 +304,8 @@ impl SystemStore {
         Ok(is_put.then_some(Kept { record, bytes }))
     }
 
-    /// Carries out a write to `collections`, which come to be with it.
+    /// Executes a write, and creates those of `collections` that are missing.
+    /// The future is boxed, so that the crates that write do not compile it again.
     fn run_creating<'a>(
         &'a self,
         scope: &'a Scope,
