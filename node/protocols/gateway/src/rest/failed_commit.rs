@@ -3,7 +3,7 @@
 //! js-sdk 3 looks for an error code beside the response body, not in it, and only its browser transport throws on an error status. On
 //! Node.js and in Mini Programs, a commit therefore fails only if the transport does. These clients get a redirect to an invalid URL.
 //! It cannot be followed, so it causes no request. It is also a complete HTTP response, so a proxy passes it on. A proxy would
-//! replace a closed connection with a 502, which the SDK ignores too.
+//! replace a closed connection with a 502, which the SDK ignores too, unless it is set up as in `deploy/install/proxy`.
 
 use axum::body::Body;
 use axum::http::request::Parts;
