@@ -12,6 +12,7 @@ const { Phones } = require('./phones');
 const { namesWithSecret, rankedNames, secretOf, writeProject } = require('./project');
 const { ROWS } = require('./rows');
 const { Cluster, Peer } = require('./sides');
+const { Visits } = require('./visits');
 
 /**
  * @typedef {import('./sides').Cluster | import('./sides').Peer} Side
@@ -119,13 +120,17 @@ async function measure(side, row) {
   await awaitIdle(await side.pids);
   if (row.calls === 'buy') await side.addItem({ _id: sale.item, stock: STOCK });
 
+  const visits = row.calls === 'unawaited' ? new Visits() : undefined;
+  /** @param {string} name */
+  const nextCall = (name) => (visits ? visits.track(callOf(side, name, sale)) : callOf(side, name, sale));
+
   let phones = new Phones(side.ports);
   let peak = Promise.resolve(watchPeak(await side.pids));
   /** @param {Omit<import('./arrivals').Load, 'next'>} shape */
-  const load = (shape) => offer(phones, { ...shape, next: () => callOf(side, pick(), sale) });
+  const load = (shape) => offer(phones, { ...shape, next: () => nextCall(pick()) });
   const before = { warmup_errors: 0, wrong: 0, failures: {} };
   for (const name of row.isCold ? [] : names.flatMap((name) => side.ports.map(() => name))) {
-    const call = callOf(side, name, sale);
+    const call = nextCall(name);
     const { body } = await phones.call(call);
     if (body && call.isCorrect(body)) continue;
     before.warmup_errors++;
@@ -152,6 +157,10 @@ async function measure(side, row) {
     const unanswered = STOCK - await side.stockOf(sale.item) - sale.left.size;
     if (unanswered < 0 || unanswered > run.errors + before.warmup_errors) throw new Error(`the stock of ${side.name} is wrong by ${-unanswered} after the sale`);
   }
+  for (const [kind, fault] of Object.entries(await visits?.faults(side) ?? {})) {
+    run.failures[kind] = fault;
+    run.wrong += fault.count;
+  }
   await side.stop();
   const warmup_errors = before.warmup_errors + (run.warmup_errors ?? 0);
   return { ...run, warmup_errors, wrong: before.wrong + run.wrong, failures: { ...before.failures, ...run.failures }, peak_mib };
@@ -174,7 +183,7 @@ async function prepare(cluster) {
     console.error('loading the orders');
     cluster.cli(['policy', 'preset', 'production']);
     await loadYunbase(api, options.yunbase, orders);
-    for (const collection of ['payments', 'items']) await cluster.api().execute({ createCollection: { collection } });
+    for (const collection of ['payments', 'items', 'visits']) await cluster.api().execute({ createCollection: { collection } });
     console.error('deploying the functions');
     writeProject(project, functions);
     cluster.cli(['deploy', project]);

@@ -5,16 +5,16 @@
 const http = require('node:http');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { MongoClient } = require('../query-benchmark/driver');
-const { WAIT_MS, secretOf } = require('./project');
+const { RACE_TIMEOUT_MS, UNAWAITED_MS, WAIT_MS, secretOf } = require('./project');
 
 /** The default of 511 would drop connections of a burst. */
 const BACKLOG = 4096;
 
 const [port, uri, ...withSecret] = process.argv.slice(2);
 const client = new MongoClient(uri, { readConcern: { level: 'majority' }, writeConcern: { w: 'majority', journal: true } });
-const [orders, payments, items] = ['orders', 'payments', 'items'].map((name) => client.db('shop').collection(name));
+const [orders, payments, items, visits] = ['orders', 'payments', 'items', 'visits'].map((name) => client.db('shop').collection(name));
 
-/** @typedef {{item?: string, route?: string}} Event */
+/** @typedef {{item?: string, route?: string, visit?: object}} Event */
 
 /** @param {string} caller */
 const newest = (caller) => orders.find({ _openid: caller }).sort({ createdAt: -1 }).limit(20).toArray();
@@ -25,6 +25,12 @@ const BODIES = {
     await sleep(WAIT_MS);
     return { added: (await payments.insertOne({ _openid: caller, at: new Date() })).insertedId };
   },
+  async unawaited(caller, { visit }) {
+    const result = await newest(caller);
+    sleep(UNAWAITED_MS).then(() => visits.insertOne({ ...visit, _openid: caller, contextOpenid: caller })).catch(console.error);
+    return result;
+  },
+  race: (caller) => Promise.race([newest(caller), sleep(RACE_TIMEOUT_MS).then(() => Promise.reject(new Error('timed out')))]),
   nested: (caller) => call('f1', caller, {}),
   buy: (caller, { item }) => client.withSession((/** @type {any} */ session) => session.withTransaction(async () => {
     const { stock } = await items.findOne({ _id: item }, { session });

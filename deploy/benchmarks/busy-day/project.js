@@ -10,13 +10,21 @@ const SECRET_NAME = 'API_KEY';
 const RANKS_WITH_SECRET = [4, 11, 25];
 /** About as long as WeChat's server APIs take. */
 const WAIT_MS = 400;
+const UNAWAITED_MS = 250;
+const RACE_TIMEOUT_MS = 2500;
 
-const QUERY = "const { data: result } = await db.collection('orders').where({ _openid: caller }).orderBy('createdAt', 'desc').limit(20).get();";
+const NEWEST = "db.collection('orders').where({ _openid: caller }).orderBy('createdAt', 'desc').limit(20).get()";
+const QUERY = `const { data: result } = await ${NEWEST};`;
 
 /** The functions other than the ranked ones. Each sets `result`. */
 const BODIES = {
   wait: `await new Promise((resolve) => setTimeout(resolve, ${WAIT_MS}));
   const result = { added: (await db.collection('payments').add({ data: { _openid: caller, at: new Date() } }))._id };`,
+  unawaited: `${QUERY}
+  new Promise((resolve) => setTimeout(resolve, ${UNAWAITED_MS}))
+    .then(() => db.collection('visits').add({ data: { ...event.visit, _openid: caller, contextOpenid: cloud.getWXContext().OPENID } }));`,
+  race: `const timeout = new Promise((_, reject) => setTimeout(() => reject(new Error('timed out')), ${RACE_TIMEOUT_MS}));
+  const { data: result } = await Promise.race([${NEWEST}, timeout]);`,
   nested: "const { result } = await cloud.callFunction({ name: 'f1' });",
   router: `if (!event.route) {
     const { result } = await cloud.callFunction({ name: 'router', data: { route: 'orders' } });
@@ -80,4 +88,4 @@ function writeProject(folder, count) {
   for (const [name, body] of Object.entries(BODIES)) writeFunction(folder, name, body);
 }
 
-module.exports = { SECRET_NAME, WAIT_MS, namesWithSecret, rankedNames, secretOf, writeFunction, writeProject };
+module.exports = { RACE_TIMEOUT_MS, SECRET_NAME, UNAWAITED_MS, WAIT_MS, namesWithSecret, rankedNames, secretOf, writeFunction, writeProject };

@@ -18,6 +18,8 @@
 const ROWS = [
   { row: 'one', work: '1 function', calls: 1, rate: 100, warmupSeconds: 2 },
   { row: 'wait', work: 'Waits 400 ms, then adds', calls: 'wait', rate: 100, warmupSeconds: 2 },
+  { row: 'unawaited', work: 'Adds 250 ms later, not awaited', calls: 'unawaited', rate: 100, warmupSeconds: 2 },
+  { row: 'race', work: 'Never clears a timeout of 2.5 s', calls: 'race', rate: 100, warmupSeconds: 3 },
   { row: 'nested', work: 'Calls another function', calls: 'nested', rate: 50, warmupSeconds: 2 },
   { row: 'router', work: 'Calls itself once', calls: 'router', rate: 50, warmupSeconds: 2 },
   { row: 'burst', work: 'A burst of one second', calls: 1, rate: 1000, warmupSeconds: 2, kind: 'burst' },

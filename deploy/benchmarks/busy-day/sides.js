@@ -106,6 +106,16 @@ class Cluster {
     const { found } = await this.api().execute({ find: { collection: 'items', filter: { _id } } });
     return BSON.EJSON.deserialize(found.documents[0]).stock;
   }
+
+  /**
+   * @param {string} run
+   * @returns {Promise<import('./visits').Visit[]>}
+   */
+  async visitsOf(run) {
+    const words = ['db', 'export', 'visits', '--filter', JSON.stringify({ run }), '--target', this.folder];
+    const { stdout } = await promisify(execFile)(this.program, words, { maxBuffer: Infinity });
+    return stdout.split('\n').filter(Boolean).map((line) => JSON.parse(line));
+  }
 }
 
 class Peer {
@@ -143,15 +153,18 @@ class Peer {
     this.hasSecrets = wanted;
   }
 
-  /** @param {(items: any) => Promise<any>} work */
-  async withItems(work) {
+  /**
+   * @param {string} name
+   * @param {(collection: any) => Promise<any>} work
+   */
+  async withCollection(name, work) {
     const client = new MongoClient(this.options.uri);
-    return work(client.db('shop').collection('items')).finally(() => client.close());
+    return work(client.db('shop').collection(name)).finally(() => client.close());
   }
 
   /** @param {{_id: string, stock: number}} item */
   async addItem(item) {
-    await this.withItems((items) => items.insertOne(item));
+    await this.withCollection('items', (items) => items.insertOne(item));
   }
 
   /**
@@ -159,7 +172,15 @@ class Peer {
    * @returns {Promise<number>}
    */
   async stockOf(_id) {
-    return (await this.withItems((items) => items.findOne({ _id }))).stock;
+    return (await this.withCollection('items', (items) => items.findOne({ _id }))).stock;
+  }
+
+  /**
+   * @param {string} run
+   * @returns {Promise<import('./visits').Visit[]>}
+   */
+  async visitsOf(run) {
+    return this.withCollection('visits', (visits) => visits.find({ run }).toArray());
   }
 }
 

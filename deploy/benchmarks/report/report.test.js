@@ -98,3 +98,15 @@ test('a busy day compares each mode with the same run of the peer, and shows fai
   assert.ok(lines.includes('* Served at three times that rate: 450/s (90%)'));
   assert.deepEqual(sections['busy-day'].match(/^\*\*.*/gm), ['**One node, with `shared_workers`**', '**Three nodes, with `shared_workers`**']);
 });
+
+test('busy-day finds unawaited work that is lost, repeated or stored under another user', async () => {
+  const visits = new (require('../busy-day/visits').Visits)();
+  const [ann, bob, cat] = ['ann', 'bob', 'cat', 'refused'].map((openid) => {
+    const call = visits.track({ user: { openid }, isCorrect: () => true });
+    if (openid !== 'refused') call.isCorrect();
+    return { ...call.event.visit, _openid: openid, contextOpenid: openid };
+  });
+  const counts = async (...stored) => Object.entries(await visits.faults({ visitsOf: async () => stored }, 0)).map(([kind, { count }]) => `${count} ${kind}`);
+  assert.deepEqual(await counts(ann, bob, cat), []);
+  assert.deepEqual(await counts(ann, { ...ann, contextOpenid: 'bob' }, { ...cat, call: bob.call }), ['1 work lost', '1 work repeated', '2 work stored under another user']);
+});

@@ -1,6 +1,7 @@
 # An app with many functions whose calls arrive regardless of earlier ones, compared with a plain Node.js server on MongoDB.
 # * Every answer must name its caller, its function and only that function's secret, and have the right orders. Each buyer must see
 #   a different stock, and the final stock must match. A wrong answer counts as a failed call, and fails the suite.
+# * After the row `unawaited`, each answered call must have stored one document under its own user, or the suite fails.
 # * The nodes and the peer's Node.js server are restarted for each row, and the nodes forget which functions were in use. MongoDB
 #   keeps running. Memory is sampled up to twice a second from the warm-up on.
 # * The row `capacity` searches in steps of 4 s, to within 9%. It limits the p99, because a server with an unbounded queue fails no
