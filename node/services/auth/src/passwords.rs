@@ -10,6 +10,7 @@ use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher as _, PasswordVerifier as _};
 use argon2::{Algorithm, Argon2, Params, Version};
 use tokio::sync::Semaphore;
+use yunbase_base::text::MARK;
 
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
@@ -65,8 +66,12 @@ impl Passwords {
         let argon2 = self.argon2();
         let equal = self
             .work(move || {
-                PasswordHash::new(&hash)
-                    .map(|hash| argon2.verify_password(password.as_bytes(), &hash).is_ok())
+                PasswordHash::new(&hash).map(|hash| {
+                    let is_right =
+                        |text: &str| argon2.verify_password(text.as_bytes(), &hash).is_ok();
+                    // Up to release 0.3.0, the byte order mark of a password file became part of the password.
+                    is_right(&password) || is_right(&format!("{MARK}{password}"))
+                })
             })
             .await?
             .map_err(AuthError::internal)?;
@@ -149,6 +154,21 @@ mod tests {
         assert!(check("correct horse 1", Some(&hash)).await);
         assert!(!check("correct horse 2", Some(&hash)).await);
         assert!(!check("correct horse 1", None).await);
+    }
+
+    #[tokio::test]
+    async fn a_password_that_was_set_with_a_byte_order_mark_matches_without_it() {
+        let passwords = passwords();
+        let hash = passwords.hash("\u{feff}horse 1".into()).await.unwrap();
+        for (text, is_right) in [
+            ("horse 1", true),
+            ("\u{feff}horse 1", true),
+            ("horse 2", false),
+            ("", false),
+        ] {
+            let outcome = passwords.check(text.into(), Some(&hash)).await.unwrap();
+            assert_eq!(outcome, is_right, "{text:?}");
+        }
     }
 
     #[tokio::test]
