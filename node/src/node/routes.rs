@@ -283,6 +283,7 @@ fn backends(node: &Replication, services: &Services) -> Arc<gateway::Backends> {
         functions: services.functions.http(),
         upstreams,
         streams: services.streams.clone(),
+        map: node.map.clone(),
     })
 }
 

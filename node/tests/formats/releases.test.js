@@ -24,6 +24,8 @@ const { COPY_ENV, DELETED_ENV, ENV, FUTURE_ENV, KEY, PURGED_ENV, STAGES } = cont
 const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040 };
 /** The generated values of the release that is unpacked. */
 let expected;
+/** Whether that release prefixed redirects and inferred the types of undeclared CSV. */
+let hadSwitches;
 
 const names = (rows) => rows.map(({ name }) => name).filter((name) => !name.startsWith('_')).sort();
 const find = async (env, collection, filter) => (await execute({ find: { collection, filter, sort: { _id: 1 } } }, env)).found.documents;
@@ -37,6 +39,7 @@ const homePage = (env) => new Promise((resolve, reject) => {
 
 function unpack(release, ...folders) {
   expected = require(`./release-${release}/expected.json`);
+  hadSwitches = release === '0.4.0';
   enterScratch();
   for (const folder of folders) {
     fs.mkdirSync(folder);
@@ -68,10 +71,15 @@ async function assertUsers(env, { orders, mode }) {
   assert.equal(read, mode === 'ADMINONLY' ? 'DATABASE_PERMISSION_DENIED' : orders.length);
 }
 
+async function assertSwitches(env, isOn = hadSwitches) {
+  for (const name of ['prefix_redirects', 'infer_csv_types']) assert.equal(await setting(env, name), String(isOn), `${name} of ${env}`);
+}
+
 /** Checks that an environment has everything that ENV had at a stage. */
 async function assertStage(env, stage) {
   await assertDatabase(env, STAGES[stage]);
   await assertUsers(env, STAGES[stage]);
+  await assertSwitches(env);
   assert.equal(await download(env, 'stage.txt'), stage);
   assert.equal(client.sha256(await download(env, 'large')), client.sha256(content.LARGE_FILE));
   assert.equal((await client.s3(KEY, 'HEAD', `/${env}/object`)).headers.get('x-amz-meta-color'), 'red');
@@ -161,6 +169,15 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await assertStage(ENV, 'earlier');
       await assertKeys();
       for (const check of Object.values(added.environment ?? {})) await check(expected);
+    });
+
+    test('finalizing keeps how the environments redirect and import, also a deleted one', async () => {
+      await cli('env', 'delete', DELETED_ENV, '--yes');
+      await rpc('Upgrades/FinalizeUpgrade');
+      await rpc('Deletions/RestoreEnvironment', { name: DELETED_ENV });
+      for (const env of [ENV, FUTURE_ENV, DELETED_ENV]) await assertSwitches(env);
+      await cli('env', 'create', 'later');
+      await assertSwitches('later', false);
     });
   });
 

@@ -121,13 +121,19 @@ test('an import reports its notes beside its first error, and takes its options 
   }
 });
 
-test('CSV that is declared as JSON keeps its numbers, and the notes name the command that has their options', async () => {
+test('CSV that is not declared stays text unless the policy infers types, and the notes name the command for their options', async () => {
   await cloud('db_add_collection', 'stock');
-  await cli('storage', 'cp', path.join(write({ 'stock.csv': '_id;count\n1;5\n' }), 'stock.csv'), ':stock.csv');
+  await cli('storage', 'cp', path.join(write({ 'stock.csv': '_id;size\n1;1.10\n' }), 'stock.csv'), ':stock.csv');
   const send = (method, members) => post(`/tcb/${method}?access_token=${token}`, { env, ...members });
-  const { job_id } = await send('databasemigrateimport', { collection_name: 'stock', file_path: 'stock.csv', file_type: 1 });
-  await retry(async () => assert.match((await send('databasemigratequeryinfo', { job_id })).err_msg, /imported as CSV.*--separator.*`yunbase db import`/s));
-  assert.deepEqual((await send('databasequery', { query: 'db.collection("stock").get()' })).data, ['{"_id":"1","count":5}']);
+  const imports = async (file_type, size) => {
+    const { job_id } = await send('databasemigrateimport', { collection_name: 'stock', file_path: 'stock.csv', file_type, conflict_mode: 2 });
+    await retry(async () => assert.match((await send('databasemigratequeryinfo', { job_id })).err_msg, /imported as CSV.*--separator.*`yunbase db import`/s));
+    assert.deepEqual((await send('databasequery', { query: 'db.collection("stock").get()' })).data, [JSON.stringify({ _id: '1', size })]);
+  };
+  await imports(undefined, '1.10');
+  await imports(1, '1.10');
+  await cli('policy', 'set', 'infer_csv_types=true');
+  await retry(() => imports(1, 1.1));
 });
 
 test('functions', async () => {

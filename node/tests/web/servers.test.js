@@ -122,6 +122,14 @@ test('an HTTP function uses the database, answers callFunction and has logs with
   await retry(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'echo')), /served \/a/));
 });
 
+test('a route keeps its redirects until the policy asks for the prefix', async () => {
+  const located = async (start) => (await request(`${urls[0]}${start}/redirect?to=/m/index.html`, { headers: bearer() })).headers.location;
+  assert.equal(await located(`/http/${env}/open`), '/m/index.html');
+  assert.equal(await located('/v1/cloudrun/echo'), '/v1/cloudrun/echo/m/index.html');
+  await cli('policy', 'set', 'prefix_redirects=true');
+  await retry(async () => assert.equal(await located(`/http/${env}/open`), `/http/${env}/open/m/index.html`));
+});
+
 test('a caller that follows a redirect reaches the same server', async () => {
   for (const [start, base] of [['/v1/functions/echo/redirect?webfn=true&', ''], ['/v1/cloudrun/echo/redirect?', ''], ['/v1/cloudrun/orders/redirect?', '/base'], [`/http/${env}/open/redirect?`, '']]) {
     for (const origin of ['', 'http://HOST', 'http://0.0.0.0:PORT', 'http://127.0.0.1:PORT']) {

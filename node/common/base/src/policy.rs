@@ -21,6 +21,11 @@ pub const UNLIMITED: &str = "unlimited";
 /// The value of a URL setting that names no URL.
 pub const NO_URL: &str = "none";
 
+/// The feature level of release 0.4.0, the only one that behaved as if [`IMPLIED_SWITCHES`] were on.
+pub const IMPLYING_LEVEL: u32 = 3;
+/// Switches that are off in both presets, but on by default at [`IMPLYING_LEVEL`].
+const IMPLIED_SWITCHES: [&str; 2] = [names::PREFIX_REDIRECTS, names::INFER_CSV_TYPES];
+
 /// Most overrides of one environment. Every node holds all policies in memory.
 const OVERRIDES_MAX: usize = 512;
 const VALUE_BYTES_MAX: usize = 1024;
@@ -90,6 +95,7 @@ impl Setting {
             (Preset::Open, _) if self.name == names::TRACE_PAYLOADS => self.production,
             // Nor must it put functions into one process.
             (Preset::Open, _) if self.name == names::SHARED_WORKERS => self.production,
+            (Preset::Open, _) if IMPLIED_SWITCHES.contains(&self.name) => self.production,
             (Preset::Open, Kind::Switch | Kind::Rule) => "true",
             (Preset::Open, Kind::Bytes | Kind::Count) => UNLIMITED,
         }
@@ -126,6 +132,8 @@ settings! {
     TRACES = "traces", Switch, "true";
     TRACE_PAYLOADS = "trace_payloads", Switch, "false";
     SHARED_WORKERS = "shared_workers", Switch, "false";
+    PREFIX_REDIRECTS = "prefix_redirects", Switch, "false";
+    INFER_CSV_TYPES = "infer_csv_types", Switch, "false";
     DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";
     TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "false";
     USER_FILE_BYTES = "user.file_bytes", Bytes, "104857600";
@@ -136,6 +144,7 @@ settings! {
     USER_TOKENS = "user.ai_tokens_per_day", Count, "200000";
     ENV_FILE_BYTES = "env.file_bytes", Bytes, UNLIMITED;
     ENV_BYTES = "env.stored_bytes", Bytes, UNLIMITED;
+    ENV_RESULT_BYTES = "env.result_bytes", Bytes, "4294967296";
     ENV_DOCUMENTS = "env.documents", Count, UNLIMITED;
     ENV_REQUESTS = "env.requests_per_minute", Count, UNLIMITED;
     ENV_CALLS = "env.calls_per_day", Count, UNLIMITED;
@@ -197,6 +206,29 @@ impl Policy {
     /// Whether a switch is on.
     pub fn allows(&self, name: &str) -> bool {
         self.value(name) == "true"
+    }
+
+    /// Whether a switch is on in a cluster at the feature level `level`.
+    pub fn allows_at(&self, level: u32, name: &str) -> bool {
+        let is_implied = level == IMPLYING_LEVEL && IMPLIED_SWITCHES.contains(&name);
+        self.allows(name) || (is_implied && !self.overrides.contains_key(name))
+    }
+
+    /// Turns what the feature level `level` implies into overrides, so that the policy means the same at later levels.
+    #[must_use]
+    pub fn at_level(mut self, level: u32) -> Self {
+        for name in IMPLIED_SWITCHES {
+            if self.allows_at(level, name) {
+                self.overrides.insert(name.to_owned(), "true".to_owned());
+            }
+        }
+        self
+    }
+
+    /// The policy in a backup. Release 0.4.0 was the first to record an `origin`, and the last to record no `level`.
+    pub fn from_backup(record: PolicyRecord, level: Option<u32>, origin: &str) -> Self {
+        let unrecorded = if origin.is_empty() { 0 } else { IMPLYING_LEVEL };
+        Self::from(record).at_level(level.unwrap_or(unrecorded))
     }
 
     /// The limit of a quota, if it has one.
@@ -328,6 +360,7 @@ mod tests {
             assert_eq!(
                 is_open,
                 ![APPSECRET, TRACE_PAYLOADS, SHARED_WORKERS, FILES_URL].contains(&setting.name)
+                    && !IMPLIED_SWITCHES.contains(&setting.name)
             );
             let production = setting.value(Preset::Production);
             assert_eq!(normalized(setting.kind, production).unwrap(), production);
@@ -338,6 +371,24 @@ mod tests {
         assert_eq!(Policy::from(policy.record("demo")), policy);
         policy.unset(SIGN_UP).unwrap();
         assert!(!policy.allows(SIGN_UP));
+    }
+
+    #[test]
+    fn only_level_3_implies_switches_and_an_override_wins() {
+        let mut policy = Policy::default();
+        policy.set(INFER_CSV_TYPES, "false").unwrap();
+        for (level, origin, is_on) in [
+            (None, "", false),
+            (None, "a", true),
+            (Some(2), "a", false),
+            (Some(3), "a", true),
+            (Some(4), "a", false),
+        ] {
+            let restored = Policy::from_backup(policy.record("demo"), level, origin);
+            assert_eq!(restored.allows_at(4, PREFIX_REDIRECTS), is_on, "{level:?}");
+            assert!(!restored.allows_at(3, INFER_CSV_TYPES));
+        }
+        assert!(!policy.allows_at(3, SHARED_WORKERS));
     }
 
     #[test]

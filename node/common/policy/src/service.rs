@@ -4,7 +4,7 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry};
-use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
+use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::names::{ANONYMOUS_IDLE_DAYS, FILES_URL, OUTSIDE_CALLS};
@@ -44,8 +44,19 @@ impl PolicyService {
         PoliciesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
+    async fn level(&self) -> Result<u32, Failure> {
+        let kept = self
+            .store
+            .kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL);
+        Ok(kept.await?.map_or(FIRST_LEVEL, |kept| kept.record.level))
+    }
+
     /// Returns the new policy, and whether it was stored.
-    async fn update(&self, request: &UpdatePolicyRequest) -> Result<(Policy, bool), Failure> {
+    async fn update(
+        &self,
+        request: &UpdatePolicyRequest,
+        level: u32,
+    ) -> Result<(Policy, bool), Failure> {
         let env = &request.env;
         for _ in 0..ATTEMPTS_MAX {
             let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await?;
@@ -56,8 +67,9 @@ impl PolicyService {
             }
             let before: Policy = kept.map(|kept| kept.record).unwrap_or_default().into();
             let after = changed(before.clone(), request)
-                .map_err(|message| Failure::new(ErrorCode::InvalidParam, message, Retry::Never))?;
-            if request.dry_run || after == before {
+                .map_err(|message| Failure::new(ErrorCode::InvalidParam, message, Retry::Never))?
+                .at_level(level);
+            if request.dry_run || after == before.at_level(level) {
                 return Ok((after, false));
             }
             changes.put(POLICIES, env, &after.record(env))?;
@@ -134,10 +146,11 @@ impl Policies for PolicyService {
             .authenticator
             .begin(&request, "Policies/GetPolicy", Action::SchemaView, env)
             .await?;
+        let level = self.level().await.map_err(|failure| call.status(failure))?;
         let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await;
         let kept = kept.map_err(|failure| call.status(failure))?;
-        let policy = kept.map(|kept| kept.record).unwrap_or_default().into();
-        Ok(Response::new(described(&policy)))
+        let policy = Policy::from(kept.map(|kept| kept.record).unwrap_or_default());
+        Ok(Response::new(described(&policy.at_level(level))))
     }
 
     async fn update_policy(
@@ -149,24 +162,19 @@ impl Policies for PolicyService {
             .authenticator
             .begin(&request, "Policies/UpdatePolicy", Action::RulesChange, env)
             .await?;
+        let level = self.level().await.map_err(|failure| call.status(failure))?;
         // Nodes of earlier releases would ignore these.
         let mut names = request.get_ref().set.iter().map(|one| one.name.as_str());
         if let Some(name) =
             names.find(|name| [OUTSIDE_CALLS, FILES_URL, ANONYMOUS_IDLE_DAYS].contains(name))
+            && level < state::FEATURE_LEVEL
         {
-            let level = self
-                .store
-                .kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL)
-                .await;
-            let level = level.map_err(|error| call.status(error))?;
-            if level.is_none_or(|kept| kept.record.level < state::FEATURE_LEVEL) {
-                return Err(Status::failed_precondition(format!(
-                    "`{name}` needs feature level {}; finalize the upgrade first",
-                    state::FEATURE_LEVEL
-                )));
-            }
+            return Err(Status::failed_precondition(format!(
+                "`{name}` needs feature level {}; finalize the upgrade first",
+                state::FEATURE_LEVEL
+            )));
         }
-        let updated = self.update(request.get_ref()).await;
+        let updated = self.update(request.get_ref(), level).await;
         let is_audited = match &updated {
             Ok((_, is_stored)) => *is_stored,
             Err(_) => !request.get_ref().dry_run,

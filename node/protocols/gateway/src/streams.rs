@@ -19,8 +19,10 @@ use axum::http::{HeaderMap, Method, Request, Response, StatusCode, Uri, header};
 use serde_json::json;
 use yunbase_auth::lease::{Holder, Lease, Polls, Target};
 use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::policy::names::PREFIX_REDIRECTS;
 use yunbase_base::roles::Action;
 use yunbase_files::caching::make_private;
 use yunbase_net::body::Members;
@@ -55,6 +57,8 @@ pub struct Backends {
     pub upstreams: Arc<Upstreams>,
     /// Limits the open streams, each of which holds a connection to its server.
     pub streams: Arc<Connections>,
+    /// The policies of the environments.
+    pub map: SharedMap,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -259,7 +263,8 @@ impl Stream {
         } else {
             check_path(parts.uri.path())?;
             parts.headers = self.headers(&parts, &*backends.functions).await?;
-            let mount = Mount::new(&parts, &self.target);
+            let prefixes_routes = backends.allows(&self.call.env, PREFIX_REDIRECTS);
+            let mount = Mount::new(&parts, &self.target, prefixes_routes);
             parts.uri = self.target.parse().map_err(|_| {
                 Failure::new(
                     ErrorCode::InvalidParam,
@@ -299,6 +304,13 @@ impl Stream {
 }
 
 impl Backends {
+    /// Whether the policy of `env` has the switch `name` on.
+    pub(crate) fn allows(&self, env: &str, name: &str) -> bool {
+        let level = self.map.lifecycle().level();
+        let policy = self.map.policy(env).unwrap_or_default();
+        policy.allows_at(level, name)
+    }
+
     fn slot(&self, call: &FunctionCall) -> Result<Slot, Failure> {
         self.streams.try_admit(call.address).ok_or_else(|| {
             let message = format!(

@@ -37,6 +37,9 @@ pub(super) struct Settings {
     /// The history of the environment; empty in backups of releases before feature level 3.
     #[serde(default)]
     origin: String,
+    /// The feature level at which `policy` applied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    level: Option<u32>,
     /// The other documents of the cluster that the table of state declares.
     #[serde(default)]
     documents: Carried,
@@ -84,6 +87,7 @@ impl LocalCluster {
             settings.operators = operators.into_iter().map(|kept| kept.record).collect();
             settings.environments = Some(map.environments.keys().cloned().collect());
         } else {
+            settings.level = Some(self.map.lifecycle().level());
             settings.policy = self.map.policy(env).unwrap_or_default().record(env);
             settings.aliases = self.map.aliases_of(env);
             settings.secret_key = SecretBox::of_cluster(self.map.clone()).export_key(env)?;
@@ -170,7 +174,7 @@ impl LocalCluster {
             self.descends_from(env, &settings)?,
         );
         let is_same = self.is_same_history(env, &settings).await;
-        let mut policy = Policy::from(settings.policy);
+        let mut policy = Policy::from_backup(settings.policy, settings.level, &settings.origin);
         let is_in_place = created_at_ms.is_none() && source == env;
         let present = self.store().kept_one::<PolicyRecord>(POLICIES, env).await?;
         // A pause that is set meanwhile must not be overwritten.

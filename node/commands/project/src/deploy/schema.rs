@@ -10,7 +10,7 @@ use yunbase_base::cluster::aliases::ALIASES_MAX;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::Preset;
-use yunbase_base::policy::names::SHARED_WORKERS;
+use yunbase_base::policy::names::{PREFIX_REDIRECTS, SHARED_WORKERS};
 use yunbase_client::proto::{PolicyOverride, UpdatePolicyRequest};
 use yunbase_client::{Client, Index};
 use yunbase_docdb_core::limits::INDEXES_PER_COLLECTION_MAX;
@@ -263,10 +263,11 @@ impl Schema {
         }
         let management = Management::of(&environment.cluster).await?;
         let before = management.policy(&environment.env).await?;
-        // `init` and `migrate` write this setting, and a node of an earlier release would refuse the whole deploy for it.
-        let can_share = before.settings.iter().any(|one| one.name == SHARED_WORKERS);
+        // `init` and `migrate` write these settings, and a node of an earlier release would refuse the whole deploy for them.
+        let optional = [SHARED_WORKERS, PREFIX_REDIRECTS];
         let set = file.policy_overrides().filter(|(name, _)| {
-            let is_unknown = name == SHARED_WORKERS && !can_share;
+            let is_unknown = optional.contains(&name.as_str())
+                && before.settings.iter().all(|one| one.name != *name);
             if is_unknown {
                 print_note(format_args!(
                     "ignoring `{name}`; upgrade the cluster and deploy again to apply it"

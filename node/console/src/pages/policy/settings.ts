@@ -5,7 +5,7 @@ export const INVOKE_PREFIX = 'invoke.';
 export const UNLIMITED = 'unlimited';
 export const NO_URL = 'none';
 
-export const GROUPS = ['signIn', 'servers', 'files', 'workers', 'triggers', 'traces', 'invoke', 'user', 'env', 'other'] as const;
+export const GROUPS = ['signIn', 'servers', 'files', 'workers', 'triggers', 'traces', 'invoke', 'user', 'env', 'compatibility', 'other'] as const;
 export type Group = (typeof GROUPS)[number];
 
 /** The section of the page. Settings that only a newer node knows may be in `other`. */
@@ -16,6 +16,7 @@ export function groupOf(name: string): Group {
   if (name === 'shared_workers') return 'workers';
   if (name === 'triggers' || name === 'outside_calls') return 'triggers';
   if (name === 'traces' || name === 'trace_payloads') return 'traces';
+  if (name === 'prefix_redirects' || name === 'infer_csv_types') return 'compatibility';
   if (name.startsWith('invoke')) return 'invoke';
   if (name.startsWith('user.')) return 'user';
   return name.startsWith('env.') ? 'env' : 'other';

@@ -38,9 +38,19 @@ pub(super) struct Mount {
     prefix: String,
     /// The rest of the caller's path.
     path: String,
-    /// Whether the caller has named the server below `/v1`, instead of using a route.
-    is_call: bool,
+    entry: Entry,
     is_web_function: bool,
+}
+
+/// How the caller has reached the server.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Entry {
+    /// By its name, below `/v1`.
+    Call,
+    /// By a route, with the policy setting `prefix_redirects` on.
+    PrefixedRoute,
+    /// By a route. Any path of the caller's host may be a page that only a proxy serves.
+    Route,
 }
 
 struct Rewritten<'a> {
@@ -51,7 +61,7 @@ struct Rewritten<'a> {
 
 impl Mount {
     /// `parts` has the caller's URI and the headers for the server, which is to see `target`.
-    pub(super) fn new(parts: &Parts, target: &str) -> Self {
+    pub(super) fn new(parts: &Parts, target: &str, prefixes_routes: bool) -> Self {
         let text = |name| head::text(&parts.headers, name).unwrap_or_default();
         let seen = parts.uri.path();
         let is_call = seen.starts_with("/v1/");
@@ -69,7 +79,11 @@ impl Mount {
                 .flat_map(|segment| ["/", segment])
                 .collect(),
             path: split_before(target, &['?']).0.to_owned(),
-            is_call,
+            entry: match (is_call, prefixes_routes) {
+                (true, _) => Entry::Call,
+                (false, true) => Entry::PrefixedRoute,
+                (false, false) => Entry::Route,
+            },
             is_web_function: is_call && is_web_function(&parts.uri),
         }
     }
@@ -117,6 +131,9 @@ impl Mount {
             _ if address.starts_with('/') => (String::new(), address, false),
             _ => return self.locate_relative(address, tail),
         };
+        if self.entry == Entry::Route && !is_internal {
+            return None;
+        }
         let path = below(path, server.base_path())?;
         // Frameworks add or remove a final slash by a redirect.
         let is_same_page =
@@ -131,7 +148,8 @@ impl Mount {
         }
         Some(Rewritten {
             location: format!("{origin}{}{path}{}", self.prefix, self.marked(tail)),
-            ambiguous_path: (!is_internal && !is_same_page && !self.is_call).then_some(path),
+            ambiguous_path: (!is_internal && !is_same_page && self.entry != Entry::Call)
+                .then_some(path),
         })
     }
 
@@ -142,7 +160,7 @@ impl Mount {
             "" => format!("{}{}", self.prefix, self.path),
             _ => format!("{}{folder}/{address}", self.prefix),
         };
-        (self.is_call && !has_scheme).then(|| Rewritten {
+        (self.entry == Entry::Call && !has_scheme).then(|| Rewritten {
             location: location + &self.marked(tail),
             ambiguous_path: None,
         })
