@@ -209,5 +209,5 @@ async function cli(key, env, ...args) {
 }
 
 module.exports = {
-  WECHAT_URL, apiKey, auth, cli, documentsRoute, execute, rest, rpc, s3, sdk, sha256, signInWithTicket, signInWithWechat, transferInfo,
+  WECHAT_URL, apiKey, auth, cli, documentsRoute, execute, request, rest, rpc, s3, sdk, sha256, signInWithTicket, signInWithWechat, transferInfo,
 };

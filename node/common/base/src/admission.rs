@@ -5,6 +5,7 @@ use yunbase_load::{Late, Share, Work};
 
 use crate::call::{Failure, overloaded};
 use crate::functions::call::FunctionCall;
+use crate::functions::results::KeyKind;
 
 /// Applies invoke rules and quotas. `yunbase-policy` implements it.
 pub trait Admission: Send + Sync + 'static {
@@ -14,6 +15,17 @@ pub trait Admission: Send + Sync + 'static {
         call: &'a FunctionCall,
         has_triggers: bool,
     ) -> BoxFuture<'a, Result<(), Failure>>;
+
+    /// Admits the first use of an explicit idempotency key, unless the quotas have no room for another result.
+    fn admit_key<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<(), Failure>>;
+
+    /// Counts the result of a call, and returns whether it may be stored.
+    fn admit_result<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+        kind: KeyKind,
+        bytes: u64,
+    ) -> BoxFuture<'a, bool>;
 
     /// Admits a new file in `env`. `owner` is the openid of the user that it will belong to.
     fn admit_upload<'a>(

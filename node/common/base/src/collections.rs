@@ -10,6 +10,8 @@ pub const FILES: &str = "_sys.files";
 pub const SESSIONS: &str = "_sys.sessions";
 /// Function versions. Each references the chunks of its package.
 pub const VERSIONS: &str = "_sys.function_versions";
+/// The output and outcomes of function calls.
+pub const FUNCTION_LOGS: &str = "_sys.function_logs";
 
 /// Longest name of an environment, as the official clients allow it.
 const ENV_NAME_BYTES_MAX: usize = 64;

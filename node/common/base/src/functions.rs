@@ -6,4 +6,5 @@ pub mod limits;
 pub mod paths;
 #[doc(hidden)]
 pub mod platform;
+pub mod results;
 pub mod server;

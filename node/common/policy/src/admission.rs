@@ -5,6 +5,7 @@ use yunbase_base::admission::{Admission, ModelAdmission, TokenMeter, UploadMeter
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::results::KeyKind;
 use yunbase_base::policy::names;
 use yunbase_load::{Share, Work};
 
@@ -36,6 +37,19 @@ impl Admission for Enforcer {
             self.invoke_rules.check(&policy, call, has_triggers).await?;
             self.count(&policy, who, CALLS).await
         })
+    }
+
+    fn admit_key<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(self.check_room_for_result(call))
+    }
+
+    fn admit_result<'a>(
+        &'a self,
+        call: &'a FunctionCall,
+        kind: KeyKind,
+        bytes: u64,
+    ) -> BoxFuture<'a, bool> {
+        Box::pin(self.count_result(call, kind, bytes))
     }
 
     fn admit_upload<'a>(

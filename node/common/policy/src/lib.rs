@@ -9,11 +9,13 @@
 //! | `invoke` | who may call a function |
 //! | `tallies`, `usage` | usage in memory; what is stored, and the daily usage that nodes share |
 //! | `requests`, `admission` | the quotas of database operations; of function calls, uploads and AI tokens |
+//! | `results` | the quotas of the stored results of calls |
 //! | `service` | the gRPC service `Policies` |
 
 mod admission;
 mod invoke;
 mod requests;
+mod results;
 mod service;
 mod tallies;
 mod usage;
@@ -43,6 +45,7 @@ pub struct Enforcer {
     map: SharedMap,
     invoke_rules: invoke::InvokeRules,
     tallies: tallies::Tallies,
+    result_totals: results::Totals,
     shares: Shares,
 }
 
@@ -59,6 +62,7 @@ impl Enforcer {
             map: map.clone(),
             invoke_rules: invoke::InvokeRules::new(store.clone(), clock.clone()),
             tallies: tallies::Tallies::new(map, store, clock),
+            result_totals: results::Totals::default(),
             shares: Shares::default(),
         })
     }

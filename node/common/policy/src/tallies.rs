@@ -42,7 +42,7 @@ impl Period {
     fn of(setting: &str) -> Self {
         match setting {
             names::USER_REQUESTS | names::ENV_REQUESTS => Self::Minute,
-            names::ENV_BYTES | names::ENV_DOCUMENTS => Self::Stored,
+            names::ENV_BYTES | names::ENV_DOCUMENTS | names::ENV_RESULT_BYTES => Self::Stored,
             _ => Self::Day,
         }
     }
@@ -100,6 +100,14 @@ impl Allowance {
         }
     }
 
+    /// Fails if the quota has been used up.
+    pub(crate) fn check(&self) -> Result<(), Failure> {
+        match self.tally.used.load(Ordering::Relaxed) < signed(self.limit).max(1) {
+            true => Ok(()),
+            false => Err(self.exceeded()),
+        }
+    }
+
     /// Replaces an amount that was taken with the amount that was used, even beyond the limit.
     pub(crate) fn correct(&self, taken: u64, used: u64) {
         let difference = signed(used) - signed(taken);
@@ -137,6 +145,10 @@ impl Allowance {
         let (code, remedy) = match Period::of(setting) {
             Period::Minute => (ErrorCode::ExceedRatelimit, "retry in the next minute"),
             Period::Day => (ErrorCode::ExceedRequestLimit, "it resets at 00:00 UTC"),
+            Period::Stored if *setting == names::ENV_RESULT_BYTES => (
+                ErrorCode::ExceedRequestLimit,
+                "call without an idempotency key, wait until stored results expire, or raise the quota",
+            ),
             Period::Stored => (
                 ErrorCode::ExceedRequestLimit,
                 "delete data or raise the quota",
@@ -214,20 +226,28 @@ impl Tallies {
             let (Some(user), Some(limit)) = (user, policy.limit(setting)) else {
                 continue;
             };
-            let key = Key {
-                env: env.to_owned(),
-                env_created_at_ms: self.map.env_created_at_ms(env),
-                user: user.to_owned(),
-                setting,
-                period: self.clock.now_unix_ms() / Period::of(setting).length_ms(),
-            };
-            allowances.push(Allowance {
-                setting,
-                limit,
-                tally: self.tally(&key).await?,
-            });
+            allowances.push(self.allowance(&self.key(env, user, setting), limit).await?);
         }
         Ok(allowances)
+    }
+
+    /// The key of a quota in the current period.
+    pub(crate) fn key(&self, env: &str, user: &str, setting: &'static str) -> Key {
+        Key {
+            env: env.to_owned(),
+            env_created_at_ms: self.map.env_created_at_ms(env),
+            user: user.to_owned(),
+            setting,
+            period: self.clock.now_unix_ms() / Period::of(setting).length_ms(),
+        }
+    }
+
+    pub(crate) async fn allowance(&self, key: &Key, limit: u64) -> Result<Allowance, Failure> {
+        Ok(Allowance {
+            setting: key.setting,
+            limit,
+            tally: self.tally(key).await?,
+        })
     }
 
     async fn tally(&self, key: &Key) -> Result<Arc<Tally>, Failure> {
@@ -241,6 +261,9 @@ impl Tallies {
             let load = || async {
                 let used = match period {
                     Period::Day => usage::daily(&self.store, key).await?,
+                    _ if key.setting == names::ENV_RESULT_BYTES => {
+                        usage::results(&self.store, key).await?
+                    }
                     Period::Minute | Period::Stored => usage::stored(&self.store, key).await?,
                 };
                 tally.used.store(used, Ordering::Relaxed);

@@ -6,6 +6,7 @@ use bson::rawdoc;
 use yunbase_base::admission::Admission as _;
 use yunbase_base::call::{Call, Caller, EndUser, Failure, LoginType, ReadLevel};
 use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::results::{EXPLICIT_BYTES, KeyKind, RUNS};
 use yunbase_base::policy::Preset;
 use yunbase_base::testing::{ENV, Fixture};
 use yunbase_docdb_core::op::{Op, OpReply, UpdateOp};
@@ -164,6 +165,77 @@ async fn an_invoke_rule_can_read_documents_but_has_no_document_of_its_own() {
     for wrong in ["doc.a == 1", "request.data.a == 1", "auth.uid = 1"] {
         assert!(invoke::compile(wrong).is_err(), "{wrong}");
     }
+}
+
+#[tokio::test]
+async fn results_count_for_their_user_and_a_few_cost_no_write() {
+    let setting = "user.bytes_per_day";
+    let (fixture, node) = node_with(Preset::Open, &[(setting, "5MiB")]).await;
+    let [ann, bob, eve] =
+        ["ann", "bob", "eve"].map(|name| function_call(user(name), Source::Call, "list"));
+    let enforcer = &node.enforcer;
+    for _ in 0..6 {
+        assert!(enforcer.admit_result(&eve, KeyKind::Explicit, 12_000).await);
+    }
+    assert_eq!(enforcer.tallies.save().await, None);
+    assert!(fixture.documents(ENV, usage::USAGE).is_empty());
+
+    let (mut explicit, mut numbered) = (0, 0);
+    for _ in 0..500 {
+        if enforcer.admit_key(&ann).await.is_ok() {
+            assert!(
+                enforcer
+                    .admit_result(&ann, KeyKind::Explicit, 500_000)
+                    .await
+            );
+            explicit += 1;
+        }
+        numbered += u32::from(enforcer.admit_result(&bob, KeyKind::Numbered, 12_000).await);
+    }
+    assert_eq!((explicit, numbered), (11, (5 << 20) / 12_000));
+    assert_eq!(enforcer.tallies.save().await, None);
+    assert_eq!(fixture.documents(ENV, usage::USAGE).len(), 1);
+    let mut upload = enforcer.admit_upload(ENV, Some("bob")).await.unwrap();
+    upload(5 << 20).unwrap();
+    let other = Node::on(&fixture).enforcer;
+    assert_refused(other.admit_key(&ann).await, "EXCEED_REQUEST_LIMIT", setting);
+    other.admit_key(&eve).await.unwrap();
+    fixture.pass(DAY_MS);
+    other.admit_key(&ann).await.unwrap();
+}
+
+#[tokio::test]
+async fn an_environment_at_its_limit_of_results_refuses_only_the_keys_of_clients() {
+    let setting = "env.result_bytes";
+    let (fixture, node) = node_with(Preset::Open, &[(setting, "1000")]).await;
+    let [client, timer] =
+        [administrator(), Caller::System].map(|caller| function_call(caller, Source::Call, "list"));
+    let store = SystemStore::new(fixture.clone(), TIMEOUT, Arc::new(|_| Layout::default()));
+    let record = bson::doc! { "_id": "a", EXPLICIT_BYTES: 1000_i64 };
+    store
+        .insert(&invoke::scope_of(&client), RUNS, &record)
+        .await
+        .unwrap();
+    // The first measurement adds the total that the collection lacks.
+    let enforcer = &node.enforcer;
+    enforcer.admit_key(&client).await.unwrap();
+    fixture.finish_builds();
+    fixture.pass(tallies::MEASUREMENT_MS);
+    assert_refused(
+        enforcer.admit_key(&client).await,
+        "EXCEED_REQUEST_LIMIT",
+        setting,
+    );
+    enforcer.admit_key(&timer).await.unwrap();
+
+    fixture.set_policy(Preset::Open, &[(setting, "0")]);
+    enforcer.admit_key(&client).await.unwrap();
+    assert!(
+        !enforcer
+            .admit_result(&client, KeyKind::Explicit, 1000)
+            .await
+    );
+    assert!(enforcer.admit_result(&timer, KeyKind::Explicit, 1000).await);
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 use bson::{Document, RawDocumentBuf, doc};
 use yunbase_base::call::{Failure, ReadLevel, is_system};
 use yunbase_base::collections::FILES;
+use yunbase_base::functions::results::{EXPLICIT_BYTES, RUNS};
 use yunbase_base::policy::names;
 use yunbase_base::system_store::{Scope, SystemStore, is_missing, raw, unexpected};
 use yunbase_docdb_core::op::{Op, OpReply, UpdateOp};
@@ -45,6 +46,27 @@ pub(crate) async fn stored(store: &SystemStore, key: &Key) -> Result<i64, Failur
                 _ => collection.get_i64("count").ok(),
             });
     Ok(amounts.sum())
+}
+
+/// The bytes of the results that are stored for explicit idempotency keys.
+pub(crate) async fn results(store: &SystemStore, key: &Key) -> Result<i64, Failure> {
+    let (scope, collections) = (scope(key), vec![RUNS.to_owned()]);
+    let described = store.run(&scope, Op::DescribeCollections { collections });
+    let OpReply::Described { documents } = described.await? else {
+        return Err(unexpected());
+    };
+    match documents
+        .first()
+        .map(|runs| runs.get_document("total").ok())
+    {
+        Some(Some(total)) => Ok(total.get_i64("sum").unwrap_or(0)),
+        // An earlier release created the collection.
+        Some(None) => store
+            .keep_total(&scope, RUNS, EXPLICIT_BYTES)
+            .await
+            .map(|()| 0),
+        None => Ok(0),
+    }
 }
 
 /// The cluster's total of a daily quota.

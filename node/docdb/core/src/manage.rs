@@ -27,8 +27,8 @@ use crate::write::Failure;
 /// The highest feature level that this release applies. Level 0 is the behavior of release 0.1.0. From level 1, dropped
 /// collections are retained, definitions are written to the change log, collections have an index on `_openid`, text
 /// indexes exist, and writes use the corrected query semantics. From level 2, new text indexes separate letters from
-/// digits, and writes sort place names by their own readings. Levels 2 and 3 also enable formats outside the database.
-pub const LEVEL: u32 = 3;
+/// digits, and writes sort place names by their own readings. Levels 2 to 4 also enable formats outside the database.
+pub const LEVEL: u32 = 4;
 
 /// An insert into this collection carries a [`Management`], because the public [`Op`] cannot gain a variant.
 pub(crate) const COMMANDS: &str = "_sys.$commands";

@@ -24,6 +24,7 @@ pub enum Urgency {
 const CLUSTER_ENV: &str = "_cluster";
 const USERS: &str = "_sys.users";
 const FUNCTION_LOGS: &str = "_sys.function_logs";
+const FUNCTION_RUNS: &str = "_sys.function_runs";
 const PAY_ORDERS: &str = "_sys.pay_orders";
 
 /// `_sys.function_runs` must stay ordinary: the refusal of its claim keeps a payment notice or a trigger waiting until
@@ -138,6 +139,8 @@ fn of_target(env: &str, target: &Target) -> Urgency {
         (Change::Remove, _) => Urgency::Owner,
         // An erasure removes a user's calls from the logs, and a notice marks its order. New orders are ordinary.
         (Change::Update(_), FUNCTION_LOGS | PAY_ORDERS) if !target.upsert => Urgency::Owner,
+        // Only the discarding of results updates these records. Calls insert or replace them.
+        (Change::Update(_), FUNCTION_RUNS) if !target.upsert => Urgency::Owner,
         (Change::Update(update), USERS) if disables(update) => Urgency::Owner,
         (_, collection) => of_collection(env, collection),
     }
@@ -239,6 +242,9 @@ mod tests {
         assert_eq!(urgency("shop", write("orders", set(true))), Ordinary);
         assert_eq!(urgency("shop", write(USERS, set(true))), Owner);
         assert_eq!(urgency("shop", write(USERS, set(false))), User);
+        assert_eq!(urgency("shop", write(FUNCTION_RUNS, set(true))), Owner);
+        let claim = Change::Replace(rawdoc! {});
+        assert_eq!(urgency("shop", write(FUNCTION_RUNS, claim)), Ordinary);
         let erase = Management::Erase {
             created_until_ms: 1,
         };

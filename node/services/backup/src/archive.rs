@@ -13,7 +13,7 @@ use futures::future::BoxFuture;
 use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 use yunbase_base::clock::now_ms;
-use yunbase_base::collections::FILES;
+use yunbase_base::collections::{FILES, FUNCTION_LOGS};
 use yunbase_docdb_core::Position;
 use yunbase_proto::StoredBackup;
 use yunbase_protocol::proto::backup_change::Kind as Changed;
@@ -23,12 +23,13 @@ use self::copy::Copier;
 use self::listing::Listing;
 use self::pages::Earlier;
 use crate::backlog::{Backlog, Uploader};
+use crate::call_output::{self, discard_numbered};
 use crate::chain::Chain;
 use crate::cluster::{Cluster, Retrying, position};
 use crate::error::{Error, Result};
 use crate::format::{
-    Collection, Event, Head, Item, Kind, Layout, Lineage, PATCHES_VERSION, Segment, TakenBy,
-    WRITERS_VERSION, encode, version_at,
+    Collection, Event, Head, Item, Kind, Layout, Lineage, OUTPUT_VERSION, PATCHES_VERSION, Segment,
+    TakenBy, WRITERS_VERSION, encode, version_at,
 };
 use crate::inventory::Inventory;
 use crate::lock::Lock;
@@ -64,6 +65,7 @@ pub struct Archive {
     is_unverified: bool,
     backlog: Arc<Backlog>,
     uploader: Option<Uploader>,
+    output: Option<call_output::Queue>,
 }
 
 /// The end of the log entry before the one at `position`. A transaction never spans two entries.
@@ -87,6 +89,7 @@ impl Archive {
             is_unverified: chain.lineage.taken_by == TakenBy::Unknown,
             backlog: Arc::default(),
             uploader: None,
+            output: None,
             chain,
         }
     }
@@ -199,8 +202,9 @@ impl Archive {
         let (head, start) = (&mut self.chain.head, position(begun.position));
         (head.origin, head.start, head.archived, head.read) = (begun.origin, start, start, start);
         let (done, is_done) = watch::channel(false);
+        let version = self.version;
         let copy = async move {
-            let base = copy_all(&copier, begun.collections).await;
+            let base = copy_all(&copier, begun.collections, version).await;
             done.send_replace(true);
             base
         };
@@ -238,7 +242,7 @@ impl Archive {
         if version_at(live.level) >= PATCHES_VERSION {
             previous = others.iter().rfind(|one| one.head.origin == live.origin);
         }
-        if previous.is_some() {
+        if previous.is_some() || version_at(live.level) >= OUTPUT_VERSION {
             self.raise_format(live.level).await?;
         }
         let listing = Listing::read(&self.chain.repository, &self.chain.env, lock).await?;
@@ -488,7 +492,13 @@ impl Archive {
             let id = self.copier.object("settings", settings).await?;
             head.settings.push((read.began_ms, id));
         }
-        let events = self.events(read.changes, read.ended_ms).await?;
+        let mut events = self.events(read.changes, read.ended_ms).await?;
+        if self.version >= OUTPUT_VERSION && self.chain.lineage.taken_by == TakenBy::Schedule {
+            let start = || call_output::Queue::new(self.chain.repository.clone());
+            self.output
+                .get_or_insert_with(start)
+                .defer(&self.chain, &mut events);
+        }
         self.backlog.list(&self.chain).await?;
         self.store_segment(&mut head, &events).await?;
         if ends_copy && !read.has_more {
@@ -503,7 +513,13 @@ impl Archive {
 
     async fn events(&self, changes: Vec<BackupChange>, now_ms: i64) -> Result<Vec<Event>> {
         let documents = changes.iter().filter_map(|change| match &change.kind {
-            Some(Changed::Put(document)) => Some(document.clone()),
+            Some(Changed::Put(document)) => {
+                let mut document = document.clone();
+                if self.version >= OUTPUT_VERSION {
+                    discard_numbered(&change.collection, &mut document);
+                }
+                Some(document)
+            }
             _ => None,
         });
         let mut items = self.copier.items(documents.collect()).await?.into_iter();
@@ -561,11 +577,25 @@ impl Archive {
     }
 }
 
-async fn copy_all(copier: &Copier, definitions: Vec<bytes::Bytes>) -> Result<Vec<Collection>> {
+/// Whether copying a collection would hold up changes that no earlier backup stores meanwhile.
+async fn delays_changes(copier: &Copier, definition: &[u8]) -> bool {
+    let size = RawDocument::from_bytes(definition).and_then(|one| one.get_i64("size"));
+    let (bytes, repository) = (size.unwrap_or(0).unsigned_abs(), &copier.repository);
+    copier.backlog.is_some() && !repository.line.is_quick(&*repository.store, bytes).await
+}
+
+async fn copy_all(
+    copier: &Copier,
+    definitions: Vec<bytes::Bytes>,
+    version: u32,
+) -> Result<Vec<Collection>> {
     let mut base = Vec::new();
     for definition in definitions {
         let name = RawDocument::from_bytes(&definition).and_then(|one| one.get_str("name"));
         let name = name.map_err(|error| tonic::Status::internal(error.to_string()))?;
+        let is_left_out = name == FUNCTION_LOGS
+            && version >= OUTPUT_VERSION
+            && delays_changes(copier, &definition).await;
         let mut copier = copier.clone();
         // Without its functions and its site, a restored environment would not run.
         if !name.starts_with(FILES) {
@@ -573,7 +603,10 @@ async fn copy_all(copier: &Copier, definitions: Vec<bytes::Bytes>) -> Result<Vec
         }
         base.push(Collection {
             name: name.to_owned(),
-            pages: copier.collection(name).await?,
+            pages: match is_left_out {
+                true => Vec::new(),
+                false => copier.collection(name, version).await?,
+            },
             definition: ByteBuf::from(definition),
         });
     }

@@ -6,6 +6,7 @@
 //! | `backups/ID/log/AFTER-TO-KIND-WRITER` | a segment: the [`Event`]s between two positions; KIND is `data` or `files`, after `merged_` if it replaces others |
 //! | `backups/ID/head` | [`Head`], then [`Lineage`]; written last, and the only record that is ever replaced |
 //! | `backups/ID/pending/NAME` | from format 3: blocks that may not have been uploaded yet; see [`crate::backlog`] |
+//! | `backups/ID/output/NAME` | from format 4: [`Item`]s that a segment has placeholders for; may be missing; see [`crate::call_output`] |
 //! | `objects/XX/ID` | a page of [`Item`]s, a patch to a page, a block of chunks, or settings; shared by all backups |
 //! | `locks/NAME` | empty |
 //!
@@ -17,18 +18,21 @@ use serde_bytes::ByteBuf;
 use yunbase_docdb_core::Position;
 
 /// The newest format.
-pub(crate) const VERSION: u32 = 3;
+pub(crate) const VERSION: u32 = 4;
 /// The format from which segments are named after their writer.
 pub(crate) const WRITERS_VERSION: u32 = 2;
 /// The format from which pages are patched and segments are merged.
 pub(crate) const PATCHES_VERSION: u32 = 3;
+/// The format from which the results and logs of calls can be left out or uploaded later.
+pub(crate) const OUTPUT_VERSION: u32 = 4;
 
 /// The newest format that all nodes of a cluster at a feature level can read.
 pub(crate) fn version_at(level: u32) -> u32 {
     match level {
         0 | 1 => 1,
         2 => WRITERS_VERSION,
-        _ => PATCHES_VERSION,
+        3 => PATCHES_VERSION,
+        _ => OUTPUT_VERSION,
     }
 }
 

@@ -12,6 +12,7 @@
 //! | `location`, `http` | opens a folder or an S3 bucket |
 //! | `line`, `time_of_day` | how fast and when a backup uploads |
 //! | `backlog` | the blocks that are uploaded after the changes that reference them |
+//! | `call_output` | keeps the results and logs of calls from delaying other changes |
 //! | `repository` | keys, compression and encryption |
 //! | `format`, `chain`, `page` | the stored records, and reading one backup |
 //! | `inventory`, `timeline` | the backups of an environment, and the histories that they belong to |
@@ -26,6 +27,7 @@
 
 mod archive;
 mod backlog;
+mod call_output;
 mod chain;
 mod cluster;
 mod drill;

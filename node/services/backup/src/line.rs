@@ -1,8 +1,8 @@
 //! Shares the uplink between the uploads to a repository and everything else that the machine sends.
 //!
 //! Uploads are sent in small slices at a fixed rate. Without a set rate, the line is measured with a test object once there
-//! is much to send: a slow line is then used to less than a third, and a fast one is not limited. Segments and heads are sent
-//! ahead of pages and blocks.
+//! is much to send: a slow line is then used to less than a third, and a fast one is not limited. New segments and heads are
+//! sent ahead of everything else.
 
 use std::collections::HashMap;
 use std::str::FromStr;
@@ -38,6 +38,8 @@ const PROBE_TIME: Duration = Duration::from_millis(250);
 /// What changes may wait for: this many seconds of a limited line, or this many bytes of an unlimited one.
 const QUICK_S: u64 = 2;
 const QUICK_BYTES_UNLIMITED: u64 = 64 << 20;
+/// The spare bytes of a remote line without a limit, whose speed may be unknown.
+const SPARE_BYTES_UNLIMITED: usize = 256 << 10;
 /// Slices that are late may catch up by this much, which makes up for the granularity of timers.
 const CATCH_UP: Duration = Duration::from_millis(20);
 
@@ -89,6 +91,29 @@ struct State {
 struct Slots {
     all: Instant,
     urgent: Instant,
+}
+
+/// How an upload shares the line.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Priority {
+    /// New segments and heads.
+    Urgent,
+    /// Pages, blocks and settings.
+    Bulk,
+    /// Merged segments and the output of calls.
+    Background,
+}
+
+impl Priority {
+    /// Paths begin with `environments/ENV`.
+    fn of(path: &str) -> Self {
+        match path.split('/').skip(2).collect::<Vec<_>>()[..] {
+            ["objects", ..] => Self::Bulk,
+            ["backups", _, "output", _] => Self::Background,
+            ["backups", _, "log", name] if name.contains("merged_") => Self::Background,
+            _ => Self::Urgent,
+        }
+    }
 }
 
 /// The way to one repository.
@@ -169,6 +194,15 @@ impl Line {
         }
     }
 
+    /// The bytes, before compression, that a segment can carry without a noticeable delay: half a second of the line.
+    pub(crate) fn spare_bytes(&self) -> usize {
+        match self.rate() {
+            Some(rate) => (rate / 2) as usize,
+            None if self.is_remote => SPARE_BYTES_UNLIMITED,
+            None => usize::MAX,
+        }
+    }
+
     /// Whether changes can wait until `bytes` have been uploaded.
     pub(crate) async fn is_quick(&self, store: &dyn ObjectStore, bytes: u64) -> bool {
         self.measure_before(store, bytes).await;
@@ -185,12 +219,12 @@ impl Line {
         path: &str,
         content: Bytes,
     ) -> Result<()> {
-        // The segments and the head of a backup are below `environments/ENV/backups`.
-        if path.split('/').nth(2) != Some("objects") {
-            return self.send(store, path, content, true).await;
+        let priority = Priority::of(path);
+        if priority != Priority::Bulk {
+            return self.send(store, path, content, priority).await;
         }
         let upload = self.upload_of(path);
-        let sent = upload.get_or_try_init(|| self.send(store, path, content, false));
+        let sent = upload.get_or_try_init(|| self.send(store, path, content, priority));
         sent.await.map(|_| ())
     }
 
@@ -210,20 +244,26 @@ impl Line {
         store: &dyn ObjectStore,
         path: &str,
         content: Bytes,
-        is_urgent: bool,
+        priority: Priority,
     ) -> Result<()> {
         let bytes = content.len() as u64;
         self.measure_before(store, bytes).await;
         self.state().sent += bytes;
         let is_slow = (self.rate()).is_some_and(|rate| bytes > rate.saturating_mul(2 * QUICK_S));
-        let _turn = match is_slow && !is_urgent {
+        let _turn = match is_slow && priority == Priority::Bulk {
             true => self.turn.acquire().await.ok(),
             false => None,
         };
         let (line, mut options) = (self.clone(), PutOptions::default());
+        let is_urgent = priority == Priority::Urgent;
         let pace = Pace { line, is_urgent };
         if self.is_remote {
             options.extensions.insert(pace);
+        } else if priority == Priority::Background {
+            // In slices, because a segment may be waiting for a small file.
+            for slice in content.chunks(pace.slice_bytes()) {
+                pace.clone().admit(slice.len()).await;
+            }
         } else {
             pace.admit(content.len()).await;
         }
@@ -318,6 +358,28 @@ mod tests {
         assert!(rate_for(375e3).is_some_and(|rate| (104_999..=105_000).contains(&rate)));
         assert_eq!(rate_for(1e3), Some(MEASURED_RATE_MIN));
         assert_eq!(rate_for(12.5e6), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn merges_and_the_output_of_calls_delay_neither_a_segment_nor_its_files() {
+        let (line, store) = (Line::new(false), object_store::memory::InMemory::new());
+        line.set_limit(RateLimit::Fixed(17_500));
+        let put = async |name: &str, bytes: usize| {
+            let path = format!("environments/shop/{name}");
+            line.put(&store, &path, vec![0_u8; bytes].into())
+                .await
+                .unwrap();
+        };
+        for name in ["backups/1/output/a", "backups/1/log/0-9-merged_data-1"] {
+            let order = async {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                let began = Instant::now();
+                put("objects/00/00", 100).await;
+                put("backups/1/log/9-10-files-1", 100).await;
+                assert_eq!(began.elapsed().as_secs(), 0, "{name}");
+            };
+            tokio::join!(put(name, 500_000), order);
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -10,9 +10,9 @@ use yunbase_functions::LogLine;
 /// Functions: [`FunctionRecord`], by name.
 pub const FUNCTIONS: &str = "_sys.functions";
 /// Call output and outcomes: [`LogBatch`].
-pub const LOGS: &str = "_sys.function_logs";
+pub const LOGS: &str = yunbase_base::collections::FUNCTION_LOGS;
 /// Idempotent calls: [`RunRecord`].
-pub const RUNS: &str = "_sys.function_runs";
+pub const RUNS: &str = yunbase_base::functions::results::RUNS;
 /// Timers of live versions: [`TimerRecord`].
 pub const TIMERS: &str = "_sys.function_timers";
 /// Database triggers and their change log positions: [`ChangeRecord`].

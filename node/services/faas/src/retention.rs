@@ -12,6 +12,8 @@ use bson::{doc, rawdoc};
 use serde::Deserialize;
 use tokio::sync::{Mutex, watch};
 use yunbase_base::call::{Failure, ReadLevel};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::policy::names::ENV_RESULT_BYTES;
 use yunbase_base::system_store::{Scope, SystemStore, raw, record, unexpected};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_jobs::every;
@@ -27,8 +29,9 @@ const INTERVAL: Duration = Duration::from_secs(60);
 /// Records that one step reads and removes: at most about 8 MiB.
 const STEP_RECORDS: u64 = 32;
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct Described {
+    count: i64,
     size: i64,
 }
 
@@ -40,9 +43,13 @@ struct Dated {
 }
 
 /// Runs until the node stops.
-pub(crate) async fn run(background: Arc<Background>, stopping: watch::Receiver<bool>) {
+pub(crate) async fn run(
+    background: Arc<Background>,
+    map: SharedMap,
+    stopping: watch::Receiver<bool>,
+) {
     // How far `results::discard` has come in each environment that this node leads.
-    let positions = Mutex::new(HashMap::new());
+    let positions = Mutex::new(HashMap::<String, results::Progress>::new());
     let pass = || async {
         let mut errors = Vec::new();
         let mut positions = positions.lock().await;
@@ -50,18 +57,19 @@ pub(crate) async fn run(background: Arc<Background>, stopping: watch::Receiver<b
         for led in background.lead.led() {
             trim_environment(&background.store, &led.env, &mut errors).await;
             let scope = Background::scope(&led.env, "function-result-retention");
-            let mut seen = earlier
-                .remove(&scope.env)
-                .unwrap_or(bson::DateTime::from_millis(0));
+            let mut progress = earlier.remove(&scope.env).unwrap_or_default();
+            let limit = map
+                .policy(&scope.env)
+                .and_then(|policy| policy.limit(ENV_RESULT_BYTES));
             let (store, now_ms) = (&background.store, background.clock.now_unix_ms());
-            let discarded = results::discard(store, &scope, &mut seen, now_ms, results::BYTES_MAX);
+            let discarded = results::discard(store, &scope, &mut progress, now_ms, limit);
             if let Err(failure) = discarded.await {
                 errors.push(format!(
                     "failed to discard old results of {}: {failure}",
                     scope.env
                 ));
             }
-            positions.insert(scope.env, seen);
+            positions.insert(scope.env, progress);
         }
         errors
     };
@@ -96,7 +104,7 @@ async fn trim(
     let (mut removed, mut from) = (0, bson::DateTime::from_millis(0));
     loop {
         // Measured for each step, because expiry or a new leader may be removing records too.
-        let mut excess = size(store, scope, collection).await? - bytes_max;
+        let mut excess = describe(store, scope, collection).await?.size - bytes_max;
         if excess <= 0 {
             return Ok(removed);
         }
@@ -128,8 +136,12 @@ async fn trim(
     }
 }
 
-/// The bytes of a collection's documents, which the database keeps count of.
-async fn size(store: &SystemStore, scope: &Scope, collection: &str) -> Result<i64, Failure> {
+/// The number and bytes of a collection's documents, which the database keeps count of.
+async fn describe(
+    store: &SystemStore,
+    scope: &Scope,
+    collection: &str,
+) -> Result<Described, Failure> {
     let op = Op::DescribeCollections {
         collections: vec![collection.to_owned()],
     };
@@ -137,7 +149,7 @@ async fn size(store: &SystemStore, scope: &Scope, collection: &str) -> Result<i6
         return Err(unexpected());
     };
     let described = documents.first().map(record::<Described>).transpose()?;
-    Ok(described.map_or(0, |described| described.size))
+    Ok(described.unwrap_or_default())
 }
 
 #[cfg(test)]

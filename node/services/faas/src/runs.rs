@@ -11,15 +11,18 @@
 //! long before the due time of a timer counts as missed.
 
 use std::future::Future;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use bson::doc;
+use serde::Serialize;
+use yunbase_base::admission::Admission;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{FunctionAnswer, FunctionCall};
+use yunbase_base::functions::call::{Arrival, FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::LEASE;
+use yunbase_base::functions::results::{DISCARDED, KeyKind, SMALL_BYTES_MAX};
 use yunbase_base::mutant;
 use yunbase_base::system_store::{Scope, SystemStore};
 
@@ -30,16 +33,26 @@ const WAIT_MIN: Duration = Duration::from_millis(25);
 /// The longest such pause, and therefore the longest extra delay before the outcome is returned.
 const WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// The lease of a call that nobody runs.
+/// The lease of a call that nobody runs, and of a numbered call that has ended.
 const FREE: i64 = 0;
 
 /// Claims calls.
-#[derive(Clone)]
 pub(crate) struct Runs {
     store: SystemStore,
     clock: Arc<dyn Clock>,
     node: i64,
     lease: Duration,
+    admission: OnceLock<Arc<dyn Admission>>,
+}
+
+/// The record of a call that has ended.
+#[derive(Serialize)]
+struct Ended {
+    #[serde(flatten)]
+    record: RunRecord,
+    /// See [`yunbase_base::functions::results::EXPLICIT_BYTES`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explicit_bytes: Option<i64>,
 }
 
 /// The result of a claim attempt.
@@ -75,9 +88,11 @@ pub(crate) fn id_of(call: &FunctionCall) -> String {
     format!("{who}/{}/{}", call.function, call.request_id)
 }
 
-/// Whether [`Runs::keep`] stored this record. One that was claimed keeps its last lease.
-pub(crate) fn ran_unclaimed(run: &RunRecord) -> bool {
-    run.outcome.is_some() && run.lease_ms == FREE
+pub(crate) fn key_kind(arrival: &Arrival) -> KeyKind {
+    match arrival.attempt {
+        Some(_) => KeyKind::Numbered,
+        None => KeyKind::Explicit,
+    }
 }
 
 impl Runs {
@@ -87,7 +102,13 @@ impl Runs {
             clock,
             node: i64::try_from(node).unwrap_or(i64::MAX),
             lease: LEASE,
+            admission: OnceLock::new(),
         }
+    }
+
+    /// Subjects stored results to the quotas of `admission`.
+    pub(crate) fn admit_with(&self, admission: Arc<dyn Admission>) {
+        self.admission.get_or_init(|| admission);
     }
 
     /// The outcome of `call`; invokes `run` unless it has already run.
@@ -95,16 +116,16 @@ impl Runs {
         &self,
         scope: &Scope,
         call: &FunctionCall,
+        kind: KeyKind,
         run: impl FnOnce() -> F + Send,
     ) -> Result<FunctionAnswer, Failure>
     where
         F: Future<Output = Result<FunctionAnswer, Failure>> + Send,
     {
-        let id = id_of(call);
         let (mut seen, mut wait) = (None, WAIT_MIN);
         loop {
-            match self.claim(scope, &id, &mut seen).await? {
-                Claim::Own(claimed) => return self.run(scope, claimed, run()).await,
+            match self.claim(scope, call, kind, &mut seen).await? {
+                Claim::Own(claimed) => return self.run(scope, call, kind, claimed, run()).await,
                 Claim::Ended(outcome) => return to_result(outcome),
                 Claim::Elsewhere if Instant::now() + wait < call.deadline => {
                     tokio::time::sleep(wait).await;
@@ -139,32 +160,78 @@ impl Runs {
         call: &FunctionCall,
         outcome: &Result<FunctionAnswer, Failure>,
     ) -> Result<(), Failure> {
-        let record = RunRecord {
-            outcome: stored(outcome),
-            lease_ms: FREE,
-            ..self.record(&id_of(call), 1)
-        };
-        if record.outcome.is_some() {
-            self.store.insert(scope, RUNS, &record).await?;
+        let ended = self.ended(call, KeyKind::Numbered, 1, outcome).await;
+        if ended.record.outcome.is_some() {
+            self.store.insert(scope, RUNS, &ended).await?;
         }
         Ok(())
+    }
+
+    /// The final record of an attempt. It has a large result only if the quotas admit it.
+    async fn ended(
+        &self,
+        call: &FunctionCall,
+        kind: KeyKind,
+        attempt: i64,
+        outcome: &Result<FunctionAnswer, Failure>,
+    ) -> Ended {
+        let mut record = self.record(&id_of(call), attempt);
+        record.outcome = stored(call, outcome);
+        if kind == KeyKind::Numbered || record.outcome.is_none() {
+            record.lease_ms = FREE;
+        }
+        let bytes = match &record.outcome {
+            Some(RunOutcome::Returned { result, .. }) => result.len(),
+            Some(RunOutcome::Failed { message, .. }) => message.len(),
+            None => 0,
+        };
+        let mut explicit_bytes = None;
+        if bytes > SMALL_BYTES_MAX && call.caller != Caller::System {
+            if let Some(admission) = self.admission.get()
+                && !admission.admit_result(call, kind, bytes as u64).await
+            {
+                record.outcome = Some(RunOutcome::Failed {
+                    code: ErrorCode::FunctionConflict.as_str().to_owned(),
+                    message: DISCARDED.to_owned(),
+                });
+            } else if kind == KeyKind::Explicit {
+                explicit_bytes = Some(bytes as i64);
+            }
+        }
+        Ended {
+            record,
+            explicit_bytes,
+        }
     }
 
     /// Claims the call if it is free. A request that only waits for the outcome writes nothing.
     async fn claim(
         &self,
         scope: &Scope,
-        id: &str,
+        call: &FunctionCall,
+        kind: KeyKind,
         seen: &mut Option<Seen>,
     ) -> Result<Claim, Failure> {
-        let Some(found) = self.store.get::<RunRecord>(scope, RUNS, id).await? else {
+        let id = id_of(call);
+        let id = id.as_str();
+        let found = self.store.get::<RunRecord>(scope, RUNS, id).await?;
+        let found = found.map(|found| found.record);
+        let is_new = found
+            .as_ref()
+            .is_none_or(|run| run.outcome.is_none() && run.lease_ms == FREE);
+        if is_new
+            && kind == KeyKind::Explicit
+            && let Some(admission) = self.admission.get()
+        {
+            admission.admit_key(call).await?;
+        }
+        let Some(found) = found else {
             let own = self.record(id, 1);
             return Ok(match self.store.insert(scope, RUNS, &own).await? {
                 true => Claim::Own(own),
                 false => Claim::Elsewhere,
             });
         };
-        let found = found.record;
         if let Some(outcome) = found.outcome {
             return Ok(Claim::Ended(outcome));
         }
@@ -214,6 +281,8 @@ impl Runs {
     async fn run(
         &self,
         scope: &Scope,
+        call: &FunctionCall,
+        kind: KeyKind,
         claimed: RunRecord,
         running: impl Future<Output = Result<FunctionAnswer, Failure>> + Send,
     ) -> Result<FunctionAnswer, Failure> {
@@ -223,7 +292,7 @@ impl Runs {
                 outcome = &mut running => break outcome,
                 () = tokio::time::sleep(self.lease / 3) => {
                     let renewed = self.record(&claimed.id, claimed.attempt);
-                    match self.put(scope, &renewed).await {
+                    match self.put(scope, &claimed, &renewed).await {
                         Ok(true) => {}
                         Ok(false) => return Err(taken_over()),
                         // The lease remains valid for a while; the next renewal may succeed.
@@ -237,12 +306,8 @@ impl Runs {
             Ok(_) if mutant::has("forget-outcome") && claimed.attempt == 1 => Err(taken_over()),
             outcome => outcome,
         };
-        let mut ended = self.record(&claimed.id, claimed.attempt);
-        ended.outcome = stored(&outcome);
-        if ended.outcome.is_none() {
-            ended.lease_ms = FREE;
-        }
-        match self.put(scope, &ended).await {
+        let ended = self.ended(call, kind, claimed.attempt, &outcome).await;
+        match self.put(scope, &claimed, &ended).await {
             Ok(true) => outcome,
             Ok(false) => Err(taken_over()),
             Err(failure) => {
@@ -253,19 +318,30 @@ impl Runs {
     }
 
     /// Replaces this node's claim with `record`; `false` if the claim was lost.
-    async fn put(&self, scope: &Scope, record: &RunRecord) -> Result<bool, Failure> {
-        let own = doc! { "_id": &record.id, "attempt": record.attempt, "node": self.node };
+    async fn put(
+        &self,
+        scope: &Scope,
+        claimed: &RunRecord,
+        record: &(impl Serialize + Sync),
+    ) -> Result<bool, Failure> {
+        let own = doc! { "_id": &claimed.id, "attempt": claimed.attempt, "node": self.node };
         self.store
-            .replace(scope, RUNS, &record.id, own, record, false)
+            .replace(scope, RUNS, &claimed.id, own, record, false)
             .await
     }
 }
 
 /// `None` if the call did not run, or was interrupted: the next request runs it.
-fn stored(outcome: &Result<FunctionAnswer, Failure>) -> Option<RunOutcome> {
+fn stored(call: &FunctionCall, outcome: &Result<FunctionAnswer, Failure>) -> Option<RunOutcome> {
     match outcome {
         Ok(answer) => Some(RunOutcome::Returned {
-            result: String::from_utf8_lossy(&answer.result).into_owned(),
+            result: match call.source {
+                // A trigger needs to know only that its call succeeded.
+                Source::Timer | Source::Change if answer.result.len() > SMALL_BYTES_MAX => {
+                    "null".to_owned()
+                }
+                _ => String::from_utf8_lossy(&answer.result).into_owned(),
+            },
             version: answer.version,
         }),
         Err(failure) if failure.retry == Retry::Never => Some(RunOutcome::Failed {
@@ -301,7 +377,7 @@ pub(crate) mod tests {
 
     use yunbase_base::call::{Call, CallFuture, EndUser, Execute, LoginType};
     use yunbase_base::clock::SystemClock;
-    use yunbase_base::functions::call::Source;
+    use yunbase_base::functions::results::KeyKind::Explicit;
     use yunbase_base::testing::{ENV, Fixture};
 
     use super::*;
@@ -380,7 +456,7 @@ pub(crate) mod tests {
                     let number = count.fetch_add(1, Ordering::SeqCst);
                     Ok(answer(&number.to_string()))
                 };
-                runs.once(&scope(), &call("r1"), run).await
+                runs.once(&scope(), &call("r1"), Explicit, run).await
             }
         });
         for outcome in futures::future::join_all(request).await {
@@ -390,13 +466,13 @@ pub(crate) mod tests {
         let never = || async { panic!("it has ended") };
         let runs = runs(&bed, 1, LEASE);
         for _ in 0..2 {
-            let outcome = runs.once(&scope(), &call("r2"), failed).await;
+            let outcome = runs.once(&scope(), &call("r2"), Explicit, failed).await;
             assert_eq!(
                 outcome.map_err(|failure| failure.code),
                 Err("FAILED".into())
             );
         }
-        let outcome = runs.once(&scope(), &call("r1"), never).await;
+        let outcome = runs.once(&scope(), &call("r1"), Explicit, never).await;
         assert_eq!(outcome, Ok(answer("0")));
     }
 
@@ -432,13 +508,13 @@ pub(crate) mod tests {
             let own = answer(&number.to_string());
             let run = || std::future::ready(Ok(own.clone()));
             let request = request(caller, request_id);
-            let outcome = runs.once(&scope(), &request, run).await;
+            let outcome = runs.once(&scope(), &request, Explicit, run).await;
             assert_eq!(outcome, Ok(own), "{caller:?}");
         }
         // A retrying function has a new key.
         let never = || async { panic!("it has ended") };
         let again = request(&administrator("k2"), "r");
-        let outcome = runs.once(&scope(), &again, never).await;
+        let outcome = runs.once(&scope(), &again, Explicit, never).await;
         assert_eq!(outcome, Ok(answer("5")));
     }
 
@@ -447,28 +523,31 @@ pub(crate) mod tests {
         let bed = Fixture::new();
         let lease = Duration::from_millis(150);
         let dead = runs(&bed, 1, lease);
-        let id = id_of(&call("r1"));
-        let claimed = dead.claim(&scope(), &id, &mut None).await.expect("asked");
+        let first = call("r1");
+        let claimed = dead
+            .claim(&scope(), &first, Explicit, &mut None)
+            .await
+            .expect("asked");
         let Claim::Own(claimed) = claimed else {
             panic!("nobody else asks");
         };
         let next = runs(&bed, 2, lease);
         let run = || async { Ok(answer("second")) };
-        let outcome = next.once(&scope(), &call("r1"), run).await;
+        let outcome = next.once(&scope(), &call("r1"), Explicit, run).await;
         assert_eq!(outcome, Ok(answer("second")));
         // The node was only slow; its late result is discarded.
         let late = std::future::ready(Ok(answer("first")));
-        let late = dead.run(&scope(), claimed, late).await;
+        let late = dead.run(&scope(), &first, Explicit, claimed, late).await;
         assert_eq!(
             late.map_err(|failure| failure.retry),
             Err(Retry::SameSequence)
         );
 
         let full = || async { Err(Failure::new("FULL", "no worker", Retry::Safe)) };
-        let refused = next.once(&scope(), &call("r2"), full).await;
+        let refused = next.once(&scope(), &call("r2"), Explicit, full).await;
         assert!(refused.is_err());
         let began = Instant::now();
-        let outcome = dead.once(&scope(), &call("r2"), run).await;
+        let outcome = dead.once(&scope(), &call("r2"), Explicit, run).await;
         assert_eq!(outcome, Ok(answer("second")));
         assert!(began.elapsed() < lease, "without waiting for the lease");
     }
@@ -493,10 +572,10 @@ pub(crate) mod tests {
         let never = || async { panic!("somebody runs it") };
         let later = async {
             tokio::time::sleep(Duration::from_millis(50)).await;
-            second.once(&scope(), &call("r1"), never).await
+            second.once(&scope(), &call("r1"), Explicit, never).await
         };
         let (scope, call) = (scope(), call("r1"));
-        let (first, second) = tokio::join!(first.once(&scope, &call, long), later);
+        let (first, second) = tokio::join!(first.once(&scope, &call, Explicit, long), later);
         assert_eq!((first, second), (Ok(answer("long")), Ok(answer("long"))));
         assert_eq!(watched.writes.load(Ordering::SeqCst), 0);
     }

@@ -100,7 +100,8 @@ impl NodeFunctions {
     pub const JOBS: &'static [(&'static str, StartJob)] = &[
         ("function-logs", |this, stop| Box::pin(this.log.run(stop))),
         ("function-log-retention", |this, stop| {
-            Box::pin(retention::run(this.background, stop))
+            let map = this.calls.parts().map.clone();
+            Box::pin(retention::run(this.background, map, stop))
         }),
         ("function-packages", |this, stop| {
             Box::pin(this.packages.run(this.engine, stop))
@@ -241,6 +242,7 @@ impl NodeFunctions {
 
     /// Subjects all calls to the invoke rules and quotas of `admission`. Only the first call has an effect.
     pub fn admit_with(&self, admission: Arc<dyn Admission>) {
+        self.calls.parts().runs.admit_with(admission.clone());
         self.calls.parts().admission.get_or_init(|| admission);
     }
 
@@ -352,9 +354,30 @@ impl NodeFunctions {
     ) -> Result<Vec<Exposure>, Failure> {
         let (parts, mut exposures) = (self.calls.parts(), Vec::new());
         for live in self.deployer.list(scope).await? {
-            exposures.push(parts.exposure(scope, &live.version, with_openid).await?);
+            exposures.push(parts.exposure(scope, &live, with_openid).await?);
         }
         Ok(exposures)
+    }
+
+    /// The role, such as payment callback, for which a function has the invoke rule of triggered functions.
+    #[doc(hidden)]
+    pub async fn closed_as(
+        &self,
+        scope: &Scope,
+        name: &str,
+    ) -> Result<Option<crate::Handler>, Failure> {
+        match self.deployer.live(scope, name).await? {
+            Some((_, version)) => self.calls.parts().closed_as(scope, &version).await,
+            None => Ok(None),
+        }
+    }
+
+    /// The functions whose timers have sent a request during a later call on this node.
+    #[doc(hidden)]
+    pub async fn with_late_timers(&self, scope: &Scope) -> Result<Vec<String>, Failure> {
+        let lives = self.deployer.list(scope).await?;
+        let sharing = &self.calls.parts().sharing;
+        Ok(sharing.with_late_timers(&scope.env, lives))
     }
 
     /// The timers of an environment that a wrong clock has moved into the future.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use yunbase_base::call::Execute;
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::functions::limits::{LOG_LIFE, RUN_LIFE};
+use yunbase_base::functions::results::EXPLICIT_BYTES;
 use yunbase_base::system_store::{Index, Layout, SystemStore};
 
 use crate::record::{DEAD_LETTERS, LOGS, RUNS, TIMERS};
@@ -29,7 +30,7 @@ pub(crate) fn open(execute: Arc<dyn Execute>, timeout: Duration) -> SystemStore 
             DEAD_LETTERS => vec![Index::expiry("at", DEAD_LETTER_LIFE)],
             _ => Vec::new(),
         },
-        total: None,
+        total: (collection == RUNS).then_some(EXPLICIT_BYTES),
     });
     SystemStore::new(execute, timeout, layouts)
 }

@@ -10,9 +10,10 @@ use yunbase_protocol::proto::{BackupDocument, Extent, ReadBlockRequest};
 
 use super::pages::{Earlier, short_hash};
 use crate::backlog::Backlog;
+use crate::call_output::discard_numbered;
 use crate::cluster::Retrying;
 use crate::error::Result;
-use crate::format::{Content, Id, Item, Layout, Page, encode, object_path};
+use crate::format::{Content, Id, Item, Layout, OUTPUT_VERSION, Page, encode, object_path};
 use crate::repository::Repository;
 
 /// A page ends after one document in this many, chosen by its `_id`. A write therefore changes one page, and the next
@@ -24,7 +25,7 @@ const BLOCKS_AT_ONCE: usize = 8;
 
 #[derive(Clone)]
 pub(super) struct Copier {
-    repository: Repository,
+    pub(super) repository: Repository,
     pub(super) cluster: Retrying,
     env: String,
     blocks: Arc<Semaphore>,
@@ -46,13 +47,20 @@ impl Copier {
         }
     }
 
-    /// Copies a collection.
-    pub(super) async fn collection(&self, name: &str) -> Result<Vec<Page>> {
+    /// Copies a collection in the format `version`.
+    pub(super) async fn collection(&self, name: &str, version: u32) -> Result<Vec<Page>> {
         let mut cutter = Cutter::default();
         let reads = self
             .cluster
             .documents(&self.env, name)
-            .map_ok(|documents| (documents, false));
+            .map_ok(move |mut documents| {
+                if version >= OUTPUT_VERSION {
+                    for one in &mut documents {
+                        discard_numbered(name, one);
+                    }
+                }
+                (documents, false)
+            });
         let reads = reads.chain(stream::iter([Ok((Vec::new(), true))]));
         let pages = reads
             .map_ok(move |(documents, is_last)| {

@@ -13,6 +13,7 @@ use yunbase_protocol::proto::{Extent, ReadBlockRequest};
 use super::digest::{self, Bucket, Digest};
 use super::expected;
 use super::sample::hash_of_chunks;
+use crate::call_output;
 use crate::cluster::position;
 use crate::error::Result;
 use crate::format::Content;
@@ -54,7 +55,7 @@ pub(super) async fn run(restore: &Restore, result: &mut DrillResult) -> Result<(
             let (copied, stored) = (copy.documents, backup.documents);
             result.problems.push(format!("the {copied} documents of `{name}` in the copy differ from the {stored} in the backup"));
         }
-        if resume_after.is_some() {
+        if resume_after.is_some() && !call_output::COLLECTIONS.contains(&name.as_str()) {
             let live = read(restore, (&chain.env, &name), None).await?;
             unlike_live.insert(name, copy.differences(&live));
         }

@@ -12,6 +12,7 @@ use yunbase_protocol::proto::{RestoreId, RestoredDocument, WriteDocumentsRequest
 use super::blocks::Blocks;
 use super::losses::Losses;
 use super::wrapped_id;
+use crate::call_output;
 use crate::chain::Chain;
 use crate::cluster::Retrying;
 use crate::error::{Error, Result};
@@ -76,7 +77,23 @@ impl Loader<'_> {
             last.insert((collection, key.ok_or_else(|| self.malformed())?), kind);
         }
         let writes = last.into_iter().map(|((name, _), kind)| (name, kind));
-        self.write(writes.collect()).await
+        let writes: Vec<(&str, Kind)> = writes.collect();
+        let mut output = call_output::download(self.chain, &writes);
+        self.write(writes).await?;
+        // A drill compares its copy with the segments, so it keeps their placeholders.
+        if self.blocks.sample.is_some() {
+            return Ok(());
+        }
+        while let Some(downloaded) = output.next().await {
+            let (collection, items) = downloaded?;
+            let name = call_output::COLLECTIONS[collection];
+            let writes = items
+                .into_iter()
+                .map(|item| (name, Kind::Put(item)))
+                .collect();
+            self.write(writes).await?;
+        }
+        Ok(())
     }
 
     pub(super) fn id_of(&self, kind: &Kind) -> Result<Bytes> {
