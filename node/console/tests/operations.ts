@@ -35,6 +35,7 @@ export const payStatus = (rest: Partial<PayStatus> = {}): PayStatus => ({
   undeliveredNotices: 0,
   lateNotices: 0,
   abandonedNotices: 0,
+  undoneNotices: 0,
   refusedNotices: 0,
   unverifiedRequests: 0,
   overdueLookups: 0,

@@ -13,7 +13,7 @@ const { retry, until } = require('../lib/wait');
 const { PASSWORD, Site } = require('../recovery/operator');
 const { FILE, PAGES, PASSPHRASE, SAMPLE, commandsOf, destroy, recoverByPage, saveByPage } = require('./recovery-page');
 const { Shop } = require('./shop');
-const { assertRows, stateOf } = require('./table');
+const { assertRows, read, stateOf } = require('./table');
 
 const passphrase = { YUNBASE_RECOVERY_PASSPHRASE: PASSPHRASE };
 /** Runs the command as on a new machine, without the variables of a site. */
@@ -122,6 +122,28 @@ describe('one server with its backups in a bucket', () => {
     });
   }
 
+  test('a rehearsal at an earlier moment refunds nothing, and holds the later payment', async () => {
+    const [{ session }, outTradeNo] = [clients.customer, 'after-the-moment'];
+    const at = await shop.archived();
+    await shop.pay(await shop.order(session, outTradeNo));
+    await shop.stored();
+    await destroy(site);
+    const { status, stderr } = await restore(FILE, ['--at', at, '--paused', '--yes']);
+    assert.equal(status, 0, stderr);
+    assert.match(stderr, /left to do:[^]*\(1\): yunbase wechat notices --retry undone --env prod/);
+    await site.restart(site.nodes[0]);
+
+    const refunds = () => shop.outside.wechat.requests.filter(({ path }) => path.endsWith('/refunds')).length;
+    const [sent, buyer] = [refunds(), await shop.signIn(clients.customer.openid)];
+    await assert.rejects(shop.cloudPay(buyer, 'refund', { outTradeNo, outRefundNo: 'rehearsed', totalFee: 100, refundFee: 100 }), /outside_calls/);
+    assert.equal(refunds(), sent);
+
+    const isPaid = async () => (await read(shop, 'payments')).some(({ _id }) => _id === outTradeNo);
+    assert.equal(await isPaid(), false);
+    for (const command of stderr.split('left to do:')[1].match(/(?<=: yunbase ).* --env prod$/gm)) await site.cli(...command.split(' '));
+    await until(isPaid);
+  });
+
   test('an old file does not choose between its cluster and the later ones', async () => {
     await refused(restore(firstFile, ['--yes', ...elsewhere]), 6, /several histories; choose one with --cluster:[^]*the file was saved from it/);
   });
@@ -169,6 +191,7 @@ describe('a cluster of three', () => {
     await refused(restore(file, [...words, '--at', new Date().toISOString()]), 6, /restores another history/);
     const { status, stderr } = await run(program, ['recovery', 'restore', file, ...words], { env: variables });
     assert.equal(status, 0, stderr);
+    assert.match(stderr, /left to do:[^]*outside_calls=true --env prod[^]*triggers=true --env prod/);
     assert.equal(execFileSync('find', [node.data, '!', '-uid', String(uid)], { encoding: 'utf8' }), '');
 
     site.nodes = [node];
@@ -178,13 +201,15 @@ describe('a cluster of three', () => {
     assert.deepEqual((await site.rows('key', 'list')).map((key) => key.secret_id), [site.secretId]);
   });
 
-  test('with --paused, triggers and backups wait for the commands of the page', async () => {
+  test('with --paused, triggers, outside calls and backups wait for the commands of the page', async () => {
     const clusters = async () => new Set((await site.rows('backup', 'list')).map(({ cluster }) => cluster)).size;
     assert.deepEqual([await triggers(site, 'prod'), (await site.value('backup', 'schedule', 'show')).paused], ['false', true]);
     await findings(site, ['recovery_file_missing', 'backup_paused']);
     assert.equal(await clusters(), 1);
+    const outsideCalls = async () => (await site.rows('policy', 'show')).find(({ setting }) => setting === 'outside_calls').value;
+    assert.equal(await outsideCalls(), 'false');
     for (const command of commandsOf(PAGES[0], 3)) await site.cli(...command.split(' ').slice(1));
-    assert.equal(await triggers(site, 'prod'), 'true');
+    assert.deepEqual([await triggers(site, 'prod'), await outsideCalls()], ['true', 'true']);
     await until(async () => (await clusters()) === 2);
   });
 

@@ -80,17 +80,16 @@ test('a restore to an earlier moment keeps the later payments, and a copy gets n
   const open = await shop.order(ann, 'still-open');
   const finished = async () => (await read(shop, '_sys.pay_notices')).filter((notice) => notice.finished_at);
   await retry(async () => assert.equal((await finished()).length, 2));
-  const notices = await finished();
   await shop.archived();
 
   await shop.replace({ bootstrap_env: '' });
   const { site } = shop;
   // The orders also have a record of their callback function.
   const numbers = async (collection, env) => idsOf(await read(shop, collection, env)).filter((id) => !id.startsWith('callback/')).map((id) => id.split('/').at(-1)).sort();
-  await site.refuses(['backup', 'restore', '--all', '--at', at, '--yes'], 0, /later payment callbacks are undone/);
+  await site.refuses(['backup', 'restore', '--all', '--at', at, '--yes'], 0, /later payment callbacks are undone; their notices \(2\)/);
   assert.deepEqual(await numbers('_sys.pay_orders'), ['placed-after', 'placed-before', 'still-open']);
   assert.deepEqual(await numbers('_sys.pay_lookups'), ['still-open']);
-  assert.deepEqual(await finished(), notices);
+  assert.deepEqual([await finished(), (await site.value('wechat', 'pay', 'status')).undone_notices], [[], 2]);
   // The first notice is from after the moment, and so is its collection.
   const { collections } = await shop.rpc('BackupData/BeginBackup', { env: 'prod' });
   const definitions = collections.map((one) => Buffer.from(one, 'base64').toString());
@@ -99,7 +98,7 @@ test('a restore to an earlier moment keeps the later payments, and a copy gets n
   await site.cli('policy', 'set', 'triggers=true');
   await shop.pay(open);
   assert.deepEqual(await numbers('payments'), ['still-open']);
-  for (const { _id } of notices) await site.cli('auth', 'wechat', 'notices', '--redeliver', _id);
+  for (const { id } of await site.rows('wechat', 'notices', '--finished')) await site.cli('wechat', 'notices', '--redeliver', id);
   await retry(async () => assert.deepEqual(await numbers('payments'), ['placed-after', 'placed-before', 'still-open']));
 
   await site.cli('backup', 'restore', '--env', 'prod', '--as', 'copy', '--at', at, '--yes');

@@ -29,6 +29,19 @@ async function restore(...words) {
   return stderr;
 }
 
+/** Checks that exactly these payments are held and missing from the data, and delivers them. `later` were also ordered after the moment. */
+async function deliverUndone(numbers, later = numbers) {
+  const { site } = shop;
+  const held = async () => (await shop.rpc('Wechat/ListPayNotices', { env: site.env })).notices.map(({ outTradeNo }) => outTradeNo);
+  const paid = async () => (await read(shop, 'payments')).map(({ _id }) => _id).filter((id) => numbers.includes(id));
+  assert.deepEqual([await held(), await paid()], [numbers, []]);
+  const status = await site.value('wechat', 'pay', 'status');
+  assert.deepEqual([status.undone_notices, status.abandoned_notices], [numbers.length, numbers.length]);
+  assert.deepEqual(await site.findings(/pay_und/), ['pay_undone']);
+  await site.refuses(['wechat', 'notices', '--retry', 'undone'], 0, new RegExp(`or refund it: ${later.join(', ')}\n`));
+  await retry(async () => assert.deepEqual([await held(), await paid()], [[], numbers]));
+}
+
 before(async () => {
   await shop.site.bootstrap();
   clients = await shop.open();
@@ -101,7 +114,7 @@ test('a restore in place', async () => {
   const second = await stateOf(shop);
   const unchanged = BACKED_UP.map(({ name }) => name).filter((name) => JSON.stringify(first[name]) === JSON.stringify(second[name]));
   assert.deepEqual(unchanged, CONSTANT);
-  await restore('--at', at);
+  assert.match(await restore('--at', at), /notices \(1\) are held .*: payment\/\d+\/paid-2\n/);
 
   const state = await stateOf(shop);
   const uids = first['_sys.users'].map(({ _id }) => _id);
@@ -110,7 +123,7 @@ test('a restore in place', async () => {
   assert.deepEqual(removed.toSorted(), [...second['_sys.removed_users'].map(({ _id }) => _id), ...unknown].sort());
   assertRows(state, (row) => {
     const [past, present] = [first[row.name], second[row.name]];
-    if (row.name === '_sys.removed_users') return undefined;
+    if (['_sys.removed_users', '_sys.pay_notices'].includes(row.name)) return undefined;
     if (row.restore === 'RollBack') return past;
     if (row.restore === 'Revocable') return present.filter(({ uid }) => !unknown.includes(uid));
     if (row.restore !== 'Custom') return present;
@@ -119,8 +132,25 @@ test('a restore in place', async () => {
       policies: past, aliases: present, keys: present, operators: present, audit: present,
     });
   });
+  const others = (all) => all['_sys.pay_notices'].filter(({ out_trade_no }) => out_trade_no !== 'paid-2');
+  assert.deepEqual(others(state), others(second));
+  await deliverUndone(['paid-2']);
   assert.equal((await shop.documents(clients.customer.session.access_token, 'orders')).list.length, 2);
   await shop.assertOpen(clients);
+});
+
+test('the restore of one collection holds the later payments', async () => {
+  const settled = () => retry(async () => assert.equal((await shop.rpc('Payments/GetPayStatus', { env: 'prod' })).undeliveredNotices, 0));
+  const repo = ['--repo', `${shop.site.variables.YUNBASE_BACKUP_REPO}-single`];
+  await settled();
+  const early = await shop.order(clients.customer.session, 'undone-1');
+  await shop.site.cli('backup', 'create', ...repo);
+  await shop.pay(early);
+  const later = ['undone-2', 'undone-3'];
+  for (const number of later) await shop.pay(await shop.order(clients.customer.session, number));
+  await settled();
+  assert.match(await restore(...repo, '--collection', 'payments'), /notices \(3\) are held[^]*or refund them: \S+undone-2, \S+undone-3\n/);
+  await deliverUndone(['undone-1', ...later], later);
 });
 
 test("a user's deletion", async () => {

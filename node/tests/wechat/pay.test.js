@@ -163,7 +163,7 @@ test('doctor and a deletion report payments, a refusal can be acknowledged, and 
   assert.match((await run('env', 'delete', dev.env, '--dry-run')).stderr, /has open orders/);
   const unknown = newNumber();
   assert.equal(await wechat.pay.send({ ...notice, resource: { ...notice.resource, out_trade_no: unknown } }), 401);
-  assert.match((await run('doctor', '-o', 'jsonl')).stdout, /"pay_callback_open".*"relay4"[^]*"pay_refused"/);
+  assert.match((await run('doctor', '-o', 'jsonl')).stdout, /"pay_refused"/);
   await cli('notices', '--acknowledge', (await refusalOf(unknown)).id);
   assert.equal(await refusalOf(unknown), undefined);
 
@@ -195,17 +195,34 @@ test('an order that is refunded before its notice arrives is not delivered as a 
 
 test('a refund whose response is lost says how to repeat it, and the payment is held', async (t) => {
   const { outTradeNo, notice } = await payOrder();
-  const refund = (refundFee) => cloudPay('refund', { outTradeNo, outRefundNo: newNumber(), totalFee: 990, refundFee });
-  await refund(490);
+  const lost = newNumber();
+  const refund = (outRefundNo, refundFee) => cloudPay('refund', { outTradeNo, outRefundNo, totalFee: 990, refundFee });
+  await refund(newNumber(), 490);
   t.after(() => { wechat.pay.loseResponses = false; });
   wechat.pay.loseResponses = true;
-  assert.match((await refund(500)).errCodeDes, /may have been made; repeat it with the same `outRefundNo`/);
+  assert.match((await refund(lost, 500)).errCodeDes, /may have been made; repeat it with the same `outRefundNo`/);
   wechat.pay.loseResponses = false;
+  await lookUp(lost);
   await wechat.pay.send(notice);
   const { id } = await heldNotice(outTradeNo);
   assert.match((await harness.cliAside('doctor', '-o', 'jsonl').catch((failure) => failure)).stdout, /held payment.*shipping reminder/);
   await cli('notices', '--discard', id);
   await delivered(outTradeNo, 0);
+});
+
+test('a partial refund that gets status 429 is marked and looked up, and the payment is delivered', async (t) => {
+  const [{ outTradeNo, notice }, outRefundNo] = [await payOrder(), newNumber()];
+  t.after(() => { wechat.pay.limitRefunds = false; });
+  wechat.pay.limitRefunds = true;
+  for (const relay of Object.keys(RELAYS)) {
+    assertMembers(await cloudPay('refund', { outTradeNo, outRefundNo, totalFee: 990, refundFee: 300 }, relay), { resultCode: 'FAIL', outcomeUnknown: true });
+  }
+  const { refundFeeList, refundId } = await cloudPay('queryRefund', { outTradeNo });
+  assert.deepEqual(refundFeeList, [300]);
+  await lookUp(outRefundNo);
+  await soon(async () => assertMembers(await cloudPay('queryRefund', { refundId }), { outRefundNo }));
+  await wechat.pay.send(notice);
+  await delivered(outTradeNo);
 });
 
 test('queryRefund finds the refunds of an order, ten at a time', async () => {

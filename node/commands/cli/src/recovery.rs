@@ -11,9 +11,11 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use tonic::Code;
 use yunbase_backup::{Access, Everything, Location, RecoveryFile, Repository, Restore, shown};
-use yunbase_base::policy::names::TRIGGERS;
+use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 use yunbase_client::auth::Credentials;
-use yunbase_client::proto::{DeleteKeyRequest, StartRestoreRequest, UpdatePolicyRequest};
+use yunbase_client::proto::{
+    DeleteKeyRequest, PolicyOverride, StartRestoreRequest, UpdatePolicyRequest,
+};
 use yunbase_proto::RunRestoreRequest;
 
 use crate::backup::remote::Remote;
@@ -266,6 +268,19 @@ impl NewCluster {
         let request = UpdatePolicyRequest {
             env: env.to_owned(),
             unset: vec![TRIGGERS.to_owned()],
+            ..UpdatePolicyRequest::default()
+        };
+        self.management.update_policy(request).await.map(drop)
+    }
+
+    /// Allows or stops the calls of `env` to WeChat Pay and other outside parties.
+    pub async fn allow_outside_calls(&self, env: &str, is_allowed: bool) -> Result<(), CliError> {
+        let request = UpdatePolicyRequest {
+            env: env.to_owned(),
+            set: vec![PolicyOverride {
+                name: OUTSIDE_CALLS.to_owned(),
+                value: is_allowed.to_string(),
+            }],
             ..UpdatePolicyRequest::default()
         };
         self.management.update_policy(request).await.map(drop)

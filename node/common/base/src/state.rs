@@ -3,6 +3,7 @@
 //! These operations read the table instead of keeping lists of their own. A debug build refuses to create a system collection
 //! that has no row, so the first system test of a feature fails until its author has decided all four columns.
 
+pub mod notices;
 mod subject;
 mod table;
 

@@ -1579,6 +1579,8 @@ export interface FunctionSharing {
   reason: string;
   /** The reason as an English clause, such as "it loads the native module sharp.node". */
   detail: string;
+  /** The role for which `invoke_triggered` applies to it: `pay_callback`, `push_handler` or `code_sender`. Otherwise empty. */
+  closedAs: string;
 }
 
 export interface FunctionSourceRequest {
@@ -2490,6 +2492,8 @@ export interface PayStatus {
   failingLookups: number;
   /** Why WeChat Pay cannot send notices to the node that answered, with the remedy; empty if no reason is known. */
   notifyUrlWarning: string;
+  /** Those of the abandoned notices that are held because a restore has undone their delivery. */
+  undoneNotices: number;
 }
 
 /** Files whose documents are in the repository, and whose content is not yet. */

@@ -1,5 +1,6 @@
 import { expect, expectFits, test } from '../console.ts';
 import { asOperator, fake } from '../fake.ts';
+import { payStatus } from '../operations.ts';
 import { answers } from '../views/wechat.ts';
 
 test('notices come in pages that fit on a phone, and a refund is named by its own number', async ({ page }) => {
@@ -17,6 +18,24 @@ test('notices come in pages that fit on a phone, and a refund is named by its ow
   await page.getByRole('button', { name: 'Cancel' }).click();
   await page.getByRole('button', { name: 'First page' }).click();
   await expect(page.getByRole('cell', { name: '¥129.00' })).toBeVisible();
+});
+
+test('one action delivers all notices that a restore has undone', async ({ page }) => {
+  let held = 3;
+  await fake(page, {
+    ...answers,
+    'Payments/GetPayStatus': () => payStatus({ abandonedNotices: held, undoneNotices: held }),
+    'Wechat/RetryPayNotice': ({ id }) => {
+      if (id === 'undone') held = 0;
+      return { found: true };
+    },
+  });
+  await asOperator(page);
+  await page.goto('demo/wechat/notices');
+  await expect(page.getByRole('note')).toHaveText('A restore has undone the delivery of 3 notices');
+  await page.getByRole('button', { name: 'Deliver undone notices' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Deliver undone notices' }).click();
+  await expect(page.getByText('undone')).toHaveCount(0);
 });
 
 test('a cluster without a public URL says that it cannot take orders', async ({ page }) => {

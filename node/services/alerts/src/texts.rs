@@ -125,7 +125,9 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::LookupsFailing => (
             format!("Orders of environment {env} cannot be looked up at WeChat Pay"),
-            format!("Orders: {value}. Run `yunbase wechat orders --env {env}`."),
+            format!(
+                "Orders: {value}. A payment may be missed, or a refund may not have been made. Run `yunbase wechat orders --env {env}`."
+            ),
         ),
         Kind::FunctionFailing => (
             format!("Function {subject} of environment {env} is failing"),
@@ -217,7 +219,9 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::LookupsFailing => (
             format!("环境 {env} 有订单无法向微信支付查单"),
-            format!("共 {value} 笔。请运行 `yunbase wechat orders --env {env}`。"),
+            format!(
+                "共 {value} 笔，可能漏掉支付，也可能有退款未能发起。请运行 `yunbase wechat orders --env {env}`。"
+            ),
         ),
         Kind::FunctionFailing => (
             format!("环境 {env} 的云函数 {subject} 持续失败"),

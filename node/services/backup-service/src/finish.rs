@@ -2,6 +2,8 @@
 //!
 //! Both first change the restore's record in group 0, so only one of them proceeds.
 
+mod notices;
+
 use std::time::{Duration, Instant};
 
 use bson::{DateTime, Document, doc, rawdoc};
@@ -106,6 +108,9 @@ impl LocalCluster {
             // An earlier attempt of this call has moved the collections.
             None => open,
         };
+        Box::pin(self.hold_concurrent_notices(&open.record))
+            .await
+            .map_err(failed)?;
         changes.expect_id(RESTORES, env, &open);
         changes.remove(RESTORES, env);
         self.commit(changes).await?;
@@ -308,6 +313,7 @@ impl LocalCluster {
         if settings.is_some() {
             self.advance_timers(area).await?;
         }
+        Box::pin(self.hold_listed_notices(area)).await?;
         // The triggers' positions refer to the change log of the past, or of another cluster.
         let position =
             yunbase_faas::change_log_position(&*self.execute, &area.env, self.deadline());

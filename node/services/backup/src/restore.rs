@@ -16,6 +16,7 @@ mod notes;
 mod payments;
 mod revocations;
 pub(crate) mod room;
+mod undone;
 mod unhandled;
 
 use std::collections::{BTreeMap, HashMap};
@@ -51,6 +52,7 @@ use self::losses::Losses;
 use self::notes::{USERS, Users, documents_of, text_of};
 use self::payments::Payments;
 pub use self::revocations::GAVE_UP_OPENID;
+use self::undone::Deliveries;
 use self::unhandled::{Backlog, TRIGGERS};
 pub use self::unhandled::{UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, trigger_position};
 use crate::chain::{Chain, Link};
@@ -97,6 +99,7 @@ pub struct Restore {
     /// The erasures of users that the repository has from after the moment.
     erasures: Erasures,
     payments: Payments,
+    deliveries: Deliveries,
     unhandled: Vec<Unhandled>,
 }
 
@@ -150,10 +153,12 @@ impl Restore {
         // The restore itself reports a damaged page.
         let triggers = triggers.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
         let mut backlog = Backlog::new(base.iter().find(|one| one.name == TRIGGERS), &triggers);
+        let mut deliveries = Deliveries::default();
         let mut follow = |event: &Event| {
             catalog.apply(event);
             users.apply(event);
             backlog.apply(event);
+            deliveries.apply(event);
         };
         let (links, end) = scan(&chain, &mut follow, limit, &losses).await?;
         let at_ms = at_ms.unwrap_or(head.until_ms);
@@ -237,6 +242,7 @@ impl Restore {
             settings,
             erasures: Erasures::new(),
             payments: Payments::new(),
+            deliveries,
             unhandled: if only.is_empty() {
                 backlog.into_changes()
             } else {
@@ -377,6 +383,7 @@ impl Restore {
             documents
                 .push(doc! { "_id": format!("{UNHANDLED_PREFIX}{number:08}"), "change": change });
         }
+        documents.extend(Box::pin(self.list_undone()).await?);
         let marker = self.marker();
         let writes = documents.iter().filter_map(|document| {
             let (document, contents) = (document.to_vec().ok()?.into(), Vec::new());

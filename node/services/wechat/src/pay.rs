@@ -1,8 +1,8 @@
 //! `cloudPay`: orders, refunds and bills through WeChat Pay API v3, with the merchant's own credentials.
 //!
 //! An order is stored before it is placed, so that its notice always finds it. As in API v2, a request that is malformed
-//! or refused yields a result with `FAIL`. So does an internal error of WeChat Pay. Missing configuration and a missing
-//! response are errors.
+//! or refused yields a result with `FAIL`. So does an internal error or a rate limit of WeChat Pay, with
+//! `outcome_unknown`. Missing configuration and a missing response are errors.
 
 mod arguments;
 pub(crate) mod bills;
@@ -113,6 +113,9 @@ impl Wechat {
             Ok(members) => results::success(appid, mch_id, members),
             Err(refusal) => {
                 let mut result = results::refused(appid, mch_id, &refusal, missing);
+                if !refusal.is_definite {
+                    result["outcome_unknown"] = true.into();
+                }
                 if self
                     .may_be_vendors(context, &client, method, &arguments, &refusal)
                     .await

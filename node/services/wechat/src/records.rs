@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+pub(crate) use yunbase_base::state::notices::{ABANDONED_MS, NOTICES};
 use yunbase_base::system_store::{Index, Layout};
 
 /// The `cloud.openapi` methods that an environment has added.
@@ -12,8 +13,6 @@ pub(crate) const METHODS: &str = "_sys.wechat_methods";
 pub(crate) const MERCHANTS: &str = "_sys.pay_merchants";
 /// [`Order`]s.
 pub(crate) const ORDERS: &str = "_sys.pay_orders";
-/// [`Notice`]s.
-pub(crate) const NOTICES: &str = "_sys.pay_notices";
 /// [`Lookup`]s.
 pub(crate) const LOOKUPS: &str = "_sys.pay_lookups";
 /// [`RefundNumbers`].
@@ -25,9 +24,6 @@ pub(crate) const PUSH_APPS: &str = "_sys.wechat_push";
 
 /// Begins the id of a [`Notice`] that holds a pushed message. Its `out_trade_no` is the kind of the message.
 pub(crate) const PUSH_ID_PREFIX: &str = "push/";
-
-/// The `due_ms` of an abandoned or held notice, in the year 9999. Every release lists, retries and keeps such a notice.
-pub(crate) const ABANDONED_MS: i64 = 253_370_764_800_000;
 
 /// An order can be paid for days, and a refund that needs the merchant's attention can take weeks.
 const ORDER_LIFE: Duration = Duration::from_secs(90 * 86_400);
@@ -154,21 +150,28 @@ pub(crate) struct RefundNumbers {
     pub(crate) refund_id: String,
     out_trade_no: String,
     transaction_id: String,
-    requested_at: bson::DateTime,
+    pub(crate) requested_at: bson::DateTime,
+    /// The refunded amount. Releases up to 0.4.0 did not store it.
+    pub(crate) fen: Option<i64>,
 }
 
 impl RefundNumbers {
+    pub(crate) fn id_of(key: &OrderKey) -> String {
+        format!("{}/{}", key.mch_id, key.number)
+    }
+
     /// Takes the numbers from the request for a refund, or from its response.
     pub(crate) fn of(key: &OrderKey, refund: &Value, now_ms: i64) -> Self {
         let text = |name: &str| refund[name].as_str().unwrap_or_default().to_owned();
         Self {
-            id: format!("{}/{}", key.mch_id, key.number),
+            id: Self::id_of(key),
             mch_id: key.mch_id.clone(),
             out_refund_no: key.number.clone(),
             refund_id: text("refund_id"),
             out_trade_no: text("out_trade_no"),
             transaction_id: text("transaction_id"),
             requested_at: bson::DateTime::from_millis(now_ms),
+            fen: Some(refund["amount"]["refund"].as_i64().unwrap_or(key.fen)),
         }
     }
 }
@@ -221,6 +224,12 @@ pub(crate) struct Notice {
     /// The function's answer to a pushed message, as JSON. Repetitions of the message get it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) answer: Option<String>,
+    /// The `finished_at` of a delivery that a restore has undone, until the notice is finished again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) undone_finish: Option<bson::DateTime>,
+    /// The restores that have ended while it was due. An attempt counts only if this has not changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) restores: Option<i64>,
 }
 
 impl Notice {

@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use yunbase_base::call::ReadLevel;
 use yunbase_base::system_store::{Scope, SystemStore, or_empty, raw, record, unexpected};
-use yunbase_docdb_core::op::{FindOp, Op, OpReply};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 
 use crate::error::Result;
 use crate::{Context, Wechat};
@@ -85,6 +85,24 @@ impl Collection {
     pub(crate) async fn update(&self, filter: Document, update: Document) -> Result<bool> {
         let updated = (self.store).update::<Document>(&self.scope, self.name, &filter, &update);
         Ok(or_empty(updated.await)?.is_some())
+    }
+
+    /// Updates all records that match, and returns whether there were any.
+    pub(crate) async fn update_all(&self, filter: Document, update: Document) -> Result<bool> {
+        let op = Op::Update {
+            collection: self.name.to_owned(),
+            update: UpdateOp {
+                filter: raw(&filter)?,
+                update: raw(&update)?,
+                multi: true,
+                ..UpdateOp::default()
+            },
+        };
+        let reply = self.store.run(&self.scope, op).await;
+        Ok(or_empty(reply.and_then(|reply| match reply {
+            OpReply::Updated { matched, .. } => Ok(matched > 0),
+            _ => Err(unexpected()),
+        }))?)
     }
 
     /// Removes the first record that matches, and returns whether there was one.

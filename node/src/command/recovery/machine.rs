@@ -38,12 +38,19 @@ pub(super) struct Progress {
     /// The key that each run has made for itself. Their secrets are never stored here.
     pub(super) key_ids: Vec<String>,
     pub(super) restored: BTreeMap<String, Restored>,
+    /// Whether a run had `--paused`, and may have turned off outside calls.
+    #[serde(default)]
+    pub(super) was_paused: bool,
 }
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Restored {
     pub(super) at_ms: i64,
     pub(super) had_triggers: bool,
+    #[serde(default)]
+    pub(super) lacked_outside_calls: bool,
+    #[serde(default)]
+    pub(super) undone_notices: u64,
     pub(super) problems: Vec<String>,
 }
 

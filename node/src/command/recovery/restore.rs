@@ -10,6 +10,7 @@ use clap::{ArgMatches, Args};
 use serde_json::json;
 use yunbase_backup::{Access, CLUSTER, RecoveryFile, Repository, is_being_written, shown};
 use yunbase_base::identity::random_id;
+use yunbase_base::policy::names::OUTSIDE_CALLS;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::{ChangeArgs, OutputArgs, shell, would};
@@ -33,7 +34,7 @@ pub(super) struct RestoreArgs {
     /// This machine's address; it replaces the lost machine's in the configuration
     #[arg(long, value_name = "IP")]
     address: Option<IpAddr>,
-    /// Leave triggers and the backup schedule paused, for a rehearsal or while the old server may return
+    /// Pause triggers, backups and outside calls such as refunds, for a rehearsal or while the old server may return
     #[arg(long)]
     paused: bool,
     #[command(flatten)]
@@ -143,6 +144,7 @@ impl Recovery<'_> {
     async fn run(mut self, file: &RecoveryFile, lock: &File) -> Result<(), CliError> {
         let (machine, id, secret) = (self.machine, format!("AKID{}", random_id()), random_id());
         self.progress.key_ids.push(id.clone());
+        self.progress.was_paused |= self.args.paused;
         machine.record(&self.progress)?;
         let unfinished = |_: &CliError| {
             eprintln!("the recovery has not finished; run the command again to continue it");
@@ -254,12 +256,16 @@ impl Recovery<'_> {
                 continue;
             }
             let had_triggers = restore.had_triggers();
+            let lacked_outside_calls = !restore.allowed(OUTSIDE_CALLS);
+            let undone_notices = restore.undone_notices();
             let problems = NewCluster::restore(restore).await?;
             self.progress.restored.insert(
                 env,
                 Restored {
                     at_ms,
                     had_triggers,
+                    lacked_outside_calls,
+                    undone_notices,
                     problems,
                 },
             );
@@ -268,19 +274,29 @@ impl Recovery<'_> {
         Ok(everything.missing)
     }
 
-    /// Starts the backups, and the triggers that the lost cluster ran.
+    /// Starts the backups, and the triggers that the lost cluster ran. With `--paused`, stops outside calls instead.
     async fn resume(&mut self, cluster: &NewCluster, lacks_runtime: bool) -> Result<(), CliError> {
         if self.args.paused {
             self.to_do.push("once the old server has stopped, resume the backups: yunbase backup schedule resume".to_owned());
         } else if let Err(error) = cluster.start_backups(&self.access).await {
             self.to_do.push(format!("set the backup schedule with `yunbase backup schedule set`; resuming it failed: {error}"));
         }
-        for (env, _) in self
-            .progress
-            .restored
-            .iter()
-            .filter(|(_, one)| one.had_triggers)
-        {
+        for (env, restored) in &self.progress.restored {
+            if self.progress.was_paused && env != CLUSTER && !restored.lacked_outside_calls {
+                cluster.allow_outside_calls(env, !self.args.paused).await?;
+                if self.args.paused {
+                    self.to_do.push(format!("unless this is a rehearsal, allow payments, refunds and messages: yunbase policy set {OUTSIDE_CALLS}=true --env {env}"));
+                }
+            }
+            if restored.undone_notices > 0 {
+                self.to_do.push(format!(
+                    "deliver the payment notices from after the restored moment ({}): yunbase wechat notices --retry undone --env {env}",
+                    restored.undone_notices
+                ));
+            }
+            if !restored.had_triggers {
+                continue;
+            }
             match self.args.paused || lacks_runtime {
                 true => self.to_do.push(format!("then start timers, triggers and payment notices: yunbase policy set triggers=true --env {env}")),
                 false => cluster.start_triggers(env).await?,

@@ -53,6 +53,8 @@ class Pay {
   forgeResponses = false;
   /** Makes requests take effect and then fail with an internal error. */
   loseResponses = false;
+  /** Makes requests for refunds take effect and then fail with status 429. */
+  limitRefunds = false;
 
   /**
    * @param {string} mchId
@@ -185,7 +187,10 @@ class Pay {
   #route({ method, path, query, body }) {
     const argument = method === 'GET' ? query : JSON.parse(body.toString());
     const route = `${method} ${path}`;
-    if (route === 'POST /v3/refund/domestic/refunds') return this.#refund(argument);
+    if (route === 'POST /v3/refund/domestic/refunds') {
+      const outcome = this.#refund(argument);
+      return this.limitRefunds ? error(429, 'FREQUENCY_LIMITED', 'too many requests') : outcome;
+    }
     if (route === 'GET /v3/bill/tradebill') return this.#tradeBill(query);
     if (route === 'GET /v3/billdownload/file') {
       const link = this.#billFiles.get(query.token);

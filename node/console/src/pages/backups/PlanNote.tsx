@@ -11,9 +11,10 @@ export function PlanNote({ note: { kind, text, subjects, count } }: { note: Rest
   const format = useFormat();
   const more = count - subjects.length;
   const list = format.list(more > 0 ? [...subjects, t('plan.more', { number: format.number(more) })] : subjects);
+  const number = format.number(count);
   return (
     <Note tone="warn">
-      <Text>{i18n.exists(`backups:notes.${kind}`) ? t(`notes.${kind as 'policy'}`, { list }) : text}</Text>
+      <Text>{i18n.exists(`backups:notes.${kind}`) ? t(`notes.${kind as 'payments'}`, { list, number }) : text}</Text>
       {kind === 'damaged_backup' && (
         <span lang="en" className={styles.detail}>
           <Text>{text}</Text>

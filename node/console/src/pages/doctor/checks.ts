@@ -24,6 +24,8 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'push_handler_open':
     case 'openid_function_open':
       return ['policy'];
+    case 'concurrency_unsafe':
+      return ['functions', subject, 'settings'];
     case 'writable_collection':
       return subject === FILE_RULES ? ['files'] : ['data', subject, 'rules'];
     case 'weak_key':
@@ -40,6 +42,7 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'restore_unfinished':
       return ['backups'];
     case 'pay_undelivered':
+    case 'pay_undone':
       return ['wechat', 'notices'];
     case 'pay_refused':
       return ['wechat', 'refused'];

@@ -14,6 +14,7 @@ import { RelativeTime } from '@/ui/figures';
 import type { TableColumn } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import { PayList, yuan } from './PayList';
+import { UndoneNotices } from './UndoneNotices';
 import styles from './wechat.module.css';
 
 export const numberOf = (notice: PayNotice) => notice.outRefundNo || notice.outTradeNo;
@@ -55,6 +56,7 @@ export function PayNotices({ env }: { env: string }) {
   });
   return (
     <>
+      <UndoneNotices env={env} />
       <PayList
         tab="notices"
         env={env}

@@ -6,6 +6,7 @@ import styles from './wechat.module.css';
 
 /** The counts that need attention, each with the tab that lists them. */
 const COUNTS = [
+  ['undoneNotices', 'notices'],
   ['abandonedNotices', 'notices'],
   ['lateNotices', 'notices'],
   ['refusedNotices', 'refused'],
@@ -16,7 +17,8 @@ const COUNTS = [
 /** Why payments may not reach their functions. Shows nothing if no reason is known. */
 export function PayProblems({ status }: { status: PayStatus }) {
   const { t } = useTranslation('wechat');
-  const counts = COUNTS.filter(([name]) => status[name] > 0);
+  const shown = { ...status, abandonedNotices: status.abandonedNotices - (status.undoneNotices ?? 0) };
+  const counts = COUNTS.filter(([name]) => shown[name] > 0);
   if (!status.paused && !counts.length) return null;
   return (
     <Note tone="warn">
@@ -28,7 +30,7 @@ export function PayProblems({ status }: { status: PayStatus }) {
         )}
         {counts.map(([name, tab]) => (
           <li key={name}>
-            <Link to={['wechat', tab]}>{t(`status.${name}`, { count: status[name] })}</Link>
+            <Link to={['wechat', tab]}>{t(`status.${name}`, { count: shown[name] })}</Link>
           </li>
         ))}
       </ul>

@@ -19,7 +19,10 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
     let counts = [
         (
             "pay_undelivered",
-            status.late_notices + status.abandoned_notices,
+            status.late_notices
+                + status
+                    .abandoned_notices
+                    .saturating_sub(status.undone_notices),
             "payment notices have not been accepted by their function",
             "notices",
             "; repair a failing function, --retry or --discard a held payment after checking its refunds, and for a shipping reminder report the shipment and add a route",
@@ -56,5 +59,14 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
             "set public_url to a public HTTPS address on every node",
         )
     });
-    issues.chain(url).collect()
+    let count = status.undone_notices;
+    let undone = (count > 0).then(|| {
+        Issue::new(
+            "pay_undone",
+            format!("a restore has undone the delivery of {count} payment notices, so paid orders may appear unpaid"),
+            format!("run `yunbase wechat notices --retry undone --env {env}`, or `--discard undone` if their functions do not write to the restored data"),
+        )
+        .about(count.to_string())
+    });
+    issues.chain(undone).chain(url).collect()
 }

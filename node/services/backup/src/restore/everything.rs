@@ -35,13 +35,18 @@ const ROSTER_DELAY_MS: i64 = 10_000;
 impl Restore {
     /// Whether the environment ran its timers and triggers at the restored moment. A new one starts with them paused.
     pub fn had_triggers(&self) -> bool {
+        self.allowed(TRIGGERS)
+    }
+
+    /// Whether the switch `setting` of the environment's policy was on at the restored moment.
+    pub fn allowed(&self, setting: &str) -> bool {
         #[derive(Deserialize)]
         struct WithPolicy {
             policy: PolicyRecord,
         }
         let stored = bson::deserialize_from_slice::<WithPolicy>(&self.settings);
         self.chain.env != CLUSTER
-            && stored.is_ok_and(|one| Policy::from(one.policy).allows(TRIGGERS))
+            && stored.is_ok_and(|one| Policy::from(one.policy).allows(setting))
     }
 }
 

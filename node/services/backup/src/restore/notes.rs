@@ -23,7 +23,6 @@ use crate::format::{Collection, Event, Item, Kind};
 pub(super) const OLD_CREDENTIALS: &str = "old_credentials";
 pub(super) const USERS: &str = "_sys.users";
 const TIMERS: &str = "_sys.function_timers";
-pub(super) const PAYMENT_NOTICES: &str = "_sys.pay_notices";
 const SUBJECTS_MAX: usize = 20;
 
 /// A note whose text ends with its subjects; `None` if there are none.
@@ -46,6 +45,9 @@ pub(super) fn note(kind: &str, text: &str, mut subjects: Vec<String>) -> Option<
 #[derive(Default, Deserialize)]
 pub(super) struct Settings {
     policy: PolicyRecord,
+    level: Option<u32>,
+    #[serde(default)]
+    origin: String,
     /// In those of [`CLUSTER`], unless release 0.2.0 wrote them.
     pub(super) environments: Option<Vec<String>>,
     #[serde(default)]
@@ -55,6 +57,10 @@ pub(super) struct Settings {
 }
 
 impl Settings {
+    fn policy(&self) -> Policy {
+        Policy::from_backup(self.policy.clone(), self.level, &self.origin)
+    }
+
     pub(super) fn decode(bytes: &[u8]) -> Self {
         bson::deserialize_from_slice(bytes).unwrap_or_default()
     }
@@ -186,7 +192,7 @@ impl Restore {
             if is_whole && settings.secret_key != Settings::decode(&self.settings).secret_key {
                 notes.extend(self.effects_of_another_key().await?);
             }
-            let present = Policy::from(settings.policy);
+            let present = settings.policy();
             is_paused |= !present.allows(TRIGGERS);
             if is_whole {
                 notes.extend(note(
@@ -196,18 +202,7 @@ impl Restore {
                 ));
             }
         }
-        if self.has_later_notices()
-            || (!is_new
-                && self
-                    .cluster
-                    .documents(target, PAYMENT_NOTICES)
-                    .try_next()
-                    .await?
-                    .is_some_and(|page| !page.is_empty()))
-        {
-            let text = "the writes of later payment callbacks are undone; repeat them with `yunbase wechat notices --finished` and `--redeliver ID` in";
-            notes.extend(note("payments", text, vec![target.clone()]));
-        }
+        notes.extend(Box::pin(self.effects_on_payments()).await?);
         if is_whole && self.collections.contains_key(USERS) {
             let live = self
                 .cluster
@@ -350,7 +345,7 @@ impl Restore {
     }
 
     fn policy_changes(&self, present: &Policy) -> Vec<String> {
-        let restored = Policy::from(Settings::decode(&self.settings).policy);
+        let restored = Settings::decode(&self.settings).policy();
         let overridden = present
             .overrides()
             .keys()

@@ -1,27 +1,29 @@
 //! Takes the records of payments from the end of the backup's timeline, if the cluster may not have the present ones.
 //!
-//! No restore undoes a payment, so the result is that of a restore in place: later orders and notices remain, and a notice that
-//! was delivered stays finished. A copy under another name gets none of them, so that it has no more to ask the merchant.
+//! No restore undoes a payment, so the result is that of a restore in place: later orders and notices remain.
+//! A copy under another name gets none of them, so that it has no more to ask the merchant.
 
 use std::collections::{BTreeMap, HashSet};
 
 use bson::rawdoc;
 use futures::TryStreamExt as _;
 use serde_bytes::ByteBuf;
+use yunbase_base::state::notices::NOTICES;
 use yunbase_docdb_core::manage::restore_area;
 
 use super::catalog::Catalog;
-use super::notes::{PAYMENT_NOTICES, documents_of, note, text_of};
+use super::notes::{documents_of, note, text_of};
 use super::revocations::put;
 use super::{OTHER_HISTORY, Restore};
 use crate::chain::Chain;
 use crate::error::Result;
 use crate::format::Kind;
 
+pub(super) const ORDERS: &str = "_sys.pay_orders";
 /// Merchants are not among them, because the moment may have been chosen to precede a break-in.
 const COLLECTIONS: [&str; 5] = [
-    "_sys.pay_orders",
-    PAYMENT_NOTICES,
+    ORDERS,
+    NOTICES,
     "_sys.pay_lookups",
     "_sys.pay_refunds",
     "_sys.pay_refusals",
@@ -32,7 +34,7 @@ const WRITES_AT_ONCE: usize = 1000;
 #[derive(Default)]
 pub(super) struct Records {
     definition: ByteBuf,
-    by_id: BTreeMap<String, Vec<u8>>,
+    pub(super) by_id: BTreeMap<String, Vec<u8>>,
 }
 
 /// The records by collection. Empty if those of the restored moment apply.
@@ -101,11 +103,6 @@ impl Restore {
             }
         }
         Ok(())
-    }
-
-    /// Whether the end of the timeline has notices, whose callbacks may have run after the moment.
-    pub(super) fn has_later_notices(&self) -> bool {
-        (self.payments.get(PAYMENT_NOTICES)).is_some_and(|records| !records.by_id.is_empty())
     }
 
     /// Replaces the records in the area with the later ones.

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use http::{Method, Request, Response, header};
+use http::{Method, Request, Response, StatusCode, header};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 use yunbase_auth::{WECHAT_PAY_URL, WECHAT_URL};
@@ -185,7 +185,9 @@ impl<'a> Client<'a> {
             return Ok(Err(Refusal {
                 code,
                 message,
-                is_definite: response.status().is_client_error(),
+                // WeChat Pay may have carried out a request that it answers with 429.
+                is_definite: response.status().is_client_error()
+                    && response.status() != StatusCode::TOO_MANY_REQUESTS,
             }));
         }
         Ok(Ok(response))

@@ -41,7 +41,7 @@ impl Wechat {
     /// On a full disk the function is not called, because it could not store the order. That is an error, and does not
     /// count as an attempt.
     pub(crate) async fn attempt(&self, env: &str, notice: &Notice) -> Result<Option<Value>> {
-        if self.hold_if_refunded(env, notice).await? {
+        if self.hold_if_refunded(env, notice).await? || self.postpone_if_early(env, notice).await? {
             return Ok(None);
         }
         let context = || Context::of_node(env, Instant::now() + STORE_TIMEOUT);
@@ -68,7 +68,7 @@ impl Wechat {
             self.trace_rejection(env, &function, notice);
         }
         let now_ms = self.clock.now_unix_ms();
-        let mut filter = doc! { "_id": &notice.id };
+        let mut filter = doc! { "_id": &notice.id, "restores": notice.restores };
         let update = match refusal.as_deref().map(excerpt) {
             None => {
                 let answer = result

@@ -1,17 +1,18 @@
 //! Holds the payment notice of a refunded order for the operator, because its function would deliver the goods.
 //!
-//! The check precedes every attempt: a shop is most likely to refund an order while its callback is failing. Any refund
-//! counts, because WeChat Pay does not tell how much of an order has been refunded on the merchant platform.
+//! The check precedes every attempt: a shop is most likely to refund an order while its callback is failing. After a restore,
+//! the notice of a refund also waits for that of its payment.
 
 use std::time::{Duration, Instant};
 
 use bson::doc;
 use serde_json::Value;
+use yunbase_base::call::ReadLevel;
 
 use super::refunds::Refunds;
 use super::reports::state;
 use crate::error::{Result, excerpt};
-use crate::records::{ABANDONED_MS, Kind, Notice, ORDERS, Order, OrderKey};
+use crate::records::{ABANDONED_MS, Kind, NOTICES, Notice, ORDERS, Order, OrderKey};
 use crate::{Context, Wechat};
 
 /// The `last_error` of a held payment.
@@ -49,13 +50,12 @@ impl Wechat {
             true => Ok(None),
             false => Box::pin(self.query(&context(), &payment)).await,
         };
-        let refunds = match &lookup {
-            Ok(Some(order)) if state(order) == "REFUND" => Refunds::Accepted,
-            _ => {
-                self.refunds_of(&context(), &payment, event["transactionId"].as_str())
-                    .await?
-            }
-        };
+        let is_reported = event["tradeState"] == "REFUND"
+            || matches!(&lookup, Ok(Some(order)) if state(order) == "REFUND");
+        let transaction_id = event["transactionId"].as_str();
+        let refunds = self
+            .refunds_of(&context(), &payment, transaction_id, is_reported)
+            .await?;
 
         let now_ms = self.clock.now_unix_ms();
         let since_ms = notice.postponed_at_ms.unwrap_or(now_ms);
@@ -70,25 +70,61 @@ impl Wechat {
             doc! { "$set": { "due_ms": ABANDONED_MS, "last_error": reason, "ignores_refunds": true } }
         };
         let (update, must_wait) = match (refunds, lookup) {
-            (Refunds::Accepted, _) => (hold(REFUNDED), true),
+            (Refunds::MaybeFull, _) => (hold(REFUNDED), true),
             // The request may still be in progress, and be refused.
             (Refunds::Unconfirmed, _) if may_wait => (
                 postpone("a refund of the order has an unknown outcome"),
                 true,
             ),
             (Refunds::Unconfirmed, _) => (hold(UNCONFIRMED), true),
-            (Refunds::None, Err(error)) if may_wait => (
+            (Refunds::BelowTotal, Err(error)) if may_wait => (
                 postpone(&format!("the check for refunds failed: {error}")),
                 true,
             ),
-            (Refunds::None, Ok(_)) if notice.postponed_at_ms.is_some() => {
+            (Refunds::BelowTotal, Ok(_)) if notice.postponed_at_ms.is_some() => {
                 (doc! { "$unset": { "postponed_at_ms": "" } }, false)
             }
-            (Refunds::None, _) => return Ok(false),
+            (Refunds::BelowTotal, _) => return Ok(false),
         };
         let filter = doc! { "_id": &notice.id, "ignores_refunds": { "$ne": true } };
         self.update_notice(&context(), filter, update).await?;
         Ok(must_wait)
+    }
+
+    /// Postpones an undone refund while an earlier notice of its order is being delivered, which could mark the order as paid
+    /// again. Returns whether it did.
+    pub(super) async fn postpone_if_early(&self, env: &str, notice: &Notice) -> Result<bool> {
+        let is_refund = !notice.out_refund_no.is_empty()
+            || (notice.is_push() && notice.out_trade_no == "xpay_refund_notify");
+        let Some(finished_at) = notice.undone_finish.filter(|_| is_refund) else {
+            return Ok(false);
+        };
+        let mut earlier = doc! {
+            "due_ms": { "$gte": 0, "$lt": ABANDONED_MS },
+            "mch_id": &notice.mch_id,
+            "undone_finish": { "$lt": finished_at },
+        };
+        // The record of a virtual payment has no order number.
+        if !notice.is_push() {
+            earlier.insert("out_trade_no", &notice.out_trade_no);
+        }
+        let context = Context::of_node(env, Instant::now() + TIMEOUT);
+        let notices = self.collection(&context, NOTICES);
+        let found = notices.find::<Notice>(earlier, "due_ms", 1, ReadLevel::Linearizable);
+        let Some(first) = found.await?.pop() else {
+            return Ok(false);
+        };
+        let now_ms = self.clock.now_unix_ms();
+        let due_ms = first
+            .due_ms
+            .unwrap_or(now_ms)
+            .clamp(now_ms, now_ms + PAUSE_MAX_MS)
+            + PAUSE_MIN_MS;
+        let reason = format!("postponed until the notice {} is delivered", first.id);
+        let update = doc! { "$set": { "due_ms": due_ms, "last_error": reason } };
+        self.update_notice(&context, doc! { "_id": &notice.id }, update)
+            .await?;
+        Ok(true)
     }
 
     /// Whether the payment is too recent for anyone to have refunded it on the merchant platform.

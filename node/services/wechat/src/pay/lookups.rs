@@ -22,6 +22,8 @@ const FAILURE_PAUSE_MAX_MS: i64 = 300_000;
 const ARRIVAL_MS_MAX: i64 = 600_000;
 /// Far longer than the two hours for which a `prepay_id` can be paid.
 const UNPAID_MS_MAX: i64 = 7 * 86_400_000;
+/// Fails the lookup, which raises an alert. The node does not send the refund again, because the app may have used another number.
+const REFUND_NOT_MADE: &str = "WeChat Pay has not made this refund; if the customer has not been refunded under another number, repeat it with the same `outRefundNo`, or else --discard this lookup";
 /// For two requests to WeChat Pay and the records.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -34,7 +36,7 @@ impl Wechat {
         function: String,
     ) -> Result<()> {
         let (id, now_ms) = (key.id(), self.clock.now_unix_ms());
-        let (placed_at, due_ms) = (bson::DateTime::from_millis(now_ms), now_ms + PAUSE_MIN_MS);
+        let placed_at = bson::DateTime::from_millis(now_ms);
         let update =
             doc! { "$set": { "appid": &key.appid, "function": &function, "placed_at": placed_at } };
         // The first record tells `yunbase-faas` that the function is a callback, and expires with its last order.
@@ -51,6 +53,13 @@ impl Wechat {
                 .upsert(&id, &order, update.clone())
                 .await?;
         }
+        self.schedule_lookup(context, key).await
+    }
+
+    /// Schedules the first lookup for a request that is about to be sent.
+    pub(super) async fn schedule_lookup(&self, context: &Context, key: &OrderKey) -> Result<()> {
+        let (id, now_ms) = (key.id(), self.clock.now_unix_ms());
+        let (placed_at, due_ms) = (bson::DateTime::from_millis(now_ms), now_ms + PAUSE_MIN_MS);
         let update = doc! { "$set": { "placed_at": placed_at, "due_ms": due_ms }, "$inc": { "requests": 1 } };
         let lookup = Lookup {
             id: id.clone(),
@@ -64,6 +73,12 @@ impl Wechat {
         self.collection(context, LOOKUPS)
             .upsert(&id, &lookup, update)
             .await
+    }
+
+    /// Whether a function is waiting for the outcome. A refund need not name one.
+    pub(super) async fn expects_notice(&self, context: &Context, key: &OrderKey) -> Result<bool> {
+        let order: Option<Order> = self.collection(context, ORDERS).get(&key.id()).await?;
+        Ok(order.is_some())
     }
 
     /// Takes back a request that WeChat Pay has refused. Its number may belong to an order that was paid long ago or
@@ -135,9 +150,20 @@ impl Wechat {
         if lookup.requests == 0 {
             return Ok(false);
         }
+        let is_refund = matches!(lookup.key.kind, Kind::Refund);
         let Some(resource) = self.query(context, &lookup.key).await? else {
+            if is_refund && age_ms >= ARRIVAL_MS_MAX {
+                self.forget_refund(context, &lookup.key).await?;
+                return Err(Error::Unavailable(REFUND_NOT_MADE.to_owned()));
+            }
             return Ok(age_ms < ARRIVAL_MS_MAX);
         };
+        if is_refund {
+            self.confirm_refund(context, &lookup.key, &resource).await?;
+            if !self.expects_notice(context, &lookup.key).await? {
+                return Ok(false);
+            }
+        }
         let Some(report) = Report::of(&lookup.key.mch_id, &resource) else {
             return match reports::state(&resource) {
                 "CLOSED" | "REVOKED" => Ok(false),

@@ -1,6 +1,7 @@
 //! `refund` and `queryRefund`. API v3 finds a refund only by the merchant's number for it, so the environment remembers
 //! which numbers belong to an order. The state of a refund always comes from WeChat Pay.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bson::doc;
@@ -16,6 +17,8 @@ use crate::error::Error;
 use crate::records::{Kind, OrderKey, REFUNDS, RefundNumbers};
 use crate::{Context, Wechat};
 
+/// Below this level, a node may fail the lookup of a refund that names no function.
+const FEATURE_LEVEL: u32 = 4;
 /// WeChat Pay allows 50 refunds of an order. The rest is for requests with an unknown outcome.
 const ORDER_REFUNDS_MAX: usize = 100;
 /// Refunds in one result, as in API v2.
@@ -27,13 +30,14 @@ const REPEAT_PAUSE: Duration = Duration::from_millis(200);
 /// Part of the description, because the SDK hides WeChat Pay's code.
 const UNKNOWN_OUTCOME: &str = "the refund may have been made; repeat it with the same `outRefundNo`, because a new number could refund twice";
 
-/// What the environment knows of the refunds that it has requested for an order.
+/// How much of an order has been refunded, as far as the environment knows.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Refunds {
-    None,
-    /// A request is in progress, or its response was lost.
+    BelowTotal,
+    /// It depends on a request that is in progress, or whose response was lost.
     Unconfirmed,
-    Accepted,
+    /// The total, or an unknown amount.
+    MaybeFull,
 }
 
 impl Wechat {
@@ -53,52 +57,89 @@ impl Wechat {
             arguments.name("out_refund_no")?,
             arguments.fen("refund_fee")?,
         );
+        // A request that cannot be sent must not be recorded as one with an unknown outcome.
+        self.check_outside_call(context, "WeChat Pay")?;
+        let is_followed = notify_url.is_some() || self.map.lifecycle().level() >= FEATURE_LEVEL;
         if notify_url.is_some() {
             self.expect_notice(context, &key, arguments).await?;
+        } else if is_followed {
+            self.schedule_lookup(context, &key).await?;
         }
-        let now_ms = self.clock.now_unix_ms();
-        let (refunds, requested) = (
-            self.collection(context, REFUNDS),
-            RefundNumbers::of(&key, &body, now_ms),
-        );
+        let requested = RefundNumbers::of(&key, &body, self.clock.now_unix_ms());
         // Stored first, because a function is most likely to query a refund whose response was lost.
-        let is_new = refunds.insert(&requested).await?;
+        let is_new = self.collection(context, REFUNDS).insert(&requested).await?;
         let reply = Box::pin(request_refund(client, &body, context.deadline)).await?;
-        if notify_url.is_some() {
+        if is_followed {
             self.withdraw_if_refused(context, &key, &reply).await?;
         }
-        let id = &requested.id;
         let recorded = match &reply {
-            Ok(refund) => {
-                self.put(
-                    context,
-                    REFUNDS,
-                    id,
-                    &RefundNumbers::of(&key, refund, now_ms),
-                )
-                .await
+            Ok(refund) => Box::pin(self.record_acceptance(context, &key, refund)).await,
+            Err(refusal) if refusal.is_definite && is_new => {
+                self.forget_refund(context, &key).await
             }
-            Err(refusal) if refusal.is_definite && is_new => refunds
-                .remove(doc! { "_id": id, "refund_id": "" })
-                .await
-                .map(drop),
             Err(_) => Ok(()),
         };
         // The function must still learn that the money has been returned.
         if let Err(error) = recorded {
-            tracing::warn!(env = context.env, refund = id, %error, "failed to record the numbers of a refund");
+            tracing::warn!(env = context.env, refund = requested.id, %error, "failed to record the numbers of a refund");
         }
         Ok(reply.map(|refund| results::refund(&refund)))
     }
 
-    /// An unconfirmed request has only the number by which the function named the order, which may be `transaction_id`.
+    async fn record_acceptance(
+        &self,
+        context: &Context,
+        key: &OrderKey,
+        refund: &Value,
+    ) -> crate::Result<()> {
+        self.confirm_refund(context, key, refund).await?;
+        if !self.expects_notice(context, key).await? {
+            self.discard_lookup(context, &key.id()).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores the numbers and the amount of a refund that WeChat Pay has reported.
+    pub(super) async fn confirm_refund(
+        &self,
+        context: &Context,
+        key: &OrderKey,
+        refund: &Value,
+    ) -> crate::Result<()> {
+        let mut confirmed = RefundNumbers::of(key, refund, self.clock.now_unix_ms());
+        let refunds = self.collection(context, REFUNDS);
+        if let Some(known) = refunds.get::<RefundNumbers>(&confirmed.id).await? {
+            if !known.refund_id.is_empty() && known.fen.is_some() {
+                return Ok(());
+            }
+            confirmed.requested_at = known.requested_at;
+        }
+        self.put(context, REFUNDS, &confirmed.id, &confirmed).await
+    }
+
+    /// Removes the record of a request that has had no effect.
+    pub(super) async fn forget_refund(
+        &self,
+        context: &Context,
+        key: &OrderKey,
+    ) -> crate::Result<()> {
+        let unconfirmed = doc! { "_id": RefundNumbers::id_of(key), "refund_id": "" };
+        self.collection(context, REFUNDS)
+            .remove(unconfirmed)
+            .await
+            .map(drop)
+    }
+
+    /// `is_reported` is whether WeChat Pay says that the order has a refund; it does not say of how much. An unconfirmed
+    /// request has only the number by which the function named the order, which may be `transaction_id`.
     pub(super) async fn refunds_of(
         &self,
         context: &Context,
         payment: &OrderKey,
         transaction_id: Option<&str>,
+        is_reported: bool,
     ) -> crate::Result<Refunds> {
-        let mut found = Refunds::None;
+        let mut known = BTreeMap::new();
         for (by, number) in [
             ("out_trade_no", Some(&*payment.number)),
             ("transaction_id", transaction_id),
@@ -113,14 +154,25 @@ impl Wechat {
                     ReadLevel::Linearizable,
                 )
                 .await?;
-            if refunds.iter().any(|refund| !refund.refund_id.is_empty()) {
-                return Ok(Refunds::Accepted);
-            }
-            if !refunds.is_empty() {
-                found = Refunds::Unconfirmed;
+            known.extend(refunds.into_iter().map(|one| (one.id.clone(), one)));
+        }
+        let (mut requested_fen, mut accepted_fen) = (0_i64, 0_i64);
+        for refund in known.values() {
+            let fen = refund.fen.unwrap_or(payment.fen);
+            requested_fen = requested_fen.saturating_add(fen);
+            if !refund.refund_id.is_empty() {
+                accepted_fen = accepted_fen.saturating_add(fen);
             }
         }
-        Ok(found)
+        Ok(
+            if accepted_fen >= payment.fen || (is_reported && requested_fen == 0) {
+                Refunds::MaybeFull
+            } else if requested_fen >= payment.fen || (is_reported && accepted_fen == 0) {
+                Refunds::Unconfirmed
+            } else {
+                Refunds::BelowTotal
+            },
+        )
     }
 
     pub(super) async fn query_refund(

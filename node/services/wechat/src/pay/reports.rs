@@ -99,6 +99,10 @@ impl Wechat {
     pub(super) async fn store_report(&self, context: &Context, report: &Report) -> Result<()> {
         let order = self.order_of(context, report).await?;
         let by_id = || doc! { "_id": &order.id };
+        if matches!(report.key.kind, Kind::Refund) {
+            self.confirm_refund(context, &report.key, &report.resource)
+                .await?;
+        }
         if !report.is_known_to(&order) {
             let notice = self.notice(context, report, &order).await?;
             self.collection(context, NOTICES).insert(&notice).await?;
@@ -134,9 +138,15 @@ impl Wechat {
                 (event, key.number.clone())
             }
         };
+        let (transaction_id, is_reported) = (
+            resource["transaction_id"].as_str(),
+            state(resource) == "REFUND",
+        );
         let is_held = matches!(key.kind, Kind::Payment)
-            && (state(resource) == "REFUND"
-                || self.refunds_of(context, key, None).await? == Refunds::Accepted);
+            && self
+                .refunds_of(context, key, transaction_id, is_reported)
+                .await?
+                == Refunds::MaybeFull;
         if is_held {
             let (env, notice) = (&context.env, &report.id);
             tracing::warn!(env, notice, "held the payment notice of a refunded order");
@@ -159,6 +169,8 @@ impl Wechat {
             postponed_at_ms: None,
             is_strict: false,
             answer: None,
+            undone_finish: None,
+            restores: None,
         })
     }
 

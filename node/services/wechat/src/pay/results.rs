@@ -16,7 +16,7 @@ const BEIJING: Offset = tz::offset(8);
 pub(super) struct Refusal {
     pub(super) code: String,
     pub(super) message: String,
-    /// Whether the request has certainly had no effect. After an internal error of WeChat Pay, that is not known.
+    /// Whether the request has certainly had no effect. After an internal error or a rate limit, that is not known.
     pub(super) is_definite: bool,
 }
 

@@ -11,7 +11,7 @@ use yunbase_base::policy::names::TRIGGERS;
 use yunbase_proto::PayStatus;
 
 use super::refusals::UNVERIFIED;
-use super::undelivered::is_set;
+use super::undelivered::{is_set, is_undone};
 use crate::error::Result;
 use crate::records::{
     ABANDONED_MS, LOOKUPS, MERCHANTS, NOTICES, ORDERS, PUSH_APPS, REFUSALS, RefusedNotice,
@@ -77,6 +77,7 @@ impl Wechat {
             undelivered_notices: notices.count(doc! { "due_ms": is_set() }).await?,
             late_notices: notices.count(late).await?,
             abandoned_notices: notices.count(doc! { "due_ms": ABANDONED_MS }).await?,
+            undone_notices: notices.count(is_undone()).await?,
             refused_notices: refusals.count(recent).await?,
             unverified_requests: unverified.map_or(0, |entry| entry.count.unsigned_abs()),
             overdue_lookups: lookups.count(doc! { "due_ms": long_ago }).await?,

@@ -4,6 +4,7 @@ mod holds;
 mod lookups;
 mod push;
 mod refusals;
+mod restores;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,15 +1,16 @@
 //! The states of a stored notice, and how operators change them.
 
 use bson::{Document, doc};
+use yunbase_base::state::notices::ALL_UNDONE;
 
 use crate::error::Result;
-use crate::records::NOTICES;
+use crate::records::{ABANDONED_MS, NOTICES};
 use crate::{Context, Wechat};
 
 /// The update that ends the delivery of a notice and sets `fields`. The record then expires.
 pub(super) fn finish(now_ms: i64, mut fields: Document) -> Document {
     fields.insert("finished_at", bson::DateTime::from_millis(now_ms));
-    doc! { "$set": fields, "$unset": { "due_ms": "" } }
+    doc! { "$set": fields, "$unset": { "due_ms": "", "undone_finish": "" } }
 }
 
 /// The condition on `due_ms` that only undelivered notices meet.
@@ -17,9 +18,22 @@ pub(crate) fn is_set() -> Document {
     doc! { "$gte": 0 }
 }
 
-/// The filter for notices that were accepted or discarded.
+/// The filter for notices that are held because of a restore, and not because of a refund.
+pub(super) fn is_undone() -> Document {
+    doc! { "due_ms": ABANDONED_MS, "undone_finish": { "$exists": true }, "ignores_refunds": false }
+}
+
+/// The filter for notices that were accepted or discarded. Scripts look for the undone ones among these.
 pub(crate) fn is_finished() -> Document {
-    doc! { "finished_at": { "$exists": true } }
+    doc! { "$or": [{ "finished_at": { "$exists": true } }, is_undone()] }
+}
+
+/// The filter for the undelivered notices that an operator's `id` selects.
+fn selected(id: &str) -> Document {
+    match id {
+        ALL_UNDONE => is_undone(),
+        _ => doc! { "_id": id, "due_ms": is_set() },
+    }
 }
 
 impl Wechat {
@@ -30,7 +44,7 @@ impl Wechat {
         // Under the number of the last attempt, the call would only return its stored outcome.
         let update = doc! {
             "$set": { "due_ms": self.clock.now_unix_ms(), "ignores_refunds": false },
-            "$unset": { "finished_at": "", "postponed_at_ms": "" },
+            "$unset": { "finished_at": "", "postponed_at_ms": "", "discarded": "" },
             "$inc": { "attempts": 1 },
         };
         self.collection(context, NOTICES)
@@ -38,16 +52,28 @@ impl Wechat {
             .await
     }
 
-    /// Makes a notice due now. Returns whether it was undelivered.
+    /// Makes the selected notices due now. Returns whether there were any.
     pub(crate) async fn retry_notice(&self, context: &Context, id: &str) -> Result<bool> {
         let update = doc! { "$set": { "due_ms": self.clock.now_unix_ms() } };
-        self.update_notice(context, doc! { "_id": id }, update)
+        self.collection(context, NOTICES)
+            .update_all(selected(id), update)
             .await
     }
 
-    /// Ends the delivery of a notice. Returns whether it was undelivered.
+    /// Ends the delivery of the selected notices. Returns whether there were any.
     pub(crate) async fn discard_notice(&self, context: &Context, id: &str) -> Result<bool> {
-        let update = finish(self.clock.now_unix_ms(), doc! {});
+        let notices = self.collection(context, NOTICES);
+        // An undone notice returns to its accepted state, so that the restore of another collection holds it again.
+        let undone = doc! { "$and": [selected(id), is_undone()] };
+        let release = doc! {
+            "$rename": { "undone_finish": "finished_at" },
+            "$set": { "last_error": "" },
+            "$unset": { "due_ms": "" },
+        };
+        if notices.update_all(undone, release).await? {
+            return Ok(true);
+        }
+        let update = finish(self.clock.now_unix_ms(), doc! { "discarded": true });
         self.update_notice(context, doc! { "_id": id }, update)
             .await
     }

@@ -80,6 +80,8 @@ impl Wechat {
             postponed_at_ms: None,
             is_strict: route.is_none_or(|route| route.is_strict),
             answer: None,
+            undone_finish: None,
+            restores: None,
         };
         let result = if !self.collection(context, NOTICES).insert(&notice).await? {
             self.stored_result(context, &notice).await?

@@ -25,7 +25,10 @@ impl From<RefusedNotice> for proto::RefusedPayNotice {
 impl From<Notice> for proto::FinishedPayNotice {
     fn from(notice: Notice) -> Self {
         Self {
-            finished_at_ms: notice.finished_at.map_or(0, |at| at.timestamp_millis()),
+            finished_at_ms: notice
+                .finished_at
+                .or(notice.undone_finish)
+                .map_or(0, |at| at.timestamp_millis()),
             notice: Some(notice.into()),
         }
     }

@@ -1,11 +1,15 @@
 //! Orders that are refunded before their function has accepted the payment.
 
-use super::*;
+use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
+use yunbase_base::cluster::records::CLUSTER_ENV;
 
-const ACCEPT: &str = r#"{"errcode":0}"#;
+use super::*;
+use crate::records::{LOOKUPS, REFUNDS};
+
+pub(super) const ACCEPT: &str = r#"{"errcode":0}"#;
 
 fn accepted() -> Value {
-    json!({ "out_trade_no": "n1", "refund_id": "50" })
+    json!({ "out_trade_no": "n1", "transaction_id": "t1", "refund_id": "50" })
 }
 
 fn system_error() -> Value {
@@ -13,7 +17,7 @@ fn system_error() -> Value {
 }
 
 impl Shop {
-    async fn notify(&self) {
+    pub(super) async fn notify(&self) {
         let mut payment = paid();
         payment["transaction_id"] = "t1".into();
         self.send(ENV, &self.notice(&payment, API_V3_KEY))
@@ -21,10 +25,23 @@ impl Shop {
             .unwrap();
     }
 
-    /// Requests a partial refund, and returns its result or its error.
+    /// A shop with a paid order, in a cluster that follows all refunds.
+    async fn upgraded() -> Self {
+        let shop = Self::new().await;
+        let (id, level) = (FEATURE_LEVEL.to_owned(), 4);
+        let levels = shop.wechat.collection(&context(CLUSTER_ENV), FEATURE_LEVEL);
+        assert!(levels.insert(&LevelRecord { id, level }).await.unwrap());
+        shop.notify().await;
+        shop
+    }
+
+    /// Requests a full refund, and returns its result or its error.
     async fn request_refund(&self, by: &str, number: &str) -> String {
-        let request =
-            json!({ by: number, "out_refund_no": "r1", "total_fee": 990, "refund_fee": 490 });
+        self.request_part(by, number, 990).await
+    }
+
+    async fn request_part(&self, by: &str, number: &str, fen: i64) -> String {
+        let request = json!({ by: number, "out_refund_no": format!("r{fen}"), "total_fee": 990, "refund_fee": fen });
         let (context, request) = (context(ENV), request.to_string());
         match Box::pin(self.wechat.pay(&context, "refund", b"", request.as_bytes())).await {
             Ok(result) => String::from_utf8(result.to_vec()).unwrap(),
@@ -32,13 +49,13 @@ impl Shop {
         }
     }
 
-    async fn refund(&self) {
+    pub(super) async fn refund(&self) {
         self.respond(200, accepted());
         self.request_refund("out_trade_no", "n1").await;
     }
 
     /// The calls of the function, and the held notices.
-    async fn calls_and_holds(&self) -> (usize, u64) {
+    pub(super) async fn calls_and_holds(&self) -> (usize, u64) {
         let held = self.status().await.abandoned_notices;
         (self.function.calls.lock().len(), held)
     }
@@ -53,7 +70,7 @@ async fn a_notice_that_follows_a_refund_is_held() {
 }
 
 #[tokio::test]
-async fn a_partial_refund_holds_a_notice_under_retry_until_the_operator_overrules_it() {
+async fn a_full_refund_holds_a_notice_under_retry_until_the_operator_overrules_it() {
     let (shop, context) = (Shop::new().await, context(ENV));
     let retry = || shop.wechat.retry_notice(&context, "payment/19/n1");
     shop.notify().await;
@@ -145,6 +162,18 @@ async fn only_a_refund_with_an_unknown_outcome_is_repeated() {
             "SYSTEM_ERROR; the refund may have been made",
         ),
         (
+            (429, limited()),
+            (429, limited()),
+            2,
+            r#""outcome_unknown":true"#,
+        ),
+        (
+            (429, limited()),
+            (200, accepted()),
+            2,
+            r#""refund_id":"50""#,
+        ),
+        (
             (502, Value::Null),
             (429, limited()),
             2,
@@ -163,5 +192,59 @@ async fn only_a_refund_with_an_unknown_outcome_is_repeated() {
         let result = shop.request_refund("out_trade_no", "n1").await;
         assert!(result.contains(expected), "{result}");
         assert_eq!(shop.requests() - before, requests);
+        assert!(requests == 2 || !result.contains("outcome_unknown"));
     }
+}
+
+#[tokio::test]
+async fn a_payment_is_delivered_until_its_refunds_reach_the_total() {
+    let shop = Shop::upgraded().await;
+    shop.database.pass(60_000);
+    for (fen, expected) in [(100, (1, 0)), (100, (2, 0)), (889, (3, 0)), (1, (3, 1))] {
+        shop.respond(200, accepted());
+        shop.request_part("out_trade_no", "n1", fen).await;
+        shop.respond(200, json!({ "trade_state": "REFUND" }));
+        shop.attempt(THROW).await;
+        assert_eq!(shop.calls_and_holds().await, expected, "{fen}");
+    }
+    assert!(shop.database.documents(ENV, LOOKUPS).is_empty());
+}
+
+#[tokio::test]
+async fn a_lookup_confirms_a_rate_limited_refund_that_names_no_function() {
+    let shop = Shop::upgraded().await;
+    shop.database.pass(60_000);
+    shop.respond(429, json!({ "code": "FREQUENCY_LIMITED" }));
+    shop.request_part("transaction_id", "t1", 300).await;
+    shop.respond(200, json!({ "trade_state": "REFUND" }));
+    assert_eq!(shop.attempt(ACCEPT).await, Some(1000));
+
+    shop.respond(200, accepted());
+    assert_eq!(
+        (shop.look_up().await, shop.look_up().await),
+        (Some(15_000), None)
+    );
+    shop.respond(200, json!({ "trade_state": "REFUND" }));
+    shop.attempt(ACCEPT).await;
+    assert_eq!(shop.calls_and_holds().await, (1, 0));
+}
+
+#[tokio::test]
+async fn a_refund_that_was_never_made_is_reported_until_it_is_repeated() {
+    let shop = Shop::upgraded().await;
+    shop.respond(403, json!({ "code": "NOT_ENOUGH" }));
+    shop.request_refund("out_trade_no", "n1").await;
+    assert_eq!(shop.look_up().await, None);
+
+    shop.respond(500, system_error());
+    shop.request_refund("out_trade_no", "n1").await;
+    shop.respond(404, json!({ "code": "RESOURCE_NOT_EXISTS" }));
+    for _ in 0..9 {
+        assert_eq!(shop.status().await.failing_lookups, 0);
+        shop.look_up().await.unwrap();
+    }
+    assert_eq!(shop.status().await.failing_lookups, 1);
+    assert!(shop.database.documents(ENV, REFUNDS).is_empty());
+    shop.refund().await;
+    assert_eq!(shop.look_up().await, None);
 }

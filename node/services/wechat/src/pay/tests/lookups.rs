@@ -7,7 +7,7 @@ use crate::records::Lookup;
 
 impl Shop {
     /// Waits for the next lookup, runs it, and returns how many milliseconds it waited.
-    async fn look_up(&self) -> Option<i64> {
+    pub(super) async fn look_up(&self) -> Option<i64> {
         let lookup = self.wechat.earliest::<Lookup>(ENV).await.unwrap().pop()?;
         let wait_ms = (lookup.due_ms - self.database.now_unix_ms()).max(0);
         self.database.pass(wait_ms);

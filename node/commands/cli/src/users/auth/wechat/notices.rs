@@ -3,6 +3,8 @@
 use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
+use yunbase_backup::Restore;
+use yunbase_base::state::notices::ALL_UNDONE;
 use yunbase_client::proto::{
     DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest,
 };
@@ -21,10 +23,10 @@ use crate::users::{Shared, time};
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 pub(in crate::users::auth) struct NoticesArgs {
-    /// Deliver this notice now instead of printing the list
+    /// Deliver this notice now, or with `undone` all whose delivery a restore has undone
     #[arg(long, value_name = "ID")]
     retry: Option<String>,
-    /// Stop delivering this notice instead of printing the list
+    /// Stop delivering this notice, or with `undone` all whose delivery a restore has undone
     #[arg(long, value_name = "ID")]
     discard: Option<String>,
     /// Print the notices that the cluster has refused
@@ -67,7 +69,15 @@ pub(super) async fn run(
             return Ok(());
         }
     };
-    if shared.only_say(target, &format!("{verb} the notice {id}")) {
+    let is_all = id == ALL_UNDONE && state == "undelivered";
+    let action = match is_all {
+        true => format!("{verb} all notices that a restore has undone"),
+        false => format!("{verb} the notice {id}"),
+    };
+    if is_all && args.retry.is_some() {
+        warn_of_later_orders(&list(&mut service, &env, &args).await?);
+    }
+    if shared.only_say(target, &action) {
         return Ok(());
     }
     let found = if args.retry.is_some() {
@@ -90,7 +100,10 @@ pub(super) async fn run(
         service.discard_pay_notice(request).await?.found
     };
     if !found {
-        let message = format!("no {state} notice has the id {id}");
+        let message = match is_all {
+            true => "no notice is held because of a restore".to_owned(),
+            false => format!("no {state} notice has the id {id}"),
+        };
         return Err(CliError::new(Exit::NotFound, message));
     }
     warn_of_other_lists(&mut service, target.env.clone()).await;
@@ -126,6 +139,21 @@ async fn list(
     }
 }
 
+/// A function that finds no order usually accepts the notice all the same.
+fn warn_of_later_orders(rows: &[Document]) {
+    let numbers: Vec<&str> = rows
+        .iter()
+        .filter(|row| row.get_str("last_error").ok() == Some(Restore::LATER_ORDER))
+        .filter_map(|row| row.get_str("out_trade_no").ok())
+        .collect();
+    if !numbers.is_empty() {
+        print_warning(format_args!(
+            "these paid orders were placed after the restored moment; if the app no longer has one, enter it again and --redeliver its notice, or refund it: {}",
+            numbers.join(", ")
+        ));
+    }
+}
+
 /// An empty list must not suggest that every payment has arrived. A node of an earlier release has no status.
 async fn warn_of_other_lists(service: &mut Connection, env: String) {
     let Ok(status) = service.get_pay_status(GetPayStatusRequest { env }).await else {
@@ -141,6 +169,11 @@ async fn warn_of_other_lists(service: &mut Connection, env: String) {
             status.refused_notices,
             "recently refused notices",
             "notices --refused",
+        ),
+        (
+            status.undone_notices,
+            "notices undone by a restore",
+            "notices --retry undone",
         ),
         (status.overdue_lookups, "overdue lookups", "orders"),
         (status.failing_lookups, "failing lookups", "orders"),
@@ -170,6 +203,7 @@ fn finished_row(finished: FinishedPayNotice) -> Document {
         "amount": notice.amount,
         "function": notice.function,
         "finished": time(finished.finished_at_ms),
+        "last_error": notice.last_error,
     }
 }
 

@@ -148,6 +148,7 @@ pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Re
                 "undelivered_notices": status.undelivered_notices,
                 "late_notices": status.late_notices,
                 "abandoned_notices": status.abandoned_notices,
+                "undone_notices": status.undone_notices,
                 "refused_notices": status.refused_notices,
                 "unverified_requests": status.unverified_requests,
                 "overdue_lookups": status.overdue_lookups,

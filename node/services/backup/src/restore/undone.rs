@@ -1,0 +1,210 @@
+//! Finds the payment notices whose delivery a restore undoes: they are accepted now, and were not in the restored data.
+//!
+//! Records are compared instead of times, so the result also holds for a wrong clock or another history.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use bson::{DateTime, Document, doc};
+use futures::TryStreamExt as _;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use yunbase_base::clock::now_ms;
+use yunbase_base::state::notices::{ALL_UNDONE, MARKER_PREFIX, NOTICES, is_financial};
+use yunbase_proto::RestoreNote;
+
+use super::Restore;
+use super::notes::note;
+use super::payments::ORDERS;
+use crate::error::Result;
+use crate::format::{Event, Kind};
+
+/// The kind of the note that counts the notices.
+const NOTE: &str = "payments";
+/// From this level, every node holds the notices.
+const FEATURE_LEVEL: u32 = 4;
+/// The node holds the notices of one document with one update.
+const IDS_PER_DOCUMENT: usize = 500;
+/// How long a node keeps a finished notice.
+const NOTICE_LIFE_MS: i64 = 7 * 86_400_000;
+
+#[derive(Deserialize)]
+struct Notice {
+    #[serde(rename = "_id")]
+    id: String,
+    out_trade_no: String,
+    out_refund_no: String,
+    finished_at: Option<DateTime>,
+    #[serde(default)]
+    discarded: bool,
+}
+
+#[derive(Deserialize)]
+struct Order {
+    #[serde(rename = "_id")]
+    id: String,
+    placed_at: DateTime,
+    #[serde(default)]
+    reported: Vec<String>,
+}
+
+fn parse<T: DeserializeOwned>(document: &[u8]) -> Option<T> {
+    bson::deserialize_from_slice(document).ok()
+}
+
+/// The `finished_at` of each notice that the backup's changes write, as of the restored moment.
+#[derive(Default)]
+pub(super) struct Deliveries(BTreeMap<String, Option<DateTime>>);
+
+impl Deliveries {
+    pub(super) fn apply(&mut self, event: &Event) {
+        if let Kind::Put(item) = &event.kind
+            && event.collection == NOTICES
+            && let Some(notice) = parse::<Notice>(&item.document)
+        {
+            self.0.insert(notice.id, notice.finished_at);
+        }
+    }
+}
+
+impl Restore {
+    /// The `last_error` of a held payment whose order was placed after the restored moment.
+    pub const LATER_ORDER: &'static str = "the order was placed after the restored moment; if the app no longer has it, enter it again and deliver the notice, or refund it";
+
+    /// How many payment notices the plan undoes.
+    pub fn undone_notices(&self) -> u64 {
+        let note = self.notes.iter().find(|one| one.kind == NOTE);
+        note.map_or(0, |one| one.count)
+    }
+
+    /// Visits the records that outlast the restore: those at the end of the timeline, and then the present ones.
+    async fn visit_kept<T: DeserializeOwned>(
+        &self,
+        collection: &str,
+        mut visit: impl FnMut(T) + Send,
+    ) -> Result<()> {
+        if let Some(later) = self.payments.get(collection) {
+            let records = later.by_id.values().filter_map(|one| parse(one));
+            records.for_each(&mut visit);
+        }
+        if !self.plan.creates_environment {
+            let mut pages = self.cluster.documents(&self.plan.target, collection);
+            while let Some(page) = pages.try_next().await? {
+                let records = page.iter().filter_map(|one| parse(&one.document));
+                records.for_each(&mut visit);
+            }
+        }
+        Ok(())
+    }
+
+    async fn undone_ids(&self) -> Result<Vec<String>> {
+        let (Deliveries(changed), mut undone) = (&self.deliveries, BTreeMap::new());
+        self.visit_kept(NOTICES, |one: Notice| {
+            if one.finished_at.is_some()
+                && !one.discarded
+                && is_financial(&one.id, &one.out_trade_no)
+                && changed.get(&one.id) != Some(&one.finished_at)
+            {
+                undone.insert(one.id, one.finished_at);
+            }
+        })
+        .await?;
+        let base = self.base.iter().find(|one| one.name == NOTICES);
+        for page in base.map_or(&[][..], |notices| &notices.pages) {
+            if undone.is_empty() {
+                break;
+            }
+            // The notices of a damaged page count as undone.
+            let items = self.chain.page(page).await;
+            for item in items.or_else(|error| error.into_damage().map(|_| Vec::new()))? {
+                if let Some(one) = parse::<Notice>(&item.document)
+                    && !changed.contains_key(&one.id)
+                    && undone.get(&one.id) == Some(&one.finished_at)
+                {
+                    undone.remove(&one.id);
+                }
+            }
+        }
+        Ok(undone.into_keys().collect())
+    }
+
+    /// Those of the sorted `ids` whose orders were placed after the moment. Their function may find no order, and still accept them.
+    async fn of_later_orders(&self, ids: &[String]) -> Result<BTreeSet<String>> {
+        let mut later = BTreeSet::new();
+        if ids.is_empty() {
+            return Ok(later);
+        }
+        self.visit_kept(ORDERS, |one: Order| {
+            let parts: Vec<&str> = one.id.splitn(5, '/').collect();
+            if let ["payment", mch_id, _, _, number] = parts[..] {
+                let id = format!("payment/{mch_id}/{number}");
+                if one.placed_at.timestamp_millis() > self.plan.at_ms
+                    && ids.binary_search(&id).is_ok()
+                {
+                    later.insert(id);
+                }
+            }
+        })
+        .await?;
+        Ok(later)
+    }
+
+    /// The numbers of the later payments and refunds whose notices have expired.
+    async fn expired_numbers(&self) -> Result<Vec<String>> {
+        let (mut seen, mut expired) = (HashSet::new(), Vec::new());
+        if now_ms() - self.plan.at_ms < NOTICE_LIFE_MS {
+            return Ok(expired);
+        }
+        self.visit_kept(NOTICES, |one: Notice| {
+            seen.insert(match one.out_refund_no.is_empty() {
+                true => one.out_trade_no,
+                false => one.out_refund_no,
+            });
+        })
+        .await?;
+        self.visit_kept(ORDERS, |one: Order| {
+            let number = one.id.rsplit('/').next().unwrap_or_default();
+            if one.placed_at.timestamp_millis() > self.plan.at_ms
+                && !one.reported.is_empty()
+                && seen.insert(number.to_owned())
+            {
+                expired.push(number.to_owned());
+            }
+        })
+        .await?;
+        Ok(expired)
+    }
+
+    pub(super) async fn effects_on_payments(&self) -> Result<Vec<RestoreNote>> {
+        let (target, ids) = (&self.plan.target, self.undone_ids().await?);
+        let text = format!(
+            "the writes of later payment callbacks are undone; their notices ({}) are held until you run `yunbase wechat notices --retry {ALL_UNDONE} --env {target}`",
+            ids.len()
+        );
+        let later = self.of_later_orders(&ids).await?;
+        let mut notes = Vec::from_iter(note(NOTE, &text, ids));
+        let text = "these paid orders were placed after the moment, so the app may lose them; enter them again before you deliver their notices, or refund them";
+        notes.extend(note("later_orders", text, later.into_iter().collect()));
+        if !notes.is_empty() && self.cluster.history(target, &[]).await?.level < FEATURE_LEVEL {
+            let text = "a node of an earlier release does not hold those notices; finish the upgrade first, or repeat each with `yunbase wechat notices --redeliver ID` in";
+            notes.extend(note("unheld_payments", text, vec![target.clone()]));
+        }
+        let text = "notices expire after seven days, so enter these later payments and refunds from the merchant's bill";
+        notes.extend(note(
+            "expired_payments",
+            text,
+            self.expired_numbers().await?,
+        ));
+        Ok(notes)
+    }
+
+    /// The marker's list of notices to hold. It is made anew, because more may have been accepted since the plan.
+    pub(super) async fn list_undone(&self) -> Result<Vec<Document>> {
+        let ids = self.undone_ids().await?;
+        let later = self.of_later_orders(&ids).await?;
+        let parts = ids.chunks(IDS_PER_DOCUMENT).enumerate().map(|(number, ids)| {
+            let later: Vec<String> = ids.iter().filter(|id| later.contains(*id)).cloned().collect();
+            doc! { "_id": format!("{MARKER_PREFIX}{number}"), "ids": ids.to_vec(), "later": later }
+        });
+        Ok(parts.collect())
+    }
+}

@@ -1,0 +1,129 @@
+//! Notices whose delivery a restore has undone.
+
+use bson::doc;
+use yunbase_base::state::notices::{ALL_UNDONE, Change, hold, void_attempts};
+
+use super::holds::ACCEPT;
+use super::*;
+
+const PAYMENT: &str = "payment/19/n1";
+
+impl Shop {
+    async fn delivered() -> Self {
+        let shop = Self::new().await;
+        shop.respond(200, paid());
+        shop.notify().await;
+        shop.attempt(ACCEPT).await;
+        shop
+    }
+
+    async fn change(&self, (filter, update): Change) {
+        let notices = self.wechat.collection(&context(ENV), NOTICES);
+        notices.update_all(filter, update).await.unwrap();
+    }
+
+    /// Returns the number of undone notices.
+    async fn restore(&self) -> u64 {
+        self.change(hold(doc! {})).await;
+        self.status().await.undone_notices
+    }
+
+    async fn retry_undone(&self) -> bool {
+        self.wechat
+            .retry_notice(&context(ENV), ALL_UNDONE)
+            .await
+            .unwrap()
+    }
+
+    async fn discard(&self, id: &str) -> bool {
+        self.wechat.discard_notice(&context(ENV), id).await.unwrap()
+    }
+
+    async fn stored(&self, id: &str) -> Notice {
+        let notices = self.wechat.collection(&context(ENV), NOTICES);
+        notices.get(id).await.unwrap().unwrap()
+    }
+}
+
+#[tokio::test]
+async fn an_undone_notice_does_not_expire_and_runs_its_function_again() {
+    let shop = Shop::delivered().await;
+    assert_eq!(shop.restore().await, 1);
+    assert!(shop.discard(ALL_UNDONE).await);
+    assert_eq!(shop.status().await, PayStatus::default());
+
+    assert_eq!(shop.restore().await, 1);
+    assert!(!shop.has_expired_records_after(50));
+    assert_eq!(shop.calls_and_holds().await, (1, 1));
+    assert!(shop.retry_undone().await);
+    shop.attempt(ACCEPT).await;
+    assert_eq!(shop.status().await, PayStatus::default());
+    let calls = shop.function.calls.lock().clone();
+    assert_ne!(calls[0].request_id, calls[1].request_id);
+
+    shop.restore().await;
+    assert!(
+        shop.wechat
+            .redeliver_notice(&context(ENV), PAYMENT)
+            .await
+            .unwrap()
+    );
+}
+
+#[tokio::test]
+async fn a_refunded_or_discarded_payment_is_not_delivered_with_the_undone_ones() {
+    let shop = Shop::delivered().await;
+    shop.refund().await;
+    shop.restore().await;
+    assert!(shop.retry_undone().await);
+    shop.attempt(ACCEPT).await;
+    assert!(!shop.retry_undone().await && !shop.discard(ALL_UNDONE).await);
+    assert_eq!(shop.calls_and_holds().await, (1, 1));
+    assert!(shop.discard(PAYMENT).await);
+    assert_eq!(shop.restore().await, 0);
+}
+
+#[tokio::test]
+async fn an_undone_refund_follows_its_payment() {
+    let shop = Shop::delivered().await;
+    shop.database.pass(1000);
+    shop.record(&OrderKey {
+        kind: Kind::Refund,
+        number: "r1".into(),
+        fen: 100,
+        ..order()
+    })
+    .await;
+    let refund = json!({
+        "mchid": "19", "out_trade_no": "n1", "out_refund_no": "r1", "refund_id": "50", "refund_status": "SUCCESS",
+        "amount": { "total": 990, "refund": 100 },
+    });
+    shop.send(ENV, &shop.notice(&refund, API_V3_KEY))
+        .await
+        .unwrap();
+    shop.attempt(ACCEPT).await;
+    assert_eq!(shop.restore().await, 2);
+    assert!(shop.retry_undone().await);
+    let refund = "refund/19/r1/SUCCESS";
+    for (id, calls) in [(refund, 2), (PAYMENT, 3), (refund, 4)] {
+        shop.wechat
+            .attempt(ENV, &shop.stored(id).await)
+            .await
+            .unwrap();
+        assert_eq!(shop.calls_and_holds().await, (calls, 0));
+    }
+}
+
+#[tokio::test]
+async fn an_attempt_that_overlaps_a_restore_is_repeated() {
+    let shop = Shop::new().await;
+    shop.notify().await;
+    let running = shop.stored(PAYMENT).await;
+    shop.change(void_attempts(shop.database.now_unix_ms()))
+        .await;
+    *shop.function.result.lock() = ACCEPT;
+    shop.wechat.attempt(ENV, &running).await.unwrap();
+    assert_eq!(shop.status().await.undelivered_notices, 1);
+    shop.attempt(ACCEPT).await;
+    assert_eq!(shop.status().await.undelivered_notices, 0);
+}
