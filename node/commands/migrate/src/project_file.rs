@@ -3,8 +3,7 @@
 use jsonc_parser::ParseOptions;
 use jsonc_parser::cst::{CstInputValue, CstObject, CstObjectProp, CstRootNode};
 use serde_json::{Value, json};
-use yunbase_base::policy::INVOKE_PREFIX;
-use yunbase_base::policy::names::SHARED_WORKERS;
+use yunbase_base::policy::names::{PREFIX_REDIRECTS, SHARED_WORKERS};
 use yunbase_cli::failure::CliError;
 
 use crate::survey::{CLOSED, Survey};
@@ -55,11 +54,12 @@ fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> 
     add(&["httpPaths"], json!("relative"))?;
     add(&["preset"], json!("production"))?;
     add(&["policy", SHARED_WORKERS], json!(true))?;
-    for (function, chosen) in &survey.invoke_rules {
-        add(
-            &["policy", &format!("{INVOKE_PREFIX}{function}")],
-            chosen.rule.clone(),
-        )?;
+    // A project with a preset may be deployed already, and its redirects must not change.
+    if existing.get("preset").is_none() {
+        add(&["policy", PREFIX_REDIRECTS], json!(true))?;
+    }
+    for (setting, chosen) in &survey.invoke_rules {
+        add(&["policy", setting], chosen.rule.clone())?;
     }
     if let Some((mode, _)) = &survey.files.chosen {
         add(&["files", "rules"], json!(mode))?;

@@ -12,7 +12,7 @@ use crate::export::Export;
 use crate::layout::Layout;
 use crate::project_file;
 use crate::report::{Finding, Report};
-use crate::survey::is_for_wechat_users;
+use crate::survey::{is_for_web_users, is_for_wechat_users};
 use crate::tree::{Tree, child};
 
 /// A pull, and the project file that it edits.
@@ -104,7 +104,7 @@ fn vendor_edits(file: &Value, merge: impl FnOnce(&Value) -> Vec<Edit>) -> Vec<Ed
     let (mut own, mut chosen) = (file.clone(), Vec::new());
     if let Some(policy) = own.get_mut("policy").and_then(Value::as_object_mut) {
         policy.retain(|setting, rule| {
-            let is_chosen = setting != INVOKE_DEFAULT && is_for_wechat_users(rule);
+            let is_chosen = is_for_wechat_users(rule) || is_for_web_users(rule);
             chosen.extend(is_chosen.then(|| setting.clone()));
             !is_chosen
         });
@@ -145,11 +145,16 @@ mod tests {
 
     #[test]
     fn the_rules_of_the_vendor_replace_those_that_were_chosen_from_the_code() {
-        let file =
-            json!({ "policy": { "invoke.a": "auth.loginType == 'WECHAT'", "invoke.b": true } });
+        let file = json!({ "policy": {
+            "invoke.a": "auth.loginType == 'WECHAT'", "invoke.b": true,
+            "invoke.c": "'ANONYMOUS' != auth.loginType", "invoke_default": "auth.loginType == 'WECHAT'",
+        } });
         for (pulled, expected) in [
             ("invoke.a", &["invoke.a"][..]),
-            (INVOKE_DEFAULT, &["invoke.a", INVOKE_DEFAULT][..]),
+            (
+                INVOKE_DEFAULT,
+                &["invoke.a", "invoke.c", INVOKE_DEFAULT, INVOKE_DEFAULT][..],
+            ),
         ] {
             let edits = vendor_edits(&file, |seen| {
                 assert_eq!(*seen, json!({ "policy": { "invoke.b": true } }));

@@ -25,7 +25,6 @@ mod web;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use yunbase_base::policy::INVOKE_PREFIX;
 use yunbase_cli::language::Text;
 use yunbase_cli::text;
 
@@ -36,7 +35,7 @@ use crate::report::{Access, Finding, Step, Task, WithoutRules};
 use crate::tree::{Tree, child, extension, parent};
 use crate::web::Web;
 use invoke_rules::Callers;
-pub(crate) use invoke_rules::{InvokeRule, is_for_wechat_users};
+pub(crate) use invoke_rules::{InvokeRule, is_for_web_users, is_for_wechat_users};
 use sources::Sources;
 pub(crate) use sources::is_excluded;
 
@@ -58,7 +57,7 @@ pub(crate) struct Survey {
     pub(crate) closed: BTreeSet<String>,
     /// The environment variables that functions read, other than those of the platform.
     pub(crate) variables: BTreeSet<String>,
-    /// The functions that need another invoke rule than that of the production preset, with the rule.
+    /// The invoke rules that differ from the production preset, by setting.
     pub(crate) invoke_rules: BTreeMap<String, InvokeRule>,
     /// The function for each kind of pushed message.
     pub(crate) push_routes: BTreeMap<String, String>,
@@ -105,6 +104,7 @@ pub(crate) fn run(
         called: &callers::find(tree, &sources, &settings, findings),
         web_names: &web_names,
         policy: &project_file["policy"],
+        is_open: project_file["preset"] == "open",
     };
     invoke_rules::choose(&sources, &callers, &mut survey, findings);
     if survey.uses_virtual_payment {
@@ -187,9 +187,8 @@ impl Survey {
     /// The choices about access that `project_file` has, grouped by their reasons.
     pub(crate) fn access(&self, project_file: &Value) -> Vec<Access> {
         let mut groups: BTreeMap<Text, Vec<String>> = BTreeMap::new();
-        for (function, InvokeRule { rule, reason }) in &self.invoke_rules {
-            let setting = format!("{INVOKE_PREFIX}{function}");
-            if project_file["policy"][&setting] == *rule {
+        for (setting, InvokeRule { rule, reason }) in &self.invoke_rules {
+            if project_file["policy"][setting] == *rule {
                 groups
                     .entry(reason.clone())
                     .or_default()

@@ -12,13 +12,13 @@ fn merged(text: &str) -> Option<String> {
     survey.environments = names(&["old-1", "old-2"]);
     survey.collections = names(&["a", "b"]);
     let (rule, reason) = (json!("true"), Text::fixed("", ""));
-    survey.invoke_rules = [("hook".to_owned(), InvokeRule { rule, reason })].into();
+    survey.invoke_rules = [("invoke.hook".to_owned(), InvokeRule { rule, reason })].into();
     merge(text.to_owned(), &existing, &survey)
 }
 
 #[test]
 fn a_new_file_is_indented_json() {
-    let expected = json!({"aliases": "@", "httpPaths": "relative", "preset": "production", "policy": {"shared_workers": true, "invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
+    let expected = json!({"aliases": "@", "httpPaths": "relative", "preset": "production", "policy": {"shared_workers": true, "prefix_redirects": true, "invoke.hook": "true"}, "collections": {"a": {}, "b": {}}});
     let expected = format!("{expected:#}\n").replace("\"@\"", r#"["old-1", "old-2"]"#);
     assert_eq!(merged("").unwrap(), expected);
     assert_eq!(merged("// mine").unwrap(), format!("// mine\n{expected}"));

@@ -16,11 +16,22 @@ use super::signs::Signs;
 use super::sources::Sources;
 use super::{Survey, notices};
 use crate::flow::FileId;
+use crate::layout::Kind;
 use crate::phone_check;
 use crate::report::{Finding, Step, Task};
 
 const WECHAT_USERS: &str = "auth.loginType == 'WECHAT'";
+/// The rule of the preset, spelled differently so that a later run can tell it from the owner's and the vendor's rules.
+const SIGNED_IN_USERS: &str = "'ANONYMOUS' != auth.loginType";
 
+const DEFAULT: Text = Text::fixed(
+    "Only WeChat users may call functions and services that have no rule of their own, also those that you add later",
+    "没有单独规则的云函数和服务只允许微信用户调用，以后添加的也是如此",
+);
+const FOR_WEB: Text = Text::fixed(
+    "These functions have web or HTTP callers, so all signed-in users can call them",
+    "这些云函数有网页或 HTTP 调用方，因此所有已登录的用户都可以调用",
+);
 const CALLBACK: Text = Text::fixed(
     "These functions receive payment notices, which users could forge. Notices and other functions still reach them",
     "这些云函数接收支付通知，而用户可以伪造通知。支付通知和其他云函数仍可调用它们",
@@ -58,16 +69,21 @@ const TRIGGERED: Text = Text::fixed(
     "这些云函数带有触发器，小程序也会调用它们",
 );
 
-/// The value of `invoke.NAME`, and a sentence that explains it.
+/// The value of an invoke setting, and a sentence that explains it.
 #[derive(Debug)]
 pub(crate) struct InvokeRule {
     pub(crate) rule: Value,
     pub(crate) reason: Text,
 }
 
-/// Whether `rule` is the one that this command gives to a function that reads `OPENID`.
+/// Whether `rule` is the one that this command makes the default, and gives to a function that reads `OPENID`.
 pub(crate) fn is_for_wechat_users(rule: &Value) -> bool {
     rule == WECHAT_USERS
+}
+
+/// Whether `rule` is the one with which this command opens a function to web users.
+pub(crate) fn is_for_web_users(rule: &Value) -> bool {
+    rule == SIGNED_IN_USERS
 }
 
 /// What is known about the callers of all functions.
@@ -77,6 +93,8 @@ pub(super) struct Callers<'c> {
     pub(super) web_names: &'c BTreeSet<String>,
     /// The member of the project file.
     pub(super) policy: &'c Value,
+    /// Whether the project file has the preset `open`.
+    pub(super) is_open: bool,
 }
 
 /// The code of one function.
@@ -104,9 +122,19 @@ pub(super) fn choose(
     let callbacks = notices::callbacks(sources, findings);
     let preset = SETTINGS.iter().find(|it| it.name == INVOKE_DEFAULT);
     let preset = preset.map_or("false", |it| it.value(Preset::Production));
-    let users = text_of(&callers.policy[INVOKE_DEFAULT]).unwrap_or_else(|| preset.to_owned());
+    let own_default = text_of(&callers.policy[INVOKE_DEFAULT]);
+    let adds_default =
+        own_default.is_none() && !callers.is_open && sources.layout.kind != Kind::Web;
+    let users =
+        own_default.unwrap_or_else(|| if adds_default { WECHAT_USERS } else { preset }.to_owned());
+    if users == WECHAT_USERS {
+        let (rule, reason) = (WECHAT_USERS.into(), DEFAULT);
+        survey
+            .invoke_rules
+            .insert(INVOKE_DEFAULT.to_owned(), InvokeRule { rule, reason });
+    }
     let wechat_users = match users.as_str() {
-        "false" => users.clone(),
+        "false" | WECHAT_USERS => users.clone(),
         own if own == "true" || own == preset => WECHAT_USERS.to_owned(),
         own => format!("{WECHAT_USERS} && ({own})"),
     };
@@ -140,6 +168,9 @@ pub(super) fn choose(
         let is_certain = callers.called.is_complete && !sources.mentions.app_strings.contains(name);
         let is_for_wechat =
             signs.reads_openid && !signs.reads_uid && !is_web && !settings.serves_http;
+        let setting = format!("{INVOKE_PREFIX}{name}");
+        let is_for_web = (is_web || (settings.serves_http && !callers.called.known.contains(name)))
+            && (adds_default || is_for_web_users(&callers.policy[&setting]));
         let chosen: Option<(Value, Text)> = match () {
             () if settings.is_public => Some(("true".into(), PUBLIC_PATH)),
             () if settings.is_closed => Some((false.into(), DECLARED)),
@@ -149,10 +180,11 @@ pub(super) fn choose(
             () if settings.is_triggered && !is_called => None,
             () if is_uncalled && is_certain => Some((false.into(), UNCALLED)),
             () if is_for_wechat => Some((wechat_users.as_str().into(), READS_OPENID)),
+            () if is_for_web => Some((SIGNED_IN_USERS.into(), FOR_WEB)),
             () if settings.is_triggered => Some((users.as_str().into(), TRIGGERED)),
             () => None,
         };
-        let own = text_of(&callers.policy[format!("{INVOKE_PREFIX}{name}")]);
+        let own = text_of(&callers.policy[&setting]);
         if own.as_deref() == Some("false")
             && users != "false"
             && !settings.is_closed
@@ -211,7 +243,7 @@ pub(super) fn choose(
         if let Some((rule, reason)) = chosen {
             survey
                 .invoke_rules
-                .insert(name.to_owned(), InvokeRule { rule, reason });
+                .insert(setting, InvokeRule { rule, reason });
         }
     }
     if !to_close.is_empty() {

@@ -12,7 +12,7 @@ use yunbase_cli::text;
 use super::callers::Called;
 use super::mentions::NAME_BYTES_MAX;
 use super::sources::{Side, Sources};
-use super::{CLOSED, Survey, callers, is_for_wechat_users, queries};
+use super::{CLOSED, Survey, callers, is_for_web_users, is_for_wechat_users, queries};
 use crate::flow::{Site, Strings};
 use crate::layout::Kind;
 use crate::report::{Finding, Step, Task};
@@ -39,20 +39,20 @@ const PERSONAL: Text = Text::fixed(
     "网页用户会向这些集合添加文档，且每人只能看到自己的文档。个人数据无需其他规则；如果用户或员工之间需要共享文档，请照搬原来的安全规则",
 );
 const SHARED: Text = Text::fixed(
-    "both web pages and the Mini Program call these functions. For an admin, sign in with a password and add `\"invoke.NAME\": \"auth.loginType == 'WECHAT' || auth.uid in ['UID']\"` to `policy`; use `true` only if anybody may call the function. Every WeChat user can call it, so it must check the caller of each action that is for the staff",
-    "网页和小程序都会调用这些云函数。如果是管理后台，请以密码登录，并在 `policy` 中添加 `\"invoke.NAME\": \"auth.loginType == 'WECHAT' || auth.uid in ['UID']\"`；仅当任何人都可以调用该云函数时才使用 `true`。所有微信用户都能调用它，因此对于仅供员工使用的操作，云函数必须自行检查调用方",
+    "both web pages and the Mini Program call these functions. For an admin, sign in with a password and set `\"invoke.NAME\": \"auth.loginType == 'WECHAT' || auth.uid in ['UID']\"` in `policy`; use `true` only if anybody may call the function. Every WeChat user can call it, so it must check the caller of each action that is for the staff",
+    "网页和小程序都会调用这些云函数。如果是管理后台，请以密码登录，并在 `policy` 中设置 `\"invoke.NAME\": \"auth.loginType == 'WECHAT' || auth.uid in ['UID']\"`；仅当任何人都可以调用该云函数时才使用 `true`。所有微信用户都能调用它，因此对于仅供员工使用的操作，云函数必须自行检查调用方",
 );
 const REFUSED: Text = Text::fixed(
-    "js-sdk calls these functions, and `invoke_default` refuses anonymous users and visitors. For an admin, sign in with a password and add `\"invoke.NAME\": \"auth.uid in ['UID']\"` to `policy`; use `true` only if anybody may call the function",
-    "js-sdk 会调用这些云函数，而 `invoke_default` 会拒绝匿名用户和访客。如果是管理后台，请以密码登录，并在 `policy` 中添加 `\"invoke.NAME\": \"auth.uid in ['UID']\"`；仅当任何人都可以调用该云函数时才使用 `true`",
+    "js-sdk calls these functions, and their invoke rules refuse anonymous users and visitors. For an admin, sign in with a password and set `\"invoke.NAME\": \"auth.uid in ['UID']\"` in `policy`; use `true` only if anybody may call the function",
+    "js-sdk 会调用这些云函数，而其调用规则会拒绝匿名用户和访客。如果是管理后台，请以密码登录，并在 `policy` 中设置 `\"invoke.NAME\": \"auth.uid in ['UID']\"`；仅当任何人都可以调用该云函数时才使用 `true`",
 );
 const ADMITTED: Text = Text::fixed(
-    "web pages call these functions, and so can other signed-in users; if one is for the staff and does not check its caller, add `\"invoke.NAME\": \"auth.uid in ['UID']\"` to `policy`",
-    "网页会调用这些云函数，其他已登录用户同样可以调用；如果某个云函数仅供员工使用且不检查调用方，请在 `policy` 中添加 `\"invoke.NAME\": \"auth.uid in ['UID']\"`",
+    "web pages call these functions, and so can other signed-in users; if one is for the staff and does not check its caller, set `\"invoke.NAME\": \"auth.uid in ['UID']\"` in `policy`",
+    "网页会调用这些云函数，其他已登录用户同样可以调用；如果某个云函数仅供员工使用且不检查调用方，请在 `policy` 中设置 `\"invoke.NAME\": \"auth.uid in ['UID']\"`",
 );
 const OWN_RULE: Text = Text::fixed(
-    "web pages call these functions, but their invoke rules refuse web users; append `|| auth.uid in ['UID']` for those who may call them",
-    "网页会调用这些云函数，但其调用规则会拒绝网页用户；请为允许调用的用户追加 `|| auth.uid in ['UID']`",
+    "web pages call these functions, but their invoke rules refuse web users; give each a rule `invoke.NAME` that ends in `|| auth.uid in ['UID']` for those who may call it",
+    "网页会调用这些云函数，但其调用规则会拒绝网页用户；请为每个云函数设置规则 `invoke.NAME`，并为允许调用的用户追加 `|| auth.uid in ['UID']`",
 );
 
 /// The calls that may go to js-sdk.
@@ -130,12 +130,18 @@ pub(super) fn report(
     for site in calls(sources).filter(|site| site.name() == "callFunction") {
         let names = callers::function_names(sources, site).known.into_iter();
         for name in names.filter(|name| sources.layout.functions.contains_key(*name)) {
-            let chosen = survey.invoke_rules.get(name).map(|chosen| &chosen.rule);
+            let rule_of = |setting: &str| {
+                let chosen = survey.invoke_rules.get(setting).map(|chosen| &chosen.rule);
+                policy.get(setting).or(chosen)
+            };
+            let own = rule_of(&format!("{INVOKE_PREFIX}{name}"));
+            let is_opened = own.is_some_and(is_for_web_users);
+            let rule = own.or(rule_of(INVOKE_DEFAULT).filter(|rule| is_for_wechat_users(rule)));
             let is_shared =
                 sources.side(site.file()) == Side::Web && called.possible.contains(name);
             let advice = |for_web| if is_shared { SHARED } else { for_web };
-            let (message, task) = match policy.get(format!("{INVOKE_PREFIX}{name}")).or(chosen) {
-                None if is_anonymous && !is_set(INVOKE_DEFAULT) => {
+            let (message, task) = match rule.filter(|_| !is_opened) {
+                None if is_anonymous && (is_opened || !is_set(INVOKE_DEFAULT)) => {
                     (advice(REFUSED), Task::EditProjectFile)
                 }
                 _ if sources.side(site.file()) != Side::Web => continue,

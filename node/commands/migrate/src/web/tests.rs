@@ -206,7 +206,14 @@ fn an_admin_is_told_what_it_needs_and_nothing_is_opened_for_it() {
         assert!(message(&report, "collection").contains("auth.uid in ['UID']"));
         assert!(report.to_string().contains("`cors_origins`") && report.without_rules.is_empty());
         let mut file = project_file(&project);
-        assert_eq!(file["policy"], json!({ "shared_workers": true }));
+        assert_eq!(
+            file["policy"]["invoke.report"],
+            "'ANONYMOUS' != auth.loginType"
+        );
+        assert!(
+            file["policy"]["invoke.nightly"].is_null()
+                && file["policy"]["sign_in.anonymous"].is_null()
+        );
         assert_eq!(
             file["collections"],
             json!({ "banners": { "rules": "ADMINONLY" } })

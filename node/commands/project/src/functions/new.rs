@@ -44,9 +44,6 @@ enum Template {
     Login,
 }
 
-/// Simultaneous calls in one process. The templates keep nothing about a call in a module variable.
-const CONCURRENCY: u32 = 16;
-
 impl Template {
     fn code(self) -> &'static str {
         match self {
@@ -63,7 +60,7 @@ impl Template {
     fn config(self, name: &str) -> Value {
         match self {
             Self::Http => {
-                json!({ "concurrency": CONCURRENCY, "triggers": [{ "type": "http", "path": format!("/{name}") }] })
+                json!({ "triggers": [{ "type": "http", "path": format!("/{name}") }] })
             }
             Self::Server => {
                 json!({ "type": "HTTP", "triggers": [{ "type": "http", "path": format!("/{name}/*") }] })
@@ -72,7 +69,7 @@ impl Template {
                 json!({ "triggers": [{ "name": "nightly", "type": "timer", "config": "0 0 3 * * * *" }] })
             }
             Self::Hello | Self::Database | Self::Login => {
-                json!({ "concurrency": CONCURRENCY, "triggers": [] })
+                json!({ "triggers": [] })
             }
         }
     }

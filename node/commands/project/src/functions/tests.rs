@@ -223,6 +223,13 @@ async fn every_template_is_a_function_that_can_be_deployed() {
     let project = Project::find(Path::new(&dir), "demo").unwrap();
     for template in ["hello", "database", "http", "timer", "login"] {
         assert!(project.has(&format!("my-{template}")));
+        let config = format!("{dir}/my-{template}/config.json");
+        assert!(
+            !tokio::fs::read_to_string(config)
+                .await
+                .unwrap()
+                .contains("concurrency")
+        );
     }
     assert_eq!(bed.exit(&["new", "../x", "--dir", &dir]).await, Exit::Usage);
 }

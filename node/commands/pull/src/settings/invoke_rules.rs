@@ -102,12 +102,13 @@ impl Reader<'_> {
     }
 }
 
-/// The rule of the function `name`, or of `*`, for yunbase; `None` if the production preset should decide. Visitors who are
+/// The rule of the function `name`, or of `*`, for yunbase; `None` if `migrate` should decide. Visitors who are
 /// not signed in have `auth == null` at the vendor, and are anonymous users here.
 fn translate(name: &str, rule: String) -> Option<String> {
     let compact: String = rule.split_whitespace().collect();
+    let is_generic = |term| matches!(term, "true" | "auth!=null" | "auth.loginType!='ANONYMOUS'");
     match (name, compact.as_str()) {
-        ("*", "true" | "auth!=null") => None,
+        ("*", terms) if terms.split("&&").all(is_generic) => None,
         (_, "auth!=null") => Some("auth.loginType != 'ANONYMOUS'".to_owned()),
         _ => Some(rule),
     }

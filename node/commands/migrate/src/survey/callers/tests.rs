@@ -54,15 +54,15 @@ fn each_called_function_that_the_project_lacks_is_reported() {
 #[test]
 fn a_mere_string_opens_a_timer_only_if_some_name_is_unknown() {
     let timer = r#"{"triggers": [{"type": "timer"}]}"#;
-    let users = "auth.loginType != 'ANONYMOUS'";
+    let users = "auth.loginType == 'WECHAT'";
     for (argument, expected) in [
         (
             "'both'",
-            json!({"shared_workers": true, "invoke.both": users}),
+            json!({"shared_workers": true, "prefix_redirects": true, "invoke.both": users, "invoke_default": users}),
         ),
         (
             "chosen || 'both'",
-            json!({"shared_workers": true, "invoke.both": users, "invoke.nightly": users}),
+            json!({"shared_workers": true, "prefix_redirects": true, "invoke.both": users, "invoke.nightly": users, "invoke_default": users}),
         ),
     ] {
         let page = format!("require('./api').callFunction({argument}); label = 'nightly'");
@@ -94,5 +94,5 @@ fn shared_code_is_reported_and_a_trigger_without_a_path_opens_nothing() {
     ]);
     let report = project.migrate();
     assert_eq!(places(&report), ["cloudfunctions/common:0 function"]);
-    assert!(!project.read("yunbase.json").contains("invoke"));
+    assert!(!project.read("yunbase.json").contains("invoke."));
 }

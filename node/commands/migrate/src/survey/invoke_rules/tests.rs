@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::WECHAT_USERS;
+use super::{SIGNED_IN_USERS, WECHAT_USERS};
 use crate::report::Report;
 use crate::testing::{Project, places};
 
@@ -16,6 +16,8 @@ fn migrate(files: &[(&str, &str)]) -> (Value, Report) {
     let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
     let mut rules = file["policy"].as_object().unwrap().clone();
     assert_eq!(rules.remove("shared_workers"), Some(json!(true)));
+    assert_eq!(rules.remove("prefix_redirects"), Some(json!(true)));
+    assert!(rules.remove("invoke_default").is_some());
     (rules.into(), report)
 }
 
@@ -157,7 +159,10 @@ fn functions_for_the_web_and_http_paths_keep_their_callers() {
     ]);
     assert_eq!(
         policy,
-        json!({ "invoke.hook": "true", "invoke.inner": false, "invoke.own": WECHAT_USERS })
+        json!({
+            "invoke.hook": "true", "invoke.inner": false, "invoke.own": WECHAT_USERS,
+            "invoke.member": SIGNED_IN_USERS, "invoke.site": SIGNED_IN_USERS,
+        })
     );
     let expected = ["hook", "member", "site"].map(|name| format!("cloudfunctions/{name}:0 access"));
     assert_eq!(places(&report)[0], "admin/api.js:1 web");
@@ -179,6 +184,37 @@ fn no_rule_is_wider_than_the_default_of_the_project() {
             ("cloudfunctions/f/index.js", READS),
         ]);
         assert_eq!(policy["invoke.f"], expected);
+    }
+}
+
+#[test]
+fn the_default_admits_only_wechat_users_unless_the_owner_has_chosen() {
+    let admin = "import sdk from '@cloudbase/js-sdk'; sdk.init({ env: 'old' }).callFunction({ name: 'desk' })";
+    let with_default = |rule| json!({ "policy": { "invoke_default": rule } });
+    for (file, expected, is_refused) in [
+        (json!({}), json!([WECHAT_USERS, SIGNED_IN_USERS]), false),
+        (json!({ "preset": "open" }), json!([null, null]), false),
+        (with_default("true"), json!(["true", null]), false),
+        (
+            with_default(WECHAT_USERS),
+            json!([WECHAT_USERS, null]),
+            true,
+        ),
+    ] {
+        let project = Project::with(&[
+            ("app.json", r#"{"pages": ["a"]}"#),
+            ("admin/api.js", admin),
+            ("cloudfunctions/desk/index.js", ""),
+            ("yunbase.json", &file.to_string()),
+        ]);
+        let report = project.migrate().to_string();
+        let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
+        let policy = &file["policy"];
+        assert_eq!(
+            json!([policy["invoke_default"], policy["invoke.desk"]]),
+            expected
+        );
+        assert_eq!(report.contains("refuse web users"), is_refused, "{report}");
     }
 }
 
