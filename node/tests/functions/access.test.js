@@ -2,6 +2,7 @@
 // Who reaches which function under the production preset, and what a function and its traces get to see.
 
 const assert = require('node:assert/strict');
+const path = require('node:path');
 const { after, before, test } = require('node:test');
 const { Cluster } = require('../internet/cluster');
 const { write } = require('../internet/programs');
@@ -17,7 +18,14 @@ const ECHO = 'exports.main = async (event) => event';
 const pathsOf = (name) => [{ type: 'http', path: `/${name}/open` }, { type: 'http', path: `/${name}/member`, auth: true }];
 const ORDERING = `const cloud = require('wx-server-sdk');
   cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
-  exports.main = async ({ order }) => order ? (await cloud.cloudPay.unifiedOrder(order)).resultCode : 'called'`;
+  exports.main = async ({ order }) => order ? (await cloud.cloudPay.unifiedOrder({ functionName: 'paid', ...order })).resultCode : 'called'`;
+/** Passes its event on, or writes a notice itself, as for a payment from a balance. */
+const RELAY = `exports.main = async (event) => {
+  const { to, own, ...data } = event.body ? JSON.parse(event.body) : event;
+  const called = require('@cloudbase/node-sdk').init().callFunction({ name: to, data: own ? { resultCode: 'SUCCESS', outTradeNo: own, nonceStr: 'n'.repeat(32) } : data });
+  return { outcome: await called.then(({ result }) => result, ({ code }) => code) };
+}`;
+const NOTICE = { resultCode: 'SUCCESS', outTradeNo: 'no-1', nonceStr: 'a'.repeat(32) };
 
 let wechat, ann, visitor;
 
@@ -43,6 +51,11 @@ async function warningsOf(...words) {
   return stderr;
 }
 
+async function placeOrder(functionName) {
+  const order = { body: 'tea', outTradeNo: `no-${functionName}`, totalFee: 990, spbillCreateIp: '127.0.0.1', envId: 'prod', functionName };
+  assert.equal((await call('checkout', ann, { order })).body, 'SUCCESS');
+}
+
 async function openFunctions() {
   const findings = JSON.parse((await cluster.attempt(['doctor', '-o', 'json'])).stdout);
   return findings.filter(({ env, check }) => env === 'prod' && /_open$|^functions_/.test(check)).map(({ check, subject }) => `${check} ${subject}`).sort();
@@ -63,11 +76,17 @@ before(async () => {
     receiver: { source: ECHO },
     paid: { source: ECHO },
     checkout: { source: ORDERING },
+    byNumber: { source: 'exports.main = async ({ outTradeNo }) => ({ errcode: 0 })' },
+    bySource: { source: "exports.main = async () => process.env.TCB_SOURCE === 'wx_paycallback' ? 'paid' : 'listed'" },
+    byStatus: { source: "exports.main = async (event) => event.resultCode === 'SUCCESS' ? 'paid' : event.action === 'list' && 'listed'", triggers: pathsOf('byStatus') },
+    support: { source: "exports.main = async (event) => event.MsgType === 'text' ? 'stored' : event.action === 'list' && 'listed'" },
+    lookup: { source: 'exports.main = async ({ outTradeNo }) => outTradeNo' },
+    relay: { source: RELAY, triggers: pathsOf('relay') },
     orders: { source: "exports.main = async () => require('wx-server-sdk').getWXContext().OPENID" },
   });
   await cluster.deploy({ coupon: { source: 'exports.main = async () => 2' }, server: { source: serverOf(2), triggers: pathsOf('server') } });
   await cluster.cli('auth', 'wechat', 'set', APPID, '--secret-file', write('secret', 'secret'), '--base-url', wechat.url);
-  await cluster.cli('policy', 'set', ...['coupon', 'server', 'page', 'counter'].map((name) => `invoke.${name}=true`));
+  await cluster.cli('policy', 'set', ...['coupon', 'server', 'page', 'counter', 'relay'].map((name) => `invoke.${name}=true`));
   visitor = JSON.parse(await cluster.cli('key', 'create', '--publishable', '--env', 'prod', '-o', 'json')).key;
   ann = await signIn('o-ann');
 });
@@ -142,25 +161,26 @@ test('enabling another sign-in method, and doctor, name the open functions that 
 
   await cluster.cli('policy', 'set', "invoke_default=auth.loginType == 'WECHAT'");
   assert.deepEqual(await openFunctions(), []);
-  await cluster.cli('policy', 'unset', 'invoke_default');
+  // The rules that `migrate` writes.
+  assert.deepEqual([(await call('lookup', access_token)).status, (await call('lookup', ann)).status], [403, 200]);
+  await cluster.cli('policy', 'set', "invoke.lookup='ANONYMOUS' != auth.loginType");
+  assert.deepEqual([(await call('lookup', access_token)).status, (await call('lookup', visitor)).status], [200, 403]);
+  await cluster.cli('policy', 'unset', 'invoke_default', 'invoke.lookup');
   await cluster.cli('policy', 'set', "invoke.orders=auth.loginType == 'WECHAT'");
   assert.deepEqual(await openFunctions(), []);
   assert.deepEqual([(await call('orders', access_token)).status, (await call('orders', ann)).body], [403, 'o-ann']);
 });
 
-test('code senders, push handlers and payment callbacks are closed to users', async () => {
+test('code senders, and push handlers and payment callbacks that accept any event, are closed to users', async () => {
   const statuses = (token) => Promise.all(['sender', 'receiver', 'paid', 'checkout'].map(async (name) => (await call(name, token)).status));
   assert.deepEqual(await statuses(ann), [200, 200, 200, 200]);
   const setSender = ['auth', 'sender', 'set', 'sms', '--function', 'sender'];
-  const setPush = ['auth', 'wechat', 'push', 'set', APPID, '--token-file', write('token', 'token1'), '--aes-key-file', write('aes', 'A'.repeat(43)), '--route', '*=receiver'];
+  const setPush = ['auth', 'wechat', 'push', 'set', APPID, '--token-file', write('token', 'token1'), '--aes-key-file', write('aes', 'A'.repeat(43)), '--route', '*=receiver', '--route', 'text=support'];
   for (const words of [setSender, setPush]) assert.doesNotMatch(await warningsOf(...words), /forged/);
   const merchant = wechat.pay.credentials;
   await cluster.cli('auth', 'wechat', 'pay', 'set', merchant.mchId, '--private-key-file', write('key.pem', merchant.privateKey), '--certificate-serial', merchant.certificateSerial,
     '--api-v3-key-file', write('v3', merchant.apiV3Key), '--public-key-file', write('pub.pem', merchant.publicKey), '--public-key-id', merchant.publicKeyId, '--base-url', wechat.url);
-  for (const functionName of ['paid', 'checkout']) {
-    const order = { subMchId: merchant.mchId, body: 'tea', outTradeNo: `no-${functionName}`, totalFee: 990, spbillCreateIp: '127.0.0.1', envId: 'prod', functionName };
-    assert.equal((await call('checkout', ann, { order })).body, 'SUCCESS');
-  }
+  for (const name of ['paid', 'checkout']) await placeOrder(name);
   // A function that takes the notices of its own orders must stay open.
   await retry(async () => assert.deepEqual(await statuses(ann), [403, 403, 403, 200]));
   assert.deepEqual(await statuses(KEY), [200, 200, 200, 200]);
@@ -173,6 +193,47 @@ test('code senders, push handlers and payment callbacks are closed to users', as
   await cluster.cli('policy', 'unset', 'invoke_triggered');
   await cluster.cli('policy', 'set', 'invoke.receiver=true');
   assert.deepEqual(await statuses(ann), [403, 200, 403, 200]);
+});
+
+test('an order closes only a callback that accepts any event, and doctor and `fn list` say so', async () => {
+  for (const name of ['bySource', 'byStatus', 'lookup', 'byNumber']) await placeOrder(name);
+  await retry(async () => assert.equal((await call('byNumber', ann)).status, 403));
+  for (const name of ['bySource', 'byStatus', 'support']) assert.equal((await call(name, ann, { action: 'list', outTradeNo: 'no-1' })).body, 'listed');
+  assert.equal((await call('lookup', ann, { outTradeNo: 'no-1' })).body, 'no-1');
+  assert.equal((await call('lookup', ann, { resultCode: 'SUCCESS' })).status, 200);
+  assert.equal((await call('bySource', ann, { outTradeNo: 'no-1', refundStatus: 1 })).body, 'listed');
+
+  const closed = JSON.parse(await cluster.cli('fn', 'list', '-o', 'json')).filter((row) => row.closed_as);
+  assert.deepEqual(closed.map((row) => `${row.function} ${row.closed_as}`), ['byNumber pay_callback', 'paid pay_callback', 'sender code_sender']);
+  assert.match((await cluster.attempt(['doctor'])).stderr, /closed to users.*: byNumber, paid;/);
+  await cluster.cli('policy', 'set', "invoke.checkout=auth.loginType == 'WECHAT'", "invoke.receiver=auth.uid == 'staff'");
+  assert.deepEqual(await openFunctions(), ['pay_callback_open checkout', 'pay_callback_open lookup']);
+});
+
+test('a forged notice or message is refused at every entry, whatever the rule', async () => {
+  await cluster.cli('policy', 'set', 'invoke.byStatus=true');
+  for (const [to, event] of [['checkout', NOTICE], ['bySource', NOTICE], ['byStatus', { resultCode: 'SUCCESS' }], ['support', { MsgType: 'text' }]]) {
+    assert.match((await call(to, ann, event)).body.message, /must not have the member `(resultCode|MsgType)`/);
+    const escaped = JSON.stringify({ to, ...event }).replace(/[CT]/g, (letter) => `\\u00${letter.charCodeAt(0).toString(16)}`);
+    const passedOn = [await call('relay', ann, { to, ...event }), await call('relay', ann, { body: escaped }), await post('/http/prod/relay/open', undefined, { to, ...event })];
+    assert.deepEqual(passedOn.map(({ body }) => body.outcome), Array(3).fill('PERMISSION_DENIED'), to);
+  }
+  assert.equal((await post('/http/prod/byStatus/open', undefined, NOTICE)).status, 403);
+  assert.equal((await invoke(ann, { function_name: 'byStatus', request_data: '{"resultCode":"SUCCESS"\r}' })).code, 'PERMISSION_DENIED');
+
+  const trusted = [await call('relay', KEY, { to: 'byStatus', ...NOTICE }), await call('relay', ann, { to: 'byStatus', own: 'no-1' })];
+  trusted.push(await call('relay', ann, { to: 'byStatus', own: 'no-1', earlier: NOTICE }));
+  assert.deepEqual(trusted.map(({ body }) => body.outcome), ['paid', 'paid', 'paid']);
+  assert.equal((await call('page', ann, NOTICE)).status, 200);
+});
+
+test('deploy and doctor warn of a library that loses the caller, unless the concurrency is 1', async () => {
+  const folder = path.dirname(write('batching/index.js', "exports.main = () => require('q')()"));
+  for (const concurrency of [2, 1]) {
+    write('batching/config.json', JSON.stringify({ concurrency }));
+    const texts = [await warningsOf('fn', 'deploy', folder), (await cluster.attempt(['doctor', '-o', 'jsonl'])).stdout];
+    for (const text of texts) assert.equal(/`batching` can run as the wrong user, because `q`.*`concurrency` to 1/.test(text), concurrency > 1, text);
+  }
 });
 
 test('the error of a code sender shows no code in its trace or its log', async () => {

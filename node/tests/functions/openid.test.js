@@ -112,6 +112,7 @@ function serveWithCopy(header) {
 }
 
 const [shop, outer, server, threaded, relaying, inner, copying, filtering] = Array.from({ length: 8 }, newFunction);
+const [strict, declared, login, desk, profile] = Array.from({ length: 5 }, newFunction);
 let orders, name, ann, webUser;
 
 test.before(async () => {
@@ -127,6 +128,14 @@ test.before(async () => {
     [threaded]: { source: `${run}; exports.main = (event) => (event.how ? ${inChild} : ${inThread})(event)`, timeout: 60, memorySize: 512 },
     [relaying]: { source: `exports.main = ${relay}`, timeout: 60, memorySize: 512 },
     [inner]: { source: `${run}; exports.main = (event) => run(event, { event: () => event[event.member] })`, timeout: 60 },
+    [strict]: { source: `${run}; exports.main = ${byEvent}`, timeout: 60, memorySize: 512 },
+    [declared]: { source: `${run}; exports.main = ${byEvent}`, timeout: 60, envVariables: { OPENID_OPTIONAL: 'true' } },
+    [login]: {
+      source: "exports.main = ({ quiet }) => { const id = require('wx-server-sdk').getWXContext().OPENID; return quiet ?? { id }; }",
+      timeout: 60, envVariables: { OPENID_OPTIONAL: 'true' },
+    },
+    [desk]: { source: `exports.main = ${forCustomer}`, timeout: 60, triggers: [{ type: 'http', path: `/${desk}` }] },
+    [profile]: { source: `${run}; exports.main = async (event) => ({ userInfo: event.userInfo, ...await run(event) })`, timeout: 60 },
     [copying]: `(${serveWithCopy})('X-WX-OPENID')`,
     [filtering]: `(${serveWithCopy})('x-owner')`,
     // Its source does not name the header, so only a read counts.
@@ -142,8 +151,10 @@ test.before(async () => {
     const answer = (event) => run({ ...event, source: 'message' }, { message: () => event.id });
     if (process.send) process.on('message', async (event) => process.send(await answer(event)));
     else answer(JSON.parse(process.argv[2])).then((outcomes) => process.stdout.write(JSON.stringify(outcomes), () => process.exit()));`);
-  writeFileSync(path.join(folder, relaying, 'package.json'), JSON.stringify({ dependencies: { 'wx-server-sdk-1': '0' } }));
-  install(path.join(folder, relaying));
+  for (const one of [relaying, strict]) {
+    writeFileSync(path.join(folder, one, 'package.json'), JSON.stringify({ dependencies: { 'wx-server-sdk-1': '0' } }));
+    install(path.join(folder, one));
+  }
   await cliAside('deploy', folder);
   [ann, webUser] = await Promise.all([newWechatUser(), newUser()]);
   orders = await collection([ann.openid, webUser.uid].map((id) => ({ _openid: id, owner: id, state: 'open' })));
@@ -201,6 +212,76 @@ test('no event removes the id that a function reads from `userInfo`', async () =
   // Optional filters still work where the function has no use for `userInfo`, or has none in this call.
   const filter = { cases: ['optional'], source: 'unread' };
   assert.deepEqual([await ask({ ...filter, userInfo: '' }, webUser.token), await ask({ filter }, webUser.token, reader)], [{ optional: 2 }, { optional: 2 }]);
+});
+
+/** Runs in a function, and queries by the id that it finds in the way `event.op`. */
+async function byEvent(event) {
+  const owner = await {
+    rest: () => (({ op, ...rest }) => op && rest.userInfo?.openId)(event),
+    entries: () => Object.fromEntries(Object.entries(event)).userInfo?.openId,
+    json: () => JSON.parse(JSON.stringify(event)).userInfo?.openId,
+    inner: () => ({ ...event.userInfo }).openId,
+    unused: () => void require('wx-server-sdk').getWXContext().OPENID,
+    login: async () => {
+      const cloud = require(event.sdk ?? 'wx-server-sdk');
+      cloud.init({ env: process.env.TCB_ENV });
+      return (await cloud.callFunction({ name: event.login, data: { quiet: event.quiet } })).result.id;
+    },
+  }[event.op]();
+  return run({ name: event.name, cases: event.cases, source: 'event' }, { event: () => owner });
+}
+
+/** Runs in a function, and passes a request's body on, or names a customer itself. */
+async function forCustomer(event) {
+  const { target, customer, ...data } = event.body ? JSON.parse(event.body) : event;
+  if (customer) data.userInfo = { openId: customer };
+  return (await require('@cloudbase/node-sdk').init().callFunction({ name: target, data })).result;
+}
+
+const ownerQuery = async (target, data, user = webUser) => String((await ask({ cases: ['owner'], ...data }, user.token, target)).owner);
+
+test('a copy of the event hides no missing id', async () => {
+  for (const op of ['rest', 'entries', 'json', 'inner']) {
+    for (const userInfo of [undefined, '', { nickName: 'Bo' }]) {
+      assert.match(await ownerQuery(strict, { op, userInfo }), REFUSED, op);
+      assert.equal(await ownerQuery(strict, { op, userInfo }, ann), '1');
+    }
+  }
+});
+
+test("a called function's read of the id counts for its caller, with any SDK", async () => {
+  for (const [target, sdk] of [[strict], [strict, 'wx-server-sdk-1'], [declared]]) {
+    assert.match(await ownerQuery(target, { op: 'login', login, sdk }), REFUSED);
+    assert.equal(await ownerQuery(target, { op: 'login', login, sdk }, ann), '1');
+  }
+  assert.match(await ownerQuery(strict, { op: 'login', login, quiet: {} }), REFUSED);
+  assert.deepEqual(await ask({ op: 'login', login, quiet: true, cases: ['optional'] }, webUser.token, strict), { optional: 2 });
+});
+
+test('with OPENID_OPTIONAL, optional filters work and openid fields are still checked', async () => {
+  assert.match(await ownerQuery(strict, { op: 'unused' }), /set the variable OPENID_OPTIONAL/);
+  for (const op of ['unused', 'rest', 'login']) {
+    const { optional, get } = await ask({ op, login, quiet: {}, cases: ['optional', 'get'] }, webUser.token, declared);
+    assert.equal(optional, 2, op);
+    assert.match(String(get), REFUSED);
+  }
+  assert.match(await ownerQuery(declared, { op: 'rest', userInfo: '' }, ann), REFUSED);
+});
+
+test('a function may name a user in `userInfo`, and a client may not', async () => {
+  const claim = { op: 'rest', userInfo: { openId: ann.openid } };
+  const bodyFor = (target) => JSON.stringify({ name, cases: ['owner'], target, ...claim });
+  const response = await fetch(`${node}/http/${dev.env}/${desk}`, { method: 'POST', headers: ANEW, body: bodyFor(strict) });
+  assert.match(String((await response.json()).owner), REFUSED);
+  assert.match(await ownerQuery(desk, { body: bodyFor(strict) }), REFUSED);
+  assert.match(String((await ask(claim, webUser.token, declared)).get), REFUSED);
+  assert.equal(await ownerQuery(desk, { target: strict, op: 'rest', customer: ann.openid }), '1');
+  assert.equal(await ownerQuery(desk, { body: bodyFor(declared) }), '1');
+});
+
+test('a function that reads no id from `userInfo` gets it unchanged, and keeps its optional filters', async () => {
+  assert.equal((await ask({ userInfo: 'Ann' }, ann.token, profile)).userInfo, 'Ann');
+  assert.deepEqual(await ask({ userInfo: 'Bo', cases: ['optional'], source: 'unread' }, webUser.token, profile), { userInfo: 'Bo', optional: 2 });
 });
 
 test('a WeChat user without a UNIONID is refused a condition on it, and keeps her optional filters', async () => {

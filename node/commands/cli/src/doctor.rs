@@ -111,6 +111,9 @@ async fn print_notes(management: &mut Management, target: &Target, language: Lan
         if let Some(note) = sharing::note(management, &environment).await {
             print_about(&environment.env, &note, language);
         }
+        if let Some(note) = sharing::closed_note(&environment).await {
+            print_about(&environment.env, &note, language);
+        }
         if let Ok(client) = environment.builder().connect_lazily()
             && let Some(note) = hidden_documents::note(&client, &[]).await
         {

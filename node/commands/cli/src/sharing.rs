@@ -1,6 +1,4 @@
-//! Which functions share a worker, for `fn list` and `doctor`.
-
-use std::collections::BTreeMap;
+//! Which functions share a worker and which the node has closed to users, for `fn list` and `doctor`.
 
 use tonic::Code;
 use yunbase_base::policy::names::SHARED_WORKERS;
@@ -13,12 +11,17 @@ use crate::failure::CliError;
 use crate::language::Text;
 use crate::management::Management;
 
-/// The names of the functions, each with the reason why it has its own processes, if it has. A node of an earlier release
-/// lists none.
-pub async fn reasons(target: &Environment) -> Result<BTreeMap<String, Option<String>>, CliError> {
-    let listed = list(target).await?.into_iter();
-    let reasons = listed.map(|one| (one.name, (!one.shared).then_some(one.detail)));
-    Ok(reasons.collect())
+/// Names the payment callbacks and push handlers that users cannot call, although they have no rule of their own.
+pub(crate) async fn closed_note(target: &Environment) -> Option<Text> {
+    let listed = list(target).await.ok()?.into_iter();
+    let closed = listed.filter(|one| matches!(&*one.closed_as, "pay_callback" | "push_handler"));
+    let names = Vec::from_iter(closed.map(|one| one.name)).join(", ");
+    (!names.is_empty()).then(|| {
+        crate::text!(
+            "these functions are closed to users, because they would take a user's event for a payment notice or a pushed message: {names}; to open one, make it check that SOURCE is `wx_paycallback` or `wx_push`",
+            "这些云函数会把用户的事件当作支付通知或推送消息，因此不对用户开放：{names}；如需开放，请让它检查 SOURCE 是否为 `wx_paycallback` 或 `wx_push`"
+        )
+    })
 }
 
 /// Recommends shared workers for an environment with functions that could use them, unless its operator has decided.
@@ -38,7 +41,8 @@ pub(crate) async fn note(management: &Management, target: &Environment) -> Optio
     })
 }
 
-async fn list(target: &Environment) -> Result<Vec<FunctionSharing>, CliError> {
+/// What the node has found out about each function. A node of an earlier release lists none.
+pub async fn list(target: &Environment) -> Result<Vec<FunctionSharing>, CliError> {
     let connection = Connection::to(target.endpoints(), target.deadline(), target.credentials());
     let connection = connection.await?;
     let request = ListSharingRequest {

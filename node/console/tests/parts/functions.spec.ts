@@ -104,14 +104,15 @@ test('everything fits on a phone', async ({ page }) => {
   }
 });
 
-test('the settings say why a function does not share a worker', async ({ page }) => {
+test('the settings say why a function does not share a worker, and why it is closed', async ({ page }) => {
   const detail = 'it loads the native module sharp.node';
   await fake(page, {
     ...answers,
-    'Workers/ListSharing': ({ name = '' }) => ({ functions: [{ name, shared: false, reason: 'code', detail }] }),
+    'Workers/ListSharing': ({ name = '' }) => ({ functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'pay_callback' }] }),
   });
   await asOperator(page);
   await page.goto('demo/functions/pay-order/settings');
   await expect(page.getByText('Its own processes')).toBeVisible();
   await expect(page.getByText(`This node keeps it alone because ${detail}.`)).toBeVisible();
+  await expect(page.getByText('its code does not tell them from the events of users')).toBeVisible();
 });

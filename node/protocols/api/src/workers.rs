@@ -3,7 +3,7 @@
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::roles::Action;
-use yunbase_faas::{Alone, NodeFunctions};
+use yunbase_faas::{Alone, Handler, NodeFunctions};
 use yunbase_proto::workers_server::{Workers, WorkersServer};
 use yunbase_proto::{FunctionSharing, ListSharingRequest, ListSharingResponse};
 
@@ -35,17 +35,19 @@ impl Workers for WorkersService {
         let only = Some(name.as_str()).filter(|name| !name.is_empty());
         let listed = self.functions.sharing(&call.scope, only).await;
         let listed = listed.map_err(|failure| call.status(failure))?;
-        let functions = listed.into_iter().map(|(name, alone)| {
+        let mut functions = Vec::new();
+        for (name, alone) in listed {
+            let closed_as = Box::pin(self.functions.closed_as(&call.scope, &name)).await;
+            let closed_as = closed_as.map_err(|failure| call.status(failure))?;
             let (reason, detail) = alone.map(Alone::described).unwrap_or_default();
-            FunctionSharing {
+            functions.push(FunctionSharing {
                 name,
                 shared: reason.is_empty(),
                 reason: reason.to_owned(),
                 detail,
-            }
-        });
-        Ok(Response::new(ListSharingResponse {
-            functions: functions.collect(),
-        }))
+                closed_as: closed_as.map_or("", Handler::as_str).to_owned(),
+            });
+        }
+        Ok(Response::new(ListSharingResponse { functions }))
     }
 }

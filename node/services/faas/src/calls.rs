@@ -17,7 +17,6 @@ use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{Arrival, CallFunctions, FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::DEPTH_MAX;
-use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED};
 use yunbase_base::system_store::Scope;
 use yunbase_functions::call::Observed;
 use yunbase_functions::{CallError, Completion, Ended, LateOutput, Level, LogLine, Reason};
@@ -80,7 +79,7 @@ impl Calls {
         &self.0
     }
 
-    /// Finds the version that `call` runs, and applies the limit on depth, the invoke rule and the quotas.
+    /// Finds the version that `call` runs, and applies the limit on depth, the invoke rule, the quotas and the check for forged events.
     async fn admit(&self, scope: &Scope, call: &FunctionCall) -> Result<Arc<Runnable>, Failure> {
         if call.depth >= DEPTH_MAX {
             let message = format!(
@@ -105,20 +104,11 @@ impl Calls {
         }
         if let Some(admission) = self.0.admission.get() {
             let is_triggered = version.config.has_triggers()
-                || (is_client
-                    && self.depends_on_triggers(call)
-                    && self.0.is_triggered(scope, version).await?);
+                || (is_client && self.0.closed_as(scope, version).await?.is_some());
             admission.admit_call(call, is_triggered).await?;
         }
+        self.0.refuse_forgery(scope, call, version).await?;
         Ok(runnable)
-    }
-
-    /// Whether the function would have another invoke rule if it were triggered.
-    fn depends_on_triggers(&self, call: &FunctionCall) -> bool {
-        self.0.map.policy(&call.env).is_some_and(|policy| {
-            !policy.allows(INVOKE_TRIGGERED)
-                && policy.invoke_rule(&call.function, false).0 == INVOKE_DEFAULT
-        })
     }
 
     async fn answer(
@@ -157,7 +147,8 @@ impl Calls {
             Box::pin(futures::future::join(here, elsewhere)).await;
         }
         // The rare paths are boxed, so that each call allocates and copies a smaller task.
-        Box::pin(self.0.runs.once(&scope, call, || async { run().await.0 })).await
+        let (kind, run) = (runs::key_kind(arrival), || async { run().await.0 });
+        Box::pin(self.0.runs.once(&scope, call, kind, run)).await
     }
 
     /// Runs a call in its environment's turn.
@@ -223,7 +214,9 @@ impl Calls {
         let invocation = async {
             parts.packages.ready(&call.env, &runnable.version).await?;
             let identities = &parts.identities;
-            identities.invocation(call, runnable, deadline).await
+            identities
+                .invocation(call, runnable, &parts.packages, deadline)
+                .await
         };
         let invocation = match invocation.await {
             Ok(invocation) => invocation,

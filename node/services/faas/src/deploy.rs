@@ -105,7 +105,7 @@ impl Deployer {
         Self(Arc::new(parts))
     }
 
-    /// Activates new versions; returns them and the warnings of unready nodes. A dry run without versions asks only whether
+    /// Activates new versions; returns them and any warnings. A dry run without versions asks only whether
     /// functions can run.
     pub(crate) async fn deploy(
         &self,
@@ -167,9 +167,18 @@ impl Deployer {
             self.check_count(scope, added).await?;
         }
         let commit = (!dry_run).then_some(commit);
-        let warnings = self
+        let mut warnings = self
             .activate(scope, &lives, commit, Requirement::Loaded)
             .await?;
+        for Live { function, version } in &lives {
+            // The versions are live, so a failure to search them must not fail the deploy.
+            if let Ok(Some(library)) = self.0.packages.context_loser(&scope.env, version).await {
+                warnings.push(format!(
+                    "function `{}` can run as the wrong user, because `{library}` mixes up calls that overlap; set its `concurrency` to 1",
+                    function.name
+                ));
+            }
+        }
         Ok((lives, warnings))
     }
 

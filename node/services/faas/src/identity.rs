@@ -24,6 +24,7 @@ use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::keys::{FunctionKeys, Grant, IssuedKey, Right};
 use yunbase_functions::Invocation;
 
+use crate::packages::{Packages, Sign};
 use crate::permissions::Permissions;
 use crate::registry::{REGION, Runnable};
 
@@ -41,6 +42,15 @@ const PRIVILEGED: &str = "YUNBASE_PRIVILEGED_CALL";
 const KEY_WITHOUT_CALLER: &str = "YUNBASE_KEY_WITHOUT_CALLER";
 /// The source of calls that are made with that key.
 const UNKNOWN_SOURCE: &str = "wx_unknown";
+/// How the event of a nested call ends if the calling function has not taken its sensitive members from a client; see `authored.js`.
+const AUTHORED_END: &[u8] = b"\r}";
+
+/// Whether a function with these variables declares that it handles callers without an OPENID; see `openid.js`.
+pub(crate) fn is_openid_optional(variables: &BTreeMap<String, String>) -> bool {
+    variables
+        .get("OPENID_OPTIONAL")
+        .is_some_and(|value| value == "true")
+}
 
 /// Builds function calls from the requests that endpoints receive.
 #[derive(Clone)]
@@ -78,6 +88,7 @@ impl Identities {
         &self,
         call: &FunctionCall,
         runnable: &Runnable,
+        packages: &Packages,
         deadline: Instant,
     ) -> Result<Invocation, Failure> {
         let payer = payer::of(call);
@@ -115,13 +126,43 @@ impl Identities {
             let key = self.issue(&grant, call)?;
             identity.insert(KEY_WITHOUT_CALLER, format!("{}.{}", key.id, key.secret));
         }
+        let is_declared = is_openid_optional(&runnable.worker.environment);
+        let text = match call.event.trim_ascii() {
+            b"" => b"{}",
+            text => text,
+        };
+        let info = match user.filter(|user| user.login_type == LoginType::Wechat) {
+            Some(user) => match with_identity(text, user, &known) {
+                Identified::Extended(info) => Some(info),
+                Identified::Wrapped(_) if is_declared => None,
+                Identified::Wrapped(info) => {
+                    let code = packages.mentions(&call.env, &runnable.version).await?;
+                    code.has(Sign::ReadsIdInEvent).then_some(info)
+                }
+            },
+            None if (is_declared && call.depth > 0) || !self.is_clients_event(call) => None,
+            None => without_claim(text),
+        };
         Ok(Invocation {
             request_id: call.request_id.clone(),
-            event: event(call, user, &known),
+            event: event(text, info),
             context: context(call, runnable),
             identity,
             deadline,
         })
+    }
+
+    /// Whether a user, a visitor or a stranger may have written the event. Many functions pass on what they receive.
+    pub(crate) fn is_clients_event(&self, call: &FunctionCall) -> bool {
+        if call.depth > 0 && call.event.ends_with(AUTHORED_END) {
+            return false;
+        }
+        match &call.caller {
+            Caller::User(user) => payer::appid(user).is_none(),
+            Caller::Administrator { .. } | Caller::System => {
+                !is_privileged(call, &self.first_source(call, None))
+            }
+        }
     }
 
     fn issue(&self, grant: &Grant, call: &FunctionCall) -> Result<IssuedKey, Failure> {
@@ -252,17 +293,8 @@ fn source(call: &FunctionCall, user: Option<&EndUser>) -> &'static str {
     }
 }
 
-/// The event. For WeChat users, `userInfo` gets their true ids beside what the page sent; other users cannot claim any.
-fn event(call: &FunctionCall, user: Option<&EndUser>, known: &KnownAs) -> Bytes {
-    let text = match call.event.trim_ascii() {
-        b"" => b"{}",
-        text => text,
-    };
-    let info = user.and_then(|user| match user.login_type {
-        LoginType::Wechat => Some(with_identity(text, user, known)),
-        // Also in a nested call, because many functions pass on what the page sent.
-        _ => without_claim(text).map(|info| info.to_string().into_bytes()),
-    });
+/// The event `text`, with `info` as its `userInfo` if that is given.
+fn event(text: &[u8], info: Option<Vec<u8>>) -> Bytes {
     let changed = info.and_then(|info| appended(text, &[b"\"userInfo\":", &info[..]].concat()));
     changed.unwrap_or_else(|| text.to_vec()).into()
 }
@@ -286,26 +318,34 @@ fn user_info(event: &[u8]) -> serde_json::Result<Option<&str>> {
     Ok(event.user_info.map(RawValue::get))
 }
 
-/// The event's `userInfo` with the user's ids. Functions query by them, so a page must not be able to remove them: anything
-/// that cannot have members moves to the member `value`.
-fn with_identity(event: &[u8], user: &EndUser, known: &KnownAs) -> Vec<u8> {
+/// A `userInfo` with a WeChat user's true ids. Functions query by them, so a page must not be able to remove them.
+enum Identified {
+    /// They are added to the object that the page sent.
+    Extended(Vec<u8>),
+    /// What the page sent cannot have members, and has moved to the member `value`.
+    Wrapped(Vec<u8>),
+}
+
+fn with_identity(event: &[u8], user: &EndUser, known: &KnownAs) -> Identified {
     let sent = user_info(event).ok().flatten().unwrap_or("{}");
     let appid = json!(known.appid.as_deref().unwrap_or_default());
     let ids = format!(r#""appId":{appid},"openId":{}"#, json!(user.openid));
-    appended(sent.as_bytes(), ids.as_bytes())
-        .unwrap_or_else(|| format!(r#"{{"value":{sent},{ids}}}"#).into_bytes())
+    match appended(sent.as_bytes(), ids.as_bytes()) {
+        Some(info) => Identified::Extended(info),
+        None => Identified::Wrapped(format!(r#"{{"value":{sent},{ids}}}"#).into_bytes()),
+    }
 }
 
 /// The event's `userInfo` with any claimed identity removed; `None` if it claims none.
-fn without_claim(event: &[u8]) -> Option<Value> {
+fn without_claim(event: &[u8]) -> Option<Vec<u8>> {
     match user_info(event).and_then(|sent| serde_json::from_str(sent.unwrap_or("null"))) {
         Ok(Value::Object(mut info)) => {
             let claims = [info.remove("appId"), info.remove("openId")];
             let claims_one = claims.iter().any(Option::is_some);
-            claims_one.then_some(Value::Object(info))
+            claims_one.then(|| Value::Object(info).to_string().into_bytes())
         }
         Ok(_) => None,
-        Err(_) => Some(json!({})),
+        Err(_) => Some(b"{}".to_vec()),
     }
 }
 
@@ -422,11 +462,14 @@ mod tests {
 
     #[test]
     fn nobody_can_pass_for_another_in_the_event() {
-        let (wechat, web) = (user(LoginType::Wechat), user(LoginType::Username));
-        let known = KnownAs::default();
+        let (wechat, known) = (user(LoginType::Wechat), KnownAs::default());
         let of = |text: &str, user: Option<&EndUser>| {
-            let event = event(&call(text, Caller::System), user, &known);
-            serde_json::from_slice::<Value>(&event).expect("JSON")
+            let text = text.trim().as_bytes();
+            let info = match user.map(|user| with_identity(text, user, &known)) {
+                Some(Identified::Extended(info) | Identified::Wrapped(info)) => Some(info),
+                None => without_claim(text),
+            };
+            serde_json::from_slice::<Value>(&event(text, info)).expect("JSON")
         };
         let info = json!({ "appId": "", "openId": "o1" });
         let forged = r#"{"a":1,"userInfo":{"openId":"other"}}"#;
@@ -435,7 +478,6 @@ mod tests {
             json!({ "a": 1, "userInfo": info })
         );
         assert_eq!(of(" { } ", Some(&wechat)), json!({ "userInfo": info }));
-        assert_eq!(of("", Some(&wechat)), json!({ "userInfo": info }));
         assert_eq!(
             of(
                 r#"{"userInfo": {"nickName":"Ann","openId":"x"} }"#,
@@ -452,22 +494,58 @@ mod tests {
         for text in [r#"{"userInfo":null}"#, r#"{"userInfo":1,"userInfo":""}"#] {
             assert_eq!(of(text, Some(&wechat)), json!({ "userInfo": info }));
         }
-        assert_eq!(of("", None), json!({}));
         assert_eq!(of("[1]", Some(&wechat)), json!([1]));
-        assert_eq!(of(r#"{"a":1}"#, Some(&web)), json!({ "a": 1 }));
+        assert_eq!(of(r#"{"a":1}"#, None), json!({ "a": 1 }));
         // A non-WeChat user loses the ids but keeps the name.
         let named = r#"{"userInfo":{"nickName":"Ann","openId":"other","appId":"wx1"}}"#;
         let info = json!({ "userInfo": { "nickName": "Ann" } });
-        assert_eq!(of(named, Some(&web)), info);
-        assert_eq!(of(&info.to_string(), Some(&web)), info);
+        assert_eq!(of(named, None), info);
+        assert_eq!(of(&info.to_string(), None), info);
         let twice = r#"{"userInfo":{},"userInfo":{"openId":"other"}}"#;
-        assert_eq!(of(twice, Some(&web)), json!({ "userInfo": {} }));
-        let mut nested = call(named, Caller::System);
-        nested.depth = 1;
-        let passed_on = event(&nested, Some(&web), &known);
-        assert_eq!(serde_json::from_slice(&passed_on).ok(), Some(info));
-        // Servers are trusted.
-        let theirs: Value = serde_json::from_str(forged).expect("JSON");
-        assert_eq!(of(forged, None), theirs);
+        assert_eq!(of(twice, None), json!({ "userInfo": {} }));
+    }
+
+    #[test]
+    fn an_event_is_a_clients_unless_a_server_or_a_function_wrote_it() {
+        let (keys, clock) = (
+            FunctionKeys::fixed([2; 32]),
+            yunbase_base::testing::Fixture::new(),
+        );
+        let identities = Identities::new(keys.clone(), Permissions::new("".into()), None, clock);
+        let function = |source: &str| {
+            let right = Right {
+                env: "demo".into(),
+                until_ms: 0,
+                depth: 1,
+                user: None,
+            };
+            let grant = Grant {
+                right,
+                source: source.into(),
+                openapi: Vec::new(),
+            };
+            Caller::Administrator {
+                key_id: keys.issue_grant(&grant).unwrap().id,
+            }
+        };
+        let ann = || Caller::User(user(LoginType::Wechat).into());
+        let notice = call(r#"{"userInfo":{"appId":"a","openId":"o"}}"#, Caller::System);
+        let payer = Caller::User(payer::of(&notice).unwrap().into());
+        for (caller, depth, event, expected) in [
+            (ann(), 0, "{\r}", true),
+            (ann(), 1, "{}", true),
+            (ann(), 1, "{\r}", false),
+            (function("wx_http"), 1, "{}", true),
+            (function(UNKNOWN_SOURCE), 1, "{}", true),
+            (function("wx_trigger"), 1, "{}", false),
+            (Caller::System, 0, "{}", false),
+            (payer, 1, "{}", false),
+        ] {
+            let call = FunctionCall {
+                depth,
+                ..call(event, caller)
+            };
+            assert_eq!(identities.is_clients_event(&call), expected, "{call:?}");
+        }
     }
 }

@@ -28,6 +28,7 @@ use crate::engine::Engine;
 use crate::record::VersionRecord;
 use crate::sharing;
 use cache::{PackageCache, remove};
+pub(crate) use mentions::{Mentions, Sign};
 use recent::{Recent, Unpacked};
 pub(crate) use source::NewCode;
 use yunbase_base::error_code::ErrorCode;
@@ -55,7 +56,7 @@ struct Inner {
     /// Limits concurrent source reads and edits.
     source_turns: Semaphore,
     /// By digest.
-    mentions: moka::sync::Cache<String, mentions::Mentions>,
+    mentions: moka::sync::Cache<String, Arc<Mentions>>,
 }
 
 impl Packages {

@@ -1,7 +1,5 @@
 //! Commands that show deployed functions: `list`, `versions`.
 
-use std::collections::BTreeMap;
-
 use serde_json::json;
 
 use super::Session;
@@ -13,23 +11,24 @@ use yunbase_cli::sharing;
 
 pub(super) async fn list(session: &Session) -> Result<Printed, CliError> {
     let functions = session.functions.list().await?;
-    let reasons = sharing::reasons(&session.target)
+    let listed = sharing::list(&session.target)
         .await
         .unwrap_or_else(|error| {
             print_warning(format_args!(
-                "cannot tell which functions share a worker: {error}"
+                "cannot tell which functions share a worker or are closed: {error}"
             ));
-            BTreeMap::new()
+            Vec::new()
         });
     let rows = functions.iter().map(|function| {
         let version = function.version.clone().unwrap_or_default();
         let config = version.config.clone().unwrap_or_default();
-        let reason = reasons.get(&function.name);
+        let found = listed.iter().find(|one| one.name == function.name);
         json!({
             "function": function.name, "version": version.number, "updated": shown(function.updated_at_ms),
             "bytes": version.bytes, "timeout_s": config.timeout_s, "memory_mib": config.memory_mib,
             "next_run": next_runs(&version, 1).pop(), "paths": config.http_paths,
-            "shared": reason.map(Option::is_none), "why_not": reason.cloned().flatten(),
+            "shared": found.map(|one| one.shared), "why_not": found.filter(|one| !one.shared).map(|one| &one.detail),
+            "closed_as": found.map(|one| &one.closed_as).filter(|role| !role.is_empty()),
         })
     });
     Ok(Printed::Rows(rows.collect()))

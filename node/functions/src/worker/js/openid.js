@@ -5,6 +5,7 @@
  *
  * An undefined value does not show its origin, and optional filters are undefined too. So a condition is refused if its field is
  * named like an openid, or if the call has read the missing id and the query is not limited to the caller's own documents.
+ * With the variable `OPENID_OPTIONAL`, a function declares that it handles such callers, and its reads do not count.
  *
  * The SDK's objects are found by a member that every release assigns. Unlike a file name, that also finds a copy in a minified bundle.
  */
@@ -12,11 +13,21 @@ const { AsyncLocalStorage } = require('node:async_hooks');
 const http = require('node:http');
 const { inspect } = require('node:util');
 const threads = require('node:worker_threads');
+const { markAuthored } = require('./authored');
+const { endsWith, includes, startsWith } = require('./intrinsics');
+
+/**
+ * @typedef {object} Notes What is noted for one call.
+ * @property {boolean} [hasReadMissingId]
+ * @property {boolean} [hasWarnedOfId]
+ * @property {boolean} [hasHiddenId] A WeChat user's event cannot hold her id. She counts as a user without an OPENID.
+ * @property {boolean} [hasDroppedId] A function that it called has read the missing id, and returned an undefined value.
+ * @property {Parameters<typeof markAuthored>[2]} [eventOrigin]
+ */
 
 /**
  * @typedef {object} Caller
- * @property {{hasReadMissingId?: boolean, hasWarnedOfId?: boolean, hasHiddenId?: boolean}} call Holds what is noted for one call.
- *   `hasHiddenId` marks a WeChat user whose event cannot hold her id. She counts as a user without an OPENID.
+ * @property {Notes} call
  * @property {string} [openid]
  * @property {string} [uid]
  * @property {boolean} [isPrivileged] An administrator or the node itself, which may see the documents of all users anyway.
@@ -37,6 +48,12 @@ const USER_INFO_FRAME = /\.get(End)?UserInfo .*[\\/]node_modules[\\/].*[\\/]auth
  * unchanged, `JSON.stringify` never writes white space there, and every parser skips it.
  */
 const READ_MARK = '\t';
+/** Precedes a nested call's result if the called function has read the missing id. The second is for `hasDroppedId`. */
+const [RESULT_MARK, DROPPED_MARK] = ['\t\r\t', '\t\r\t\r'];
+/** Source that has both may read `event.userInfo.openId`. The second matches a member access and destructuring. */
+const ID_IN_EVENT = [/\buserInfo\b/, /[.'"`]openId\b|\bopenId\b[^{};]*\}\s*(=|(,[^(){};]*)?\)\s*(=>|\{))|\buserInfo\s*:\s*\{[^}]*\bopenId\b/];
+/** Source that may clone its event, which fails for a proxy. */
+const CLONES = /\b(structuredClone|postMessage|workerData|v8)\b/;
 
 /**
  * Threads and code that has lost its call may work for any caller. For them, these flags tell whether any user without an OPENID
@@ -68,9 +85,6 @@ function noteRead(name) {
   raise(caller, WAS_READ);
 }
 
-/** @type {WeakSet<object>} Events whose absent `userInfo` counts as a missing id. */
-const withoutUserInfo = new WeakSet();
-
 /** As a prototype, this sees the reads of absent members. Unlike an accessor, it leaves `'OPENID' in context` false. */
 const WATCHER = new Proxy(Object.prototype, {
   get: function get(prototype, name, receiver) {
@@ -78,8 +92,6 @@ const WATCHER = new Proxy(Object.prototype, {
       const trace = { stack: '' };
       if (name === 'WX_OPENID') Error.captureStackTrace(trace, get);
       if (!USER_INFO_FRAME.test(String(trace.stack).split('\n')[1] ?? '')) noteRead(name);
-    } else if (name === 'userInfo' && withoutUserInfo.has(receiver)) {
-      noteRead('OPENID');
     } else if (Object.hasOwn(receiver, COPIED)) {
       if (name === 'toJSON') noteRead('OPENID');
       // Keeps the symbol out of logs.
@@ -94,42 +106,97 @@ const COPIED = Symbol('copied');
 /** @param {unknown} holder A plain object that has the caller's ids if there are any. */
 function watch(holder) {
   if (typeof holder !== 'object' || holder === null) return;
-  if ([Object.prototype, null].includes(Object.getPrototypeOf(holder))) Reflect.setPrototypeOf(holder, WATCHER);
+  if (includes([Object.prototype, null], Object.getPrototypeOf(holder))) Reflect.setPrototypeOf(holder, WATCHER);
 }
 
 /** @type {(text: string) => string} The JSON of an event, as the current call sends it to another function. */
 function markEvent(text) {
   const caller = currentCaller();
-  return lacksId(caller) && caller.call.hasReadMissingId ? text.replace(/^[{[]/, `$&${READ_MARK}`) : text;
+  const { eventOrigin, hasReadMissingId } = caller.call;
+  const marked = eventOrigin ? markAuthored(text, caller, eventOrigin) : text;
+  return lacksId(caller) && hasReadMissingId ? marked.replace(/^[{[]/, `$&${READ_MARK}`) : marked;
+}
+
+/**
+ * The JSON of a call's result.
+ * @param {Notes & {identity: Record<string, string>}} call
+ * @param {unknown} value
+ * @returns {string | undefined}
+ */
+function resultJson(call, value) {
+  if (!endsWith(call.identity.TCB_SOURCE ?? '', ',scf') || !lacksId(callerOfVariables(call, call.identity))) return JSON.stringify(value ?? null);
+  let hasDropped = call.hasDroppedId || value === undefined;
+  const json = JSON.stringify(value ?? null, (_, member) => {
+    hasDropped ||= member === undefined || (isObject(member) && COPIED in member);
+    return member;
+  });
+  const mayLackId = hasDropped || typeof value === 'object';
+  return json && call.hasReadMissingId && mayLackId ? (hasDropped ? DROPPED_MARK : RESULT_MARK) + json : json;
+}
+
+/** Counts a called function's read for its caller. Every release of every SDK, bundled or not, passes a result to `JSON.parse`. */
+function watchResults() {
+  const original = JSON.parse;
+  JSON.parse = function parse(text, reviver) {
+    if (typeof text === 'string' && startsWith(text, RESULT_MARK)) {
+      noteRead('OPENID');
+      currentCaller().call.hasDroppedId ||= startsWith(text, DROPPED_MARK);
+    }
+    return original(text, reviver);
+  };
 }
 
 /** @type {(value: unknown) => boolean} */
 const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /**
- * @param {any} event Of the current call.
+ * `holder`, which reports each read of `member`, and each listing of its members, with which every copy begins.
+ * @param {object} holder
+ * @param {string} member
+ * @param {() => void} onRead
+ */
+function observed(holder, member, onRead) {
+  /** @type {<T>(name: string | symbol, result: T) => T} */
+  const seen = (name, result) => {
+    if (name === member) onRead();
+    return result;
+  };
+  return new Proxy(holder, {
+    get: (target, name) => seen(name, Reflect.get(target, name)),
+    has: (target, name) => seen(name, Reflect.has(target, name)),
+    ownKeys: (target) => seen(member, Reflect.ownKeys(target)),
+  });
+}
+
+/**
+ * The event of the current call.
  * @param {string} text Its JSON.
  * @param {string | undefined} source The call's `TCB_SOURCE`.
- * @param {() => boolean} mentionsUserInfo Whether the function may read `event.userInfo.openId`.
+ * @param {(pattern: RegExp) => boolean} mentions Searches the source of the function.
  */
-function watchEvent(event, text, source, mentionsUserInfo) {
-  watch(event?.userInfo);
-  const caller = currentCaller();
-  if (caller.isPrivileged) return;
-  const isNested = Boolean(source?.endsWith(',scf'));
-  const mayMissUserInfo = !isObject(event?.userInfo) && mentionsUserInfo();
-  const isAbsent = isObject(event) && event.userInfo === undefined;
-  // A value other than an object neither holds an id nor shows a read, so the call counts as one that has read a missing id.
-  if ((mayMissUserInfo && !isAbsent) || (isNested && text[1] === READ_MARK)) {
+function parseEvent(text, source, mentions) {
+  const [event, caller] = [JSON.parse(text), currentCaller()];
+  caller.call.eventOrigin = { text, mentions };
+  const info = event?.userInfo;
+  watch(info);
+  if (caller.isPrivileged) return event;
+  const onRead = () => {
     caller.call.hasHiddenId = Boolean(caller.openid);
     caller.call.hasReadMissingId = true;
-  } else if (mayMissUserInfo) {
-    withoutUserInfo.add(event);
-    watch(event);
-  } else if (isNested && !caller.openid && caller.uid) {
+    raise(caller, WAS_READ);
+  };
+  if (endsWith(source ?? '', ',scf')) {
+    if (text[1] === READ_MARK) onRead();
     // Only known releases of the SDK send the mark. Without a uid, the first caller may be an administrator on an HTTP path.
-    watch(event);
+    else if (!caller.openid && caller.uid) watch(event);
   }
+  if (isObject(info) && Object.hasOwn(info, 'openId')) return event;
+  // A WeChat user who has displaced her id is observed whatever the source says, because a dependency may read it.
+  if (!(caller.openid && isObject(event)) && !ID_IN_EVENT.every((pattern) => mentions(pattern))) return event;
+  if (!isObject(event) || mentions(CLONES)) onRead();
+  else if (isObject(info)) event.userInfo = observed(info, 'openId', onRead);
+  else return observed(event, 'userInfo', onRead);
+  return event;
 }
 
 /** @param {object} context A result of `getWXContext()`. */
@@ -142,7 +209,7 @@ function watchContext(context) {
 }
 
 /** @type {(value: any) => boolean} Whether this is a command, a pattern, a date or a shape of the SDK, and not data that imitates one. */
-const isOfSdk = (value) => value?._internalType !== undefined && ![Object.prototype, WATCHER].includes(Object.getPrototypeOf(value));
+const isOfSdk = (value) => value?._internalType !== undefined && !includes([Object.prototype, WATCHER], Object.getPrototypeOf(value));
 
 /**
  * Whether a condition matches only documents in which a field equals the caller's own id.
@@ -171,10 +238,12 @@ function missingId(value, caller, path, parents) {
   if (value === undefined) {
     if (!caller.openid && path.some((name) => OPENID_FIELD.test(name))) return path;
     // Many WeChat users have no UNIONID, and many functions read it in passing, so for them the field's name must match too.
-    const isSuspect = caller.call.hasReadMissingId && (!caller.openid || path.some((name) => UNIONID_FIELD.test(name)));
+    const hasRead = caller.call.hasReadMissingId && (!caller.openid || path.some((name) => UNIONID_FIELD.test(name)));
+    const isDeclared = process.env.OPENID_OPTIONAL === 'true' && !caller.call.hasHiddenId && !path.some((name) => UNIONID_FIELD.test(name));
+    const isSuspect = caller.call.hasDroppedId || (hasRead && !isDeclared);
     return isSuspect && !parents.some((parent) => isLimitedTo(parent, caller)) ? path : undefined;
   }
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || parents.includes(value)) return undefined;
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || includes(parents, value)) return undefined;
   const inside = [...parents, value];
   // The other members of the SDK's objects are options, as are the operands of a geographic command.
   if (isOfSdk(value)) return missingId(/^geo/.test(value.operator) ? null : (value.operands ?? null), caller, path, inside);
@@ -202,14 +271,17 @@ function conditionsOf(stage, argument) {
 /** @param {unknown[]} conditions */
 function check(conditions) {
   const caller = currentCaller();
-  if (caller.openid && !caller.call.hasReadMissingId) return;
+  if (caller.openid && !caller.call.hasReadMissingId && !caller.call.hasDroppedId) return;
   const path = missingId(conditions, caller, [], []);
   if (path === undefined) return;
   const problem = `${path.length > 0 ? `the condition on \`${path.join('.')}\`` : 'a condition'} is undefined, and would match the documents of all users`;
   if (!caller.isPrivileged) {
     let remedy = caller.openid ? 'no UNIONID, so test for that first' : 'no OPENID, so test for that first, or admit only WeChat users to the function';
-    if (caller.call.hasHiddenId) remedy = 'no OPENID in its event, so send an object as the event';
-    const message = `${problem}; this call has ${remedy}; if the condition is an optional filter, omit it when it has no value`;
+    let otherwise = '';
+    if (caller.call.hasHiddenId) remedy = 'no OPENID in its event, so send objects as the event and as its `userInfo`';
+    else if (caller.call.hasDroppedId) remedy = 'no OPENID in the result of a function that it called, so test for that first';
+    else if (!path.some((name) => OPENID_FIELD.test(name) || UNIONID_FIELD.test(name))) otherwise = ', or set the variable OPENID_OPTIONAL to true';
+    const message = `${problem}; this call has ${remedy}; if the condition is an optional filter, omit it when it has no value${otherwise}`;
     throw Object.assign(new Error(message), { code: 'INVALID_PARAM' });
   }
   if (!caller.call.hasWarnedOfId) console.warn(`${problem}; if that is intended, omit the condition`);
@@ -265,6 +337,7 @@ function start(caller) {
   // `getCloudbaseContext()` copies this variable. The SDK calls it for every request, so WeChat users are spared the cost.
   onAssignment('WX_CONTEXT_KEYS', (object) => currentCaller().openid || watch(object));
   Reflect.setPrototypeOf(process.env, WATCHER);
+  watchResults();
 }
 
 /**
@@ -322,7 +395,7 @@ function callerOfHeaders(headers) {
   const caller = { call: {}, openid: headers['x-wx-openid']?.toString() };
   try {
     const { uid, source } = JSON.parse(Buffer.from(String(headers['x-cloudbase-context']), 'base64').toString());
-    return { ...caller, uid, isPrivileged: uid === undefined && !['wx_http', 'wx_unknown'].includes(source) };
+    return { ...caller, uid, isPrivileged: uid === undefined && !includes(['wx_http', 'wx_unknown'], source) };
   } catch {
     return caller;
   }
@@ -358,4 +431,4 @@ function startForRequests(mentionsHeader) {
   start(() => storage.getStore() ?? unknownCaller());
 }
 
-module.exports = { markEvent, startForCalls, startForChild, startForRequests, startForThread, variablesForChild, watchEvent };
+module.exports = { markEvent, parseEvent, resultJson, startForCalls, startForChild, startForRequests, startForThread, variablesForChild };

@@ -9,6 +9,7 @@
 const Module = require('node:module');
 const direct = require('./direct');
 const { acceptObjects } = require('./ejson');
+const { endsWith, find, includes, replaceAll, startsWith } = require('./intrinsics');
 const { markEvent } = require('./openid');
 
 /** @type {(name: string) => any} This module has no types. */
@@ -81,7 +82,7 @@ function needsHttp(config, options) {
 function open(module, family) {
   const local = Module.createRequire(module.filename);
   const { name, version } = local('../../package.json');
-  if (name !== '@cloudbase/node-sdk' || !family.versions.includes(version)) return undefined;
+  if (name !== '@cloudbase/node-sdk' || !includes(family.versions, version)) return undefined;
   const [utils, { SYMBOL_CURRENT_ENV }] = [local('./utils'), local('../const/symbol')];
   return {
     local,
@@ -119,7 +120,7 @@ function replaceDatabaseTransport(module, family) {
   const sdk = open(module, family);
   if (!sdk) return;
   const ofDatabase = Module.createRequire(sdk.local.resolve('@cloudbase/database'));
-  const plainDocuments = ofDatabase('bson/package.json').version.startsWith('4.');
+  const plainDocuments = startsWith(ofDatabase('bson/package.json').version, '4.');
   if (plainDocuments) acceptObjects(ofDatabase('bson').EJSON);
 
   const { prototype } = module.exports[family.name];
@@ -127,7 +128,7 @@ function replaceDatabaseTransport(module, family) {
   /** @type {(this: {config: any}, action: string, data: object, options?: {timeout?: number}) => Promise<unknown>} */
   prototype.send = async function send(action, data, options) {
     const [{ config }, call] = [this, calls.current()];
-    const request = action.startsWith('database.') && sdk.encode(call, config, options, { ...data, action, ...family.members(config), plainDocuments });
+    const request = startsWith(action, 'database.') && sdk.encode(call, config, options, { ...data, action, ...family.members(config), plainDocuments });
     if (request) {
       const frame = `${call.identity.TCB_SEQID}-${(++requests).toString(16)}\n${request}`;
       const text = await direct.send(call, frame, timeoutOf(config, options), sdk.timeoutError);
@@ -167,10 +168,10 @@ function start() {
   const original = prototype.load;
   prototype.load = function loadWithTransport(file) {
     original.call(this, file);
-    const name = file.replaceAll('\\', '/');
-    const family = FAMILIES.find((one) => name.endsWith(one.file) || name.endsWith(one.requester));
+    const name = replaceAll(file, '\\', '/');
+    const family = find(FAMILIES, (one) => endsWith(name, one.file) || endsWith(name, one.requester));
     try {
-      if (family) (name.endsWith(family.file) ? replaceDatabaseTransport : replaceCallTransport)(this, family);
+      if (family) (endsWith(name, family.file) ? replaceDatabaseTransport : replaceCallTransport)(this, family);
     } catch {
       // A modified or incomplete copy of the SDK keeps its own transport.
     }

@@ -3,6 +3,7 @@
 
 const net = require('node:net');
 const { isMainThread } = require('node:worker_threads');
+const { includes } = require('./intrinsics');
 
 /** @type {(name: string) => any} Some of these modules have no types. */
 const load = require;
@@ -18,7 +19,7 @@ function movePort(port) {
   const { listen } = net.Server.prototype;
   /** @param {any[]} given */
   net.Server.prototype.listen = function listenOnOwnPort(...given) {
-    if (![VENDOR_PORT, port].includes(Number(given[0]?.port ?? given[0]))) return Reflect.apply(listen, this, given);
+    if (!includes([VENDOR_PORT, port], Number(given[0]?.port ?? given[0]))) return Reflect.apply(listen, this, given);
     return Reflect.apply(listen, this, [port, '127.0.0.1', ...given.filter((value) => typeof value === 'function')]);
   };
 }

@@ -26,7 +26,7 @@ pub(super) async fn check(doctor: &DoctorService, env: &str, policy: &Policy) ->
     })
 }
 
-/// Reports the functions that are open only by default. A rule of its own is a decision of the operator.
+/// A rule of its own shows that the operator has chosen the callers of a function, but not that they may forge notices.
 async fn issues(
     doctor: &DoctorService,
     scope: &Scope,
@@ -34,21 +34,31 @@ async fn issues(
 ) -> Result<Vec<Issue>, Failure> {
     let env = &scope.env;
     let others = users_without_openid(doctor, scope, policy).await?;
+    let users = [&others[..], &[LoginType::Wechat]].concat();
     let mut issues = Vec::new();
     for exposure in (doctor.functions.exposures(scope, !others.is_empty())).await? {
         let name = &exposure.function;
         let (setting, rule) = policy.invoke_rule(name, exposure.is_triggered);
-        if rule == "false" || setting.starts_with(INVOKE_PREFIX) {
-            continue;
+        if let Some(library) = &exposure.context_loser {
+            issues.push(of_context_loser(name, library));
         }
-        if let Some(handler) = exposure.handler {
+        let is_default = !setting.starts_with(INVOKE_PREFIX);
+        if let Some(handler) = exposure.handler
+            && (is_default || handler != Handler::CodeSender)
+            && doctor.enforcer.admits_any(scope, rule, &users).await?
+        {
             issues.push(of_handler(env, name, handler));
-        } else if exposure.reads_openid && doctor.enforcer.admits_any(scope, rule, &others).await? {
+        } else if is_default
+            && exposure.reads_openid
+            && doctor.enforcer.admits_any(scope, rule, &others).await?
+        {
             issues.push(of_openid_reader(env, name));
         }
     }
     let timers = doctor.functions.timers_ahead(scope).await?;
     issues.extend(timers.iter().map(of_timer));
+    let late = doctor.functions.with_late_timers(scope).await?;
+    issues.extend(late.into_iter().map(of_late_timer));
     Ok(issues)
 }
 
@@ -99,24 +109,49 @@ async fn has_record(
 }
 
 fn of_handler(env: &str, name: &str, handler: Handler) -> Issue {
-    let (check, role) = match handler {
-        Handler::CodeSender => ("code_sender_open", "code sender"),
-        Handler::Push => ("push_handler_open", "push handler"),
-        Handler::Payment => ("pay_callback_open", "payment callback"),
+    let (check, role, otherwise) = match handler {
+        Handler::CodeSender => (
+            "code_sender_open",
+            "code sender",
+            "if it checks SOURCE, give it a rule of its own",
+        ),
+        Handler::Push => (
+            "push_handler_open",
+            "push handler",
+            "if users need it, accept a message only if SOURCE is `wx_push`",
+        ),
+        Handler::Payment => (
+            "pay_callback_open",
+            "payment callback",
+            "if users need it, accept a notice only if SOURCE is `wx_paycallback`",
+        ),
     };
     let problem = format!("users can call the {role} `{name}` with a forged event");
-    let fix = format!(
-        "run `yunbase policy set invoke.{name}=false --env {env}`; if it checks SOURCE, give it a rule of its own"
-    );
+    let fix = format!("run `yunbase policy set invoke.{name}=false --env {env}`; {otherwise}");
     Issue::new(check, problem, fix).about(name)
 }
 
 fn of_openid_reader(env: &str, name: &str) -> Issue {
     let problem = format!("function `{name}` reads OPENID, but users who have none can call it");
     let fix = format!(
-        "run `yunbase policy set \"invoke.{name}=auth.loginType == 'WECHAT'\" --env {env}`; if it handles such users, give it a rule of its own"
+        "run `yunbase policy set \"invoke.{name}=auth.loginType == 'WECHAT'\" --env {env}`; if it handles such users, set its variable `OPENID_OPTIONAL` to true"
     );
     Issue::new("openid_function_open", problem, fix).about(name)
+}
+
+fn of_context_loser(name: &str, library: &str) -> Issue {
+    let problem = format!(
+        "function `{name}` can run as the wrong user, because `{library}` mixes up calls that overlap"
+    );
+    Issue::new("concurrency_unsafe", problem, "set its `concurrency` to 1").about(name)
+}
+
+fn of_late_timer(name: String) -> Issue {
+    let problem = format!(
+        "work that function `{name}` did not await ran during a later call, and may have used the module variables of that call"
+    );
+    let fix = "await that work or clear its timer, and deploy again; the function's log has a warning in each affected call";
+    Issue::new("late_timer", problem, fix).about(name)
 }
 
 fn of_timer(ahead: &TimerAhead) -> Issue {

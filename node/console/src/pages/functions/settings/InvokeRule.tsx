@@ -1,4 +1,5 @@
 import { useTranslation } from 'react-i18next';
+import { useCall } from '@/api/hooks';
 import { usePolicy } from '@/api/policy';
 import type { FunctionInfo } from '@/api/types';
 import { Link } from '@/app/Link';
@@ -13,10 +14,12 @@ import { Text } from '@/ui/Text';
 /** The rule of the policy that decides which clients may call the function. */
 export function InvokeRule({ env, info }: { env: string; info: FunctionInfo }) {
   const { t } = useTranslation('policy');
+  const { t: tFunctions } = useTranslation('functions');
   const words = useSettingWords();
   const { data, error, refetch } = usePolicy(env);
   const { timers = [], changes = [], httpPaths = [] } = info.version?.config ?? {};
-  const rule = data && invokeRule(data, info.name, timers.length + changes.length > 0);
+  const isClosed = Boolean(useCall('Workers/ListSharing', { env, name: info.name }, { staleMs: 0 }).data?.functions[0]?.closedAs);
+  const rule = data && invokeRule(data, info.name, isClosed || timers.length + changes.length > 0);
   return (
     <Section title={t('function.title')} actions={<Link to={['policy']}>{t('function.change')}</Link>}>
       {error && <ErrorNote error={error} onRetry={refetch} />}
@@ -26,6 +29,7 @@ export function InvokeRule({ env, info }: { env: string; info: FunctionInfo }) {
           facts={[
             { label: t('rule.label'), value: <Text code>{rule.value}</Text> },
             { label: t('function.source'), value: words(rule.name).title },
+            { label: tFunctions('sharing.reason'), value: isClosed && tFunctions('closedAsHandler') },
             { label: t('function.http'), value: httpPaths.length > 0 && rule.value !== 'true' && t('function.httpClosed') },
           ]}
         />

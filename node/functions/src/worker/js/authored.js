@@ -1,0 +1,41 @@
+'use strict';
+/*
+ * Tells the node when the sensitive members of a nested call's event come from the calling function, and not from its client.
+ *
+ * The node refuses a client's imitation of a payment notice or a pushed message (`handlers/shape.rs`), and removes the ids from its
+ * `userInfo`. A function that has checked a payment or its caller may write such an event itself. It has done so if its source
+ * writes those members and its own event lacks them.
+ */
+
+const { endsWith, includes } = require('./intrinsics');
+
+const NOTICE = '(result|return)_?code|trade_?state|refund_?status';
+const MESSAGE = '\\b(MsgType|Event|FromUserName|OutTradeNo|GoodsInfo|WeChatPayInfo)\\b';
+
+/** For each kind of member, how it appears in an event and in source that writes it. */
+const USER_INFO = { inEvent: /userInfo/, inSource: /\buserInfo['"]?\s*[:=]\s*\{[^}]*\bopenId\b|\buserInfo\.openId\s*=[^=]/ };
+const OF_WECHAT = [
+  { inEvent: new RegExp(NOTICE, 'i'), inSource: new RegExp(`(${NOTICE})['"]?\\s*:|\\.query(Order|Refund)\\(`, 'i') },
+  { inEvent: new RegExp(MESSAGE), inSource: new RegExp(`${MESSAGE}['"]?\\s*:`) },
+];
+/** An escaped letter or an encoded body could hide any member. */
+const ENCODED = /(\\u00|%)([46][1-9a-f]|[57][0-9a]|5f)|isBase64Encoded(?!":false)/i;
+
+/**
+ * @param {string} sent The JSON of the event.
+ * @param {{openid?: string, isPrivileged?: boolean}} caller
+ * @param {{text: string, mentions(pattern: RegExp): boolean}} origin The event and the source of the calling function.
+ * @returns {string} `sent`, if need be with white space that `JSON.stringify` never writes.
+ */
+function markAuthored(sent, caller, { text, mentions }) {
+  if (!endsWith(sent, '}')) return sent;
+  // The node writes the ids of a WeChat user in any case.
+  const kinds = (caller.openid ? OF_WECHAT : [...OF_WECHAT, USER_INFO]).filter(({ inEvent }) => inEvent.test(sent));
+  // A result of `queryOrder` has a new nonce, so it is recognized even if the page has sent an earlier result.
+  const nonce = /"nonceStr":"(\w{32})"/.exec(sent)?.[1];
+  const isResult = nonce !== undefined && !includes(text, nonce) && !/[\\%]/.test(text);
+  const isOwn = () => !ENCODED.test(text) && kinds.every(({ inEvent, inSource }) => (!inEvent.test(text) || (isResult && inEvent === OF_WECHAT[0].inEvent)) && mentions(inSource));
+  return kinds.length > 0 && (caller.isPrivileged || isOwn()) ? `${sent.slice(0, -1)}\r}` : sent;
+}
+
+module.exports = { markAuthored };

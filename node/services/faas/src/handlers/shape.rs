@@ -1,0 +1,174 @@
+//! Recognizes an event that imitates a payment notice or a pushed message.
+//!
+//! The worker's `authored.js` lists the same members.
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::value::RawValue;
+use yunbase_base::ejson::well_formed;
+
+const RESULT_CODES: [&str; 2] = ["resultCode", "returnCode"];
+/// Apps use these for their own purposes too, so they count only together with one of [`ORDER_NUMBERS`].
+const STATUSES: [&str; 6] = [
+    "tradeState",
+    "refundStatus",
+    "result_code",
+    "return_code",
+    "trade_state",
+    "refund_status",
+];
+const ORDER_NUMBERS: [&str; 7] = [
+    "outTradeNo",
+    "outRefundNo",
+    "transactionId",
+    "refundId",
+    "attach",
+    "out_trade_no",
+    "out_refund_no",
+];
+const MESSAGE_MEMBERS: [&str; 6] = [
+    "MsgType",
+    "Event",
+    "FromUserName",
+    "OutTradeNo",
+    "GoodsInfo",
+    "WeChatPayInfo",
+];
+/// Members that functions unwrap, as in `event.body ? JSON.parse(event.body) : event`.
+const WRAPPERS: [&str; 4] = ["body", "data", "queryStringParameters", "__proto__"];
+/// An event as a string, with a body as a string, which has `data`.
+const DEPTH_MAX: u8 = 5;
+
+/// For each kind of event, a member by which a function could take this one for it.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Shape {
+    pub(super) notice: Option<&'static str>,
+    /// It has a result code and an order number, spelled as only `cloudPay` spells them.
+    pub(super) is_full_notice: bool,
+    pub(super) message: Option<&'static str>,
+}
+
+impl Shape {
+    pub(super) fn of(event: &[u8]) -> Self {
+        let mut shape = Self::default();
+        shape.read_json(&String::from_utf8_lossy(event), false, 0);
+        shape
+    }
+
+    fn read_json(&mut self, json: &str, may_be_base64: bool, depth: u8) {
+        if depth >= DEPTH_MAX {
+            return;
+        }
+        match json.trim_start().bytes().next() {
+            Some(b'{') => {
+                let members: BTreeMap<String, &RawValue> =
+                    serde_json::from_str(json).unwrap_or_default();
+                self.note(|name| members.get(name).map(|value| may_be_success(value.get())));
+                let may_be_base64 = members.contains_key("isBase64Encoded");
+                for inner in WRAPPERS.iter().filter_map(|name| members.get(*name)) {
+                    self.read_json(inner.get(), may_be_base64, depth + 1);
+                }
+            }
+            Some(b'"') => {
+                let text: String = serde_json::from_str(json).unwrap_or_default();
+                match may_be_base64.then(|| STANDARD.decode(&text)) {
+                    Some(Ok(bytes)) => self.read_body(&String::from_utf8_lossy(&bytes), depth),
+                    _ => self.read_body(&text, depth),
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Reads `text` as JSON and as a form.
+    fn read_body(&mut self, text: &str, depth: u8) {
+        self.read_json(&well_formed(text), false, depth + 1);
+        let known = [
+            &RESULT_CODES[..],
+            &STATUSES,
+            &ORDER_NUMBERS,
+            &MESSAGE_MEMBERS,
+        ]
+        .concat();
+        let fields = form_urlencoded::parse(text.as_bytes()).filter(|(_, value)| !value.is_empty());
+        let mut found = BTreeMap::new();
+        for (name, value) in fields.filter(|(name, _)| known.iter().any(|one| name == one)) {
+            *found.entry(name).or_insert(false) |= may_be_success(&value);
+        }
+        self.note(|name| found.get(name).copied());
+    }
+
+    /// For each member that is present, `member` tells whether it [`may_be_success`].
+    fn note(&mut self, member: impl Fn(&str) -> Option<bool>) {
+        let has = |name: &str| member(name).is_some();
+        let first = |names: &[&'static str]| names.iter().copied().find(|name| has(name));
+        let has_order = first(&ORDER_NUMBERS).is_some();
+        let code = RESULT_CODES
+            .into_iter()
+            .find(|name| member(name).is_some_and(|is_success| is_success || has_order));
+        let status = first(&STATUSES).filter(|_| has_order);
+        self.notice = self.notice.or(code).or(status);
+        self.is_full_notice |= code.is_some() && has("outTradeNo");
+        self.message = self.message.or(first(&MESSAGE_MEMBERS));
+    }
+}
+
+/// JavaScript also takes `["SUCCESS"]` for that string, and escapes can spell it.
+fn may_be_success(value: &str) -> bool {
+    value.contains('\\') || value.to_uppercase().contains("SUCCESS")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_notice_is_found_in_any_spelling_and_wrapper() {
+        let deep = format!("{}{}", "[".repeat(500), "]".repeat(500));
+        let notice = format!(r#"{{"a":1e999,"b":{deep},"\u0072esultCode":["SUCCESS"]}}"#);
+        let wrapped = [
+            json!(notice),
+            json!({ "body": notice }),
+            json!({ "body": r#" {"\ud800":1,"resultCode":"\u0053UCCESS"}"# }),
+            json!({ "body": STANDARD.encode(&notice), "isBase64Encoded": true }),
+            json!({ "body": "a=1&%72esultCode=SUCCESS" }),
+            json!({ "queryStringParameters": { "resultCode": "SUCCESS" } }),
+            json!({ "data": { "resultCode": "SUCCESS" } }),
+        ];
+        for event in wrapped
+            .map(|event| event.to_string())
+            .iter()
+            .chain([&notice])
+        {
+            assert_eq!(
+                Shape::of(event.as_bytes()).notice,
+                Some("resultCode"),
+                "{event}"
+            );
+        }
+        let refund = Shape::of(br#"{"refundStatus":"SUCCESS","outRefundNo":"1"}"#);
+        assert_eq!(refund.notice, Some("refundStatus"));
+        assert_eq!(Shape::of(br#"{"Event":"a"}"#).message, Some("Event"));
+    }
+
+    #[test]
+    fn ordinary_events_imitate_nothing() {
+        for event in [
+            json!({ "action": "refund", "outTradeNo": "1", "transactionId": "2", "totalFee": 9 }),
+            json!({ "action": "list", "refundStatus": "SUCCESS" }),
+            json!({ "lastPayment": { "resultCode": "SUCCESS" }, "body": "Event" }),
+            json!({ "action": "return", "returnCode": "SF123" }),
+            json!(null),
+        ] {
+            assert_eq!(
+                Shape::of(event.to_string().as_bytes()),
+                Shape::default(),
+                "{event}"
+            );
+        }
+    }
+}
