@@ -6,11 +6,18 @@ const load = require;
 
 const MINI_PROGRAM = 'node/commands/project/src/init/sample/miniprogram/**';
 const MINI_PROGRAM_GLOBALS = ['App', 'Page', 'clearTimeout', 'console', 'setTimeout', 'wx'];
+const REPLACEABLE_METHODS = /^(at|endsWith|fill|find|findIndex|findLast|flat|flatMap|includes|repeat|replaceAll|startsWith)$/;
 
 module.exports = [
   load('@eslint/js').configs.recommended,
   { languageOptions: { sourceType: 'commonjs' } },
   { ignores: [MINI_PROGRAM], languageOptions: { globals: load('globals').node } },
+  // These files run beside the code of functions, which may have replaced the methods.
+  {
+    files: ['node/functions/src/worker/js/*.js'],
+    ignores: ['**/{intrinsics,server,vendor,windows}.js'],
+    rules: { 'no-restricted-syntax': ['error', { selector: `CallExpression[callee.property.name=${REPLACEABLE_METHODS}]`, message: 'Use intrinsics.js.' }] },
+  },
   // The editor of WeChat DevTools may run extensions on Node.js 12.
   { files: ['client/editor/src/**'], languageOptions: { ecmaVersion: 2019 } },
   { files: [`${MINI_PROGRAM}/*.js`], languageOptions: { globals: Object.fromEntries(MINI_PROGRAM_GLOBALS.map((name) => [name, 'readonly'])) } },

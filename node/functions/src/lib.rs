@@ -23,7 +23,7 @@
 //! # What it promises
 //! * **One function a process.** A worker serves one version and is never given to another.
 //! * **One identity at a time.** A worker has one call at a time unless its version asks for more. Work that a handler did not
-//!   await goes on beside later calls, with the identity of its own call, until that call's time limit.
+//!   await keeps the worker, and the identity of its call, until that call's time limit.
 //! * **Harm stays inside.** A worker that hangs, crashes, floods or leaks costs its own call; its whole process tree is killed.
 //!   A function that dies of each call is slowed down, and gets spare processor time where there is some.
 //! * **Bounded.** Workers, queues, frames, results and what is printed have limits (`limits.rs`).

@@ -6,6 +6,7 @@
 mod budget;
 mod compiled;
 mod crashes;
+mod findings;
 #[cfg(test)]
 mod functions_test;
 mod gateway;
@@ -13,6 +14,8 @@ mod growth;
 mod job;
 #[cfg(test)]
 mod kit_test;
+#[cfg(test)]
+mod neighbours_test;
 mod pace;
 mod pool;
 #[cfg(test)]
@@ -20,6 +23,7 @@ mod pool_test;
 mod preload;
 mod prewarm;
 mod shared;
+mod timers;
 #[cfg(test)]
 mod unawaited_test;
 
@@ -33,6 +37,7 @@ pub use yunbase_functions_types::Gateway;
 
 pub(crate) use self::budget::Charge;
 pub(crate) use self::compiled::Compiled;
+pub(crate) use self::findings::Findings;
 use self::job::Answer;
 pub(crate) use self::job::Job;
 pub(crate) use self::pool::Place;
@@ -40,6 +45,7 @@ use self::pool::{Placed, Pool};
 use self::prewarm::Prewarmed;
 use self::shared::Shared;
 pub(crate) use self::shared::{Entry, Family, PROCESS_VARIABLES, Seat};
+pub(crate) use self::timers::Timers;
 use crate::call::{CallError, Completion, Invocation, LateOutput, Observed, Reason, Version};
 use crate::egress::Policy;
 use crate::limits::RunnerLimits;
@@ -140,6 +146,24 @@ impl Runner {
         Launcher::size_tmp(total_mib);
         let workers_mib = budget.total_mib();
         tracing::info!(total_mib, workers_mib, "memory budget for function workers");
+    }
+
+    /// Keeps what it learns about versions in `file`, across restarts. Call it before any function runs.
+    #[doc(hidden)]
+    pub fn keep_findings_in(&self, file: PathBuf) {
+        self.pool.findings().open(file);
+    }
+
+    /// What a version has done to a shared worker, also before a restart.
+    #[doc(hidden)]
+    pub fn harm_of(&self, version_id: &str, package: &str) -> Option<String> {
+        self.pool.findings().harm(version_id, package)
+    }
+
+    /// Whether a timer of a version has sent a request after a later call had taken its instance.
+    #[doc(hidden)]
+    pub fn has_late_timer(&self, version_id: &str, package: &str) -> bool {
+        self.pool.findings().has_late_timer(version_id, package)
     }
 
     /// The same runner, for calls that have `depth` running calls above them.

@@ -6,6 +6,7 @@
 mod answered;
 mod calls;
 mod channel;
+mod hold;
 mod link;
 mod meter;
 mod output;
@@ -17,7 +18,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -30,13 +31,14 @@ use tokio::time::{sleep, sleep_until, timeout};
 use self::answered::Answered;
 use self::calls::{Calls, Memory, Running};
 use self::channel::{Channel, Closed, Message, Request};
+use self::hold::Hold;
 use self::link::Link;
 use self::output::{Output, Pipes};
 use crate::activity::Activity;
 use crate::call::{CallError, Completion, Ended, Invocation, Observed, Reason, Version};
 use crate::egress::Policy;
 use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, RunnerLimits, SHORT_DRAIN, START_MAX};
-use crate::runner::{Charge, Compiled, Gateway, Job, Place};
+use crate::runner::{Charge, Compiled, Gateway, Job, Place, Timers};
 use crate::sandbox::{Connector, Sandbox, SandboxError};
 use crate::server::Host;
 
@@ -111,16 +113,17 @@ enum Over {
     Gone(Closed),
 }
 
-/// What comes before the event of a call: two lengths, then the identity and the context.
-fn head(invocation: &Invocation) -> Vec<u8> {
+/// What comes before the event of a call: a byte of flags (`js/holds.js`), two lengths, then the identity and the context.
+fn head(invocation: &Invocation, timers: Timers, may_reuse: bool) -> Vec<u8> {
+    let flags = [u8::from(timers.was_late) | (u8::from(may_reuse) << 1)];
     let identity = serde_json::to_vec(&invocation.identity).unwrap_or_default();
     let length = |bytes: &[u8]| u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes();
     let lengths = [length(&identity), length(&invocation.context)].concat();
-    [&lengths[..], &identity, &invocation.context].concat()
+    [&flags[..], &lengths, &identity, &invocation.context].concat()
 }
 
 fn timed_out(call: &Running) -> Reason {
-    Reason::TimedOut(call.until - call.taken)
+    Reason::TimedOut((call.until - call.taken).saturating_sub(call.extension))
 }
 
 /// Waits for a killed process; tells how it has ended.
@@ -157,6 +160,7 @@ pub(crate) struct Worker {
     /// What was printed while no call ran. It is told with the next one.
     strays: Output,
     answered: Answered,
+    hold: Option<Hold>,
     /// What serves its connections to the cluster and to others.
     ways: JoinSet<()>,
 }
@@ -186,6 +190,7 @@ impl Worker {
             charge: None,
             strays: Output::default(),
             answered: Answered::default(),
+            hold: None,
             ways: JoinSet::new(),
         };
         if let Some(compiled) = compiled {
@@ -318,6 +323,10 @@ impl Worker {
             if calls.len() == 0 && !is_open {
                 break Over::Unused;
             }
+            let held_until = self
+                .hold
+                .filter(|_| calls.len() == 0)
+                .map(|hold| hold.until);
             // Not in a fixed order: a flood of frames must not hide the alarm.
             let next = tokio::select! {
                 message = self.link.receive() => match message {
@@ -329,6 +338,7 @@ impl Worker {
                     job
                 }
                 () = self.answered.flush() => None,
+                () = sleep_until(held_until.unwrap_or(loaded).into()), if held_until.is_some() => break Over::Unused,
                 // Goes off for the first call after a pause, too, and is then set for that one.
                 () = &mut long, if calls.len() > 0 && !stands_back => {
                     let from = calls.long_from().unwrap_or_else(Instant::now);
@@ -376,7 +386,7 @@ impl Worker {
         };
 
         let is_asked = !matches!(over, Over::Gone(_));
-        match is_asked {
+        match is_asked || (self.hold.is_some() && calls.len() == 0) {
             true => place.close(),
             false => place.crashed(),
         }
@@ -445,6 +455,12 @@ impl Worker {
         calls: &mut Calls,
         place: &Place,
     ) {
+        // The pool has counted this call already, so the place that is freed here is not offered to another.
+        if self.hold.take().is_some()
+            && let Some(other) = place.done()
+        {
+            place.give_back(other);
+        }
         let mut next = Some(job);
         while let Some(job) = next.take() {
             let Some(invocation) = &job.invocation else {
@@ -453,7 +469,7 @@ impl Worker {
                 job.answer(Ok(Completion::default()));
                 continue;
             };
-            let head = head(invocation);
+            let head = head(invocation, place.timers(), true);
             let event = invocation.event.clone();
             let taken = Instant::now();
             self.answered.until = Some(taken + version.timeout);
@@ -462,6 +478,7 @@ impl Worker {
                 counters: self.activity().counters(),
                 taken,
                 until: invocation.deadline.min(taken + version.timeout),
+                extension: Duration::ZERO,
                 output: Output::default(),
                 is_cold: calls.is_first() && job.queued < loaded,
                 job,
@@ -475,9 +492,13 @@ impl Worker {
         let (result, is_settled) = match self.outcome_in(message) {
             Ok(outcome) => outcome,
             Err(Message::Spoiled(_)) => {
-                place.crashed();
+                match calls.len() {
+                    0 => place.close(),
+                    _ => place.crashed(),
+                }
                 return None;
             }
+            Err(Message::Hold(message)) => return self.hear_of_hold(id, message, calls, place),
             Err(printed) => {
                 self.print(id, &printed, calls);
                 return None;
@@ -495,7 +516,7 @@ impl Worker {
             computed: (after.computed - before.computed) / (calls.len() as u32 + 1),
         };
         // First free, then answered: who calls again at once finds this worker.
-        let next = place.done();
+        let next = self.hold_or_free(id, place);
         self.conclude(id, call, result);
         next
     }

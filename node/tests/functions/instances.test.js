@@ -235,17 +235,22 @@ describe('harmful functions', { concurrency: true }, () => {
     await assertSeparated('exits', /calls process\.exit/);
   });
 
-  for (const [name, reason] of [['loops', /computes for over a second/], ['kills', /crashed a shared worker/]]) {
-    test(`a function that ${name === 'loops' ? 'loops' : 'kills its process'} is found among the suspects, and no call runs twice`, async () => {
-      const finish = await waitingPeer(name);
-      await assert.rejects(call(name, { harm: `${name}-1` }));
-      assert.equal(await finish(), 'failed');
-      await retry(async () => assert.notEqual((await call(name)).worker, (await call(`${name}-peer`)).worker));
-      await assert.rejects(call(name, { harm: `${name}-2` }));
-      assert.deepEqual([await marks(`${name}-1`), await marks(`${name}-2`)], [1, 1]);
-      await assertSeparated(name, reason);
-    });
-  }
+  test('a function that loops is found at once, and no call runs twice', async () => {
+    const finish = await waitingPeer('loops');
+    await assert.rejects(call('loops', { harm: 'loops' }));
+    await assertSeparated('loops', /computes for over a second/);
+    assert.deepEqual([await finish(), await marks('loops')], ['failed', 1]);
+  });
+
+  test('a function that kills its process is found among the suspects, and no call runs twice', async () => {
+    const finish = await waitingPeer('kills');
+    await assert.rejects(call('kills', { harm: 'kills-1' }));
+    assert.equal(await finish(), 'failed');
+    await retry(async () => assert.notEqual((await call('kills')).worker, (await call('kills-peer')).worker));
+    await assert.rejects(call('kills', { harm: 'kills-2' }));
+    assert.deepEqual([await marks('kills-1'), await marks('kills-2')], [1, 1]);
+    await assertSeparated('kills', /crashed a shared worker/);
+  });
 
   test('a function that leaks ends up alone, and no call runs twice', async () => {
     assert.equal((await call('leaks')).worker, (await call('leaks-peer')).worker);

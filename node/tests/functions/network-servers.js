@@ -89,4 +89,25 @@ function redis() {
   });
 }
 
-module.exports = { listen, newCertificate, redis, smtp };
+/**
+ * A MySQL server that returns the text of each query; for `SLEEP n`, after that many milliseconds.
+ * @param {any} mysql2 The package.
+ * @returns {net.Server}
+ */
+const mysql = (mysql2) => mysql2.createServer((/** @type {any} */ connection) => {
+  const column = { catalog: 'def', schema: '', table: '', orgTable: '', name: 'sql', orgName: 'sql' };
+  connection.stream.setNoDelay(true);
+  connection.on('error', () => {}).on('query', (/** @type {string} */ sql) => setTimeout(() => {
+    connection.writeTextResult([{ sql }], [{ ...column, characterSet: 33, columnLength: 255, columnType: 253, flags: 0, decimals: 0 }]);
+    connection.sequenceId = 0;
+  }, Number(/^SLEEP (\d+)/.exec(sql)?.[1] ?? 0)));
+  connection.serverHandshake({
+    protocolVersion: 10, serverVersion: '8.0.0', connectionId: 1, statusFlags: 2, characterSet: 33, capabilityFlags: 0xf7df,
+    authCallback: (/** @type {unknown} */ _, /** @type {(error: null) => void} */ done) => {
+      done(null);
+      connection.sequenceId = 0;
+    },
+  });
+})._server;
+
+module.exports = { listen, mysql, newCertificate, redis, smtp };

@@ -13,7 +13,7 @@ const net = require('node:net');
 require('../js/own-cluster')({ portOffset: 1250, count: 1, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: '127.0.0.1/32,127.0.0.2/32' } });
 const harness = require('./harness');
 const { newWechatUser } = require('./callers');
-const { listen, newCertificate, redis, smtp } = require('./network-servers');
+const { listen, mysql, newCertificate, redis, smtp } = require('./network-servers');
 const { folderWith } = require('./runtime-folders');
 
 const { cli, dev, packages } = harness;
@@ -133,30 +133,17 @@ test('nodemailer sends with STARTTLS and with TLS to an allowed host', async () 
 });
 
 test('mysql2 runs a query', async () => {
-  const server = packages('mysql2').createServer((connection) => {
-    connection.on('error', () => {}).on('query', (sql) => {
-      const column = { catalog: 'def', schema: '', table: '', orgTable: '', name: 'sql', orgName: 'sql' };
-      connection.writeTextResult([{ sql }], [{ ...column, characterSet: 33, columnLength: 255, columnType: 253, flags: 0, decimals: 0 }]);
-    });
-    connection.serverHandshake({
-      protocolVersion: 10, serverVersion: '8.0.0', connectionId: 1, statusFlags: 2, characterSet: 33, capabilityFlags: 0xf7df,
-      authCallback: (_, done) => {
-        done(null);
-        connection.sequenceId = 0;
-      },
-    });
-  });
   const rows = await run(async (options) => {
     const connection = await require('mysql2/promise').createConnection(options);
     const [found] = await connection.query('SELECT 1');
     connection.destroy();
     return found;
-  }, { host: NAME, port: await listen(server._server), user: 'app' });
+  }, { host: NAME, port: await listen(mysql(packages('mysql2'))), user: 'app' });
   assert.deepEqual(rows, [{ sql: 'SELECT 1' }]);
 });
 
-test('a Redis connection serves later calls, whose callbacks never see the call that opened it', async () => {
-  const options = { host: NAME, port: await listen(redis()), enableReadyCheck: false };
+test('a Redis connection serves later calls, and its callbacks run as the call that uses it', async () => {
+  const options = { host: NAME, port: await listen(redis()), enableReadyCheck: false, disableClientInfo: true };
   const first = await run(async (options) => {
     globalThis.redis = new (require('ioredis'))(options);
     await globalThis.redis.set('a', 'kept');
@@ -168,7 +155,7 @@ test('a Redis connection serves later calls, whose callbacks never see the call 
     globalThis.redis.disconnect();
     return answer;
   });
-  assert.deepEqual([value, inEvent], ['kept', 'none']);
+  assert.deepEqual([value, inEvent], ['kept', own]);
   assert.ok(own && own !== first);
 });
 

@@ -12,7 +12,7 @@ const { folderWith } = require('./runtime-folders');
 const { cli, collection, dev, eventually, newFunction, refusal, rows } = harness;
 const OLD_SDKS = ['0.8', '1', '2.0', '2.2'];
 const SDK = "const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });";
-const names = Object.fromEntries(['unawaited', 'busy', 'files', 'rooted', 'who', 'legacy', ...OLD_SDKS].map((key) => [key, newFunction()]));
+const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'legacy', ...OLD_SDKS].map((key) => [key, newFunction()]));
 const call = (key, data, user) => harness.call(names[key], data, { node: dev.http[0], token: user?.token });
 const users = [];
 
@@ -26,6 +26,16 @@ const unawaited = async ({ name, delayMs }) => {
   if (delayMs === 0) store();
   else setTimeout(store, delayMs);
   return process.env.TCB_SEQID;
+};
+
+const polling = async ({ name, step }) => {
+  globalThis.step = step;
+  if (step === 3) return;
+  const interval = setInterval(() => {
+    if (globalThis.step !== step + 1) return;
+    clearInterval(interval);
+    cloud.database().collection(name).add({ data: { step, openid: cloud.getWXContext().OPENID ?? 'none' } });
+  }, 20);
 };
 
 const busy = async () => {
@@ -83,6 +93,7 @@ const legacy = async ({ pfx }) => {
 test.before(async () => {
   cli('deploy', folderWith(harness, {
     [names.unawaited]: { preamble: SDK, main: unawaited },
+    [names.polling]: { preamble: SDK, main: polling },
     [names.busy]: { main: busy, config: { timeout: 2 } },
     [names.files]: { main: files, files: { 'data.txt': 'packaged' }, config: { memorySize: 128 } },
     [names.rooted]: { main: async () => require('helper'), files: { 'helper.js': 'module.exports = 42;' } },
@@ -152,8 +163,25 @@ test('work that is not awaited completes although its function is deployed again
   await eventually(1, async () => assert.equal((await notes().where({ from: 'old version' }).count()).total, 1));
 });
 
+test('an interval that writes during a later call never gets its user, and doctor reports it', async () => {
+  const notes = await collection();
+  const stored = async () => (await notes().orderBy('step', 'asc').get()).data.map(({ openid }) => openid);
+  const step = (number) => call('polling', { name: notes.collectionName, step: number }, users[(number - 1) % 2]);
+  await step(1);
+  await step(2);
+  await eventually(1, async () => assert.deepEqual(await stored(), [users[0].openid]));
+  await step(3);
+  await eventually(1, async () => assert.deepEqual(await stored(), [users[0].openid, 'none']));
+  const headers = { authorization: `Bearer ${dev.secretId}.${dev.secretKey}`, 'content-type': 'application/json', ...harness.ANEW };
+  const { findings } = await (await fetch(`${dev.http[0]}/yunbase.v1.Doctor/Diagnose`, { method: 'POST', headers, body: '{}' })).json();
+  assert.deepEqual(findings.filter(({ check }) => check === 'late_timer').map(({ subject }) => subject), [names.polling]);
+});
+
 test('a function that keeps a socket, an interval and timers stays warm beyond its time limit', async () => {
-  const counts = [await call('busy'), await call('busy'), await call('busy')];
+  const counts = [await call('busy')];
+  // The server of a new connection may still send a greeting for the first call.
+  await harness.pause(1000);
+  counts.push(await call('busy'), await call('busy'));
   await harness.pause(2200);
   assert.deepEqual([...counts, await call('busy')], [1, 2, 3, 4]);
   await eventually(1, () => assert.deepEqual(rows('fn', 'logs', names.busy).map((entry) => entry.outcome), Array(4).fill('ok')));

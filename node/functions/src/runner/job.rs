@@ -1,7 +1,7 @@
 //! A call on its way to a worker, and the way back for its answer.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 
@@ -9,6 +9,10 @@ use crate::call::{CallError, Completion, Invocation, LateOutput, Observed};
 use crate::server::{Host, Lease};
 
 pub(super) type Answer = Result<Completion, CallError>;
+
+/// How long a call waits for another call's timer. A nested one has a parent with a time limit of a few seconds.
+const WAIT_MAX: Duration = Duration::from_secs(5);
+const NESTED_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Without an invocation or a request it only wants the function loaded.
 #[derive(Debug)]
@@ -60,6 +64,16 @@ impl Job {
     /// Whether it only wants the function loaded.
     pub(super) fn is_preparation(&self) -> bool {
         self.invocation.is_none() && self.request.is_none()
+    }
+
+    /// Whether it is well within its time if it gets a worker at `then`.
+    pub(crate) fn can_wait_until(&self, then: Instant) -> bool {
+        let wait_max = if self.is_nested {
+            NESTED_WAIT_MAX
+        } else {
+            WAIT_MAX
+        };
+        then - self.queued < wait_max.min((self.deadline - self.queued) / 2)
     }
 
     pub(super) fn is_wanted(&self, now: Instant) -> bool {

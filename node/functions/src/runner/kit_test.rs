@@ -91,6 +91,13 @@ impl Kit {
         }
     }
 
+    /// The same, with or without shared workers.
+    pub(super) async fn sharing(is_shared: bool, change: impl FnOnce(&mut RunnerOptions)) -> Self {
+        let mut kit = Self::new(change).await;
+        kit.runner = kit.runner.sharing(is_shared.then_some("all"));
+        kit
+    }
+
     /// A function of these files.
     pub(super) fn package(&self, name: &str, files: &[(&str, &str)]) -> Version {
         write(&self.folder.path().join("packages").join(name), files);
@@ -125,6 +132,14 @@ impl Kit {
     pub(super) async fn value(&self, version: &Arc<Version>, event: Value) -> Value {
         let completion = self.call(version, event).await.unwrap();
         serde_json::from_slice(&completion.result).unwrap()
+    }
+}
+
+pub(super) async fn until(is_so: impl Fn() -> bool) {
+    let deadline = Instant::now() + LONG;
+    while !is_so() {
+        assert!(Instant::now() < deadline);
+        tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }
 

@@ -5,6 +5,7 @@
 
 mod group;
 mod place;
+mod reuse;
 mod room;
 
 use std::collections::HashMap;
@@ -19,12 +20,13 @@ use yunbase_load::Processors;
 
 use self::group::Group;
 pub(crate) use self::place::Place;
+use self::reuse::Pressure;
 use self::room::Start;
-use super::RunnerFacts;
 use super::budget::{Budget, Charge};
 use super::job::Job;
 use super::pace::Pace;
 use super::prewarm::Prewarmed;
+use super::{Findings, RunnerFacts};
 use crate::call::{CallError, Reason, Version};
 use crate::limits::{
     GROW_AFTER, LOAD_FAILURES_MAX, RunnerLimits, SWEEP_EVERY, WAITING_BYTES_MAX, WAITING_CALLS_MAX,
@@ -67,6 +69,7 @@ pub(super) struct Pool {
     state: Mutex<State>,
     limits: Arc<RunnerLimits>,
     prewarmed: Prewarmed,
+    findings: Arc<Findings>,
     /// Workers that have left the pool and are finishing work that was not awaited.
     draining: Semaphore,
     /// Bytes that waiting calls may still hold: outer ones, and nested ones.
@@ -117,6 +120,7 @@ impl Pool {
             ),
             queue_room: [(); 2].map(|()| Arc::new(Semaphore::new(WAITING_BYTES_MAX))),
             queued: Arc::default(),
+            findings: Arc::default(),
             limits,
             prewarmed,
         });
@@ -147,6 +151,10 @@ impl Pool {
 
     pub(super) fn budget(&self) -> &Arc<Budget> {
         self.prewarmed.budget()
+    }
+
+    pub(super) fn findings(&self) -> &Arc<Findings> {
+        &self.findings
     }
 
     pub(super) fn prewarmed(&self) -> &Prewarmed {
@@ -194,12 +202,19 @@ impl Pool {
         if group.outer_queue().0 >= self.limits.queue_max {
             group.expire(now);
         }
-        let room = self.admit(&state, &state.groups[&version.id], &job)?;
+        let room = self.admit(&state, &state.groups[&version.id], &job);
+        let room = room.or_else(|_| {
+            if let Some(group) = state.groups.get_mut(&version.id) {
+                group.reuse(&self.findings, Pressure::Refusing, now);
+            }
+            self.admit(&state, &state.groups[&version.id], &job)
+        })?;
         let Some(group) = state.groups.get_mut(&version.id) else {
             return Err(stopping().reason);
         };
         let number = job.number;
         group.push(job, room);
+        group.reuse(&self.findings, Pressure::MayGrow, now);
         self.queued.notify_one();
         if group.workers() == 0 && group.in_line_since.is_none() {
             self.schedule(&mut state);

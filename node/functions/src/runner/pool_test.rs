@@ -18,11 +18,7 @@ const SLEEPS: &str = "exports.main = async (ms) => {
 
 /// Waits until something is so: workers end in their own time.
 async fn until(kit: &Kit, is_so: impl Fn(super::RunnerFacts) -> bool) {
-    let begin = Instant::now();
-    while !is_so(kit.runner.facts()) {
-        assert!(begin.elapsed() < LONG, "{:?}", kit.runner.facts());
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
+    super::kit_test::until(|| is_so(kit.runner.facts())).await;
 }
 
 #[tokio::test]

@@ -230,6 +230,9 @@ impl Shared {
                 let why = format!("its memory limit is above {FUNCTION_MIB_MAX} MiB");
                 state.exclude(&version, why);
             }
+            if let Some(why) = self.pool.findings().harm(&version.id, &version.package) {
+                state.exclude(&version, why);
+            }
             self.place(&mut state, family, Entry { version, job, back }, true);
         }
         returned.await.ok()
@@ -272,7 +275,12 @@ impl Shared {
     /// Moves the waiting calls of a family to where their versions run now.
     fn rearrange(self: &Arc<Self>, state: &mut State, family: &Family) {
         let lanes = state.lanes.iter_mut().filter(|(id, _)| id.0 == *family);
-        let entries: Vec<Entry> = lanes.flat_map(|(_, lane)| lane.extract(|_| true)).collect();
+        let mut entries = Vec::new();
+        for (_, lane) in lanes {
+            // The pace so far may be that of a function that is leaving.
+            lane.pace = Pace::default();
+            entries.extend(lane.extract(|_| true));
+        }
         for entry in entries {
             self.place(state, family.clone(), entry, false);
         }
@@ -287,7 +295,11 @@ impl Shared {
             return;
         };
         let budget = self.pool.budget();
-        let is_needed = lane.open.is_empty() && (first.job.is_nested || state.workers.is_empty());
+        // The processes of a function that has harmed a worker must not take the memory for that worker's successor.
+        let versions = state.workers.values().flat_map(|worker| &worker.versions);
+        let is_successor = versions.filter(|one| one.id == first.version.id).count() == 1;
+        let is_needed = lane.open.is_empty()
+            && (first.job.is_nested || is_successor || state.workers.is_empty());
         let Some(charge) = budget
             .reserve()
             .or_else(|| is_needed.then(|| budget.force()))
@@ -322,7 +334,7 @@ impl Shared {
         let mut queued = Vec::new();
         state.lanes.retain(|id, lane| {
             for late in lane.extract(|entry| !entry.job.is_wanted(now)) {
-                let why = "the node's shared workers are busy, or it has no memory for another";
+                let why = "the node's shared workers are busy with calls or with work that calls did not await, or it has no memory for another";
                 late.refuse(Reason::NotStarted(why.into()));
             }
             if let Some(first) = lane.waiting.front() {

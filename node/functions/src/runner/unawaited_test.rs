@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 use tokio::sync::mpsc;
 
-use super::kit_test::{Kit, LONG, invocation};
+use super::kit_test::{Kit, LONG, invocation, until};
 use crate::call::{LateOutput, Version};
 
 /// Calls as a user. Returns the result, and the lines that the call prints after it.
@@ -25,6 +25,124 @@ async fn call_as(
     let completion = kit.runner.call_with(version, invocation, Some(late)).await;
     let result = String::from_utf8(completion.unwrap().result.to_vec()).unwrap();
     (result, lines)
+}
+
+/// With one process for a function, or one instance if the function keeps an interval.
+async fn at_capacity(is_shared: bool) -> Kit {
+    Kit::sharing(is_shared, |options| {
+        options.limits.workers_per_version_max = 1;
+    })
+    .await
+}
+
+#[tokio::test]
+async fn it_keeps_the_module_variables_from_the_next_call() {
+    let text = r"
+        const echo = new (require('worker_threads').Worker)(`const { parentPort } = require('worker_threads');
+            parentPort.on('message', () => setTimeout(() => parentPort.postMessage(1), 30));`, { eval: true });
+        const steps = [
+            (next) => require('child_process').exec('echo a; sleep 0.03', next),
+            (next) => echo.once('message', next).postMessage(1),
+            (next) => require('http').get(JSON.parse(process.env.TCB_CONTEXT_CNFG).URL, next),
+            (next) => require('fs').readFile(__filename, next),
+            (next) => setTimeout(next, 30),
+        ];
+        const run = (at) => (steps[at] ? steps[at](() => run(at + 1)) : console.log(openid, process.env.WX_OPENID));
+        let openid;
+        exports.main = async () => { openid = process.env.WX_OPENID; run(0); };";
+    let kit = Kit::new(|_| {}).await;
+    let function = kit.function("steps", text);
+    for users in [["ann", "bob"], ["cai", "dan"]] {
+        let mut outputs = Vec::new();
+        for user in users {
+            outputs.push((user, call_as(&kit, &function, user).await.1));
+        }
+        for (user, mut lines) in outputs {
+            assert_eq!(lines.recv().await.unwrap(), format!("{user} {user}"));
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_instance_with_work_at_the_time_limit_is_not_used_again() {
+    let text = r"
+        const silent = require('net').createServer().listen(0, '127.0.0.1');
+        const listening = require('events').once(silent, 'listening');
+        let calls = 0;
+        exports.main = async () => { await listening; require('http').get(`http://127.0.0.1:${silent.address().port}`); return ++calls; };";
+    let case = async |is_shared| {
+        let kit = at_capacity(is_shared).await;
+        let mut version = kit.package("stuck", &[("index.js", text)]);
+        version.timeout = Duration::from_secs(1);
+        let version = Arc::new(version);
+        assert_eq!(kit.value(&version, json!(0)).await, 1);
+        tokio::time::sleep(version.timeout * 3 / 2).await;
+        assert_eq!(kit.value(&version, json!(0)).await, 1);
+    };
+    tokio::join!(case(false), case(true));
+}
+
+#[tokio::test]
+async fn a_forgotten_timer_gives_way_at_capacity_until_one_sends_a_request() {
+    let text = r"
+        setInterval(() => {}, 1000);
+        let [calls, resume] = [0];
+        const request = () => require('http').get(JSON.parse(process.env.TCB_CONTEXT_CNFG).URL, () => console.log(process.env.WX_OPENID));
+        exports.main = async (event) => {
+            if (event === 'forgets' || event === 'late') setTimeout(() => {}, 100_000);
+            if (event === 'late') new Promise((done) => { resume = done; }).then(request);
+            if (event === 'resumes') resume();
+            if (event === 'holds') setTimeout(() => console.log(calls), 200);
+            return ++calls;
+        };";
+    for is_shared in [false, true] {
+        let kit = at_capacity(is_shared).await;
+        let function = kit.function("race", text);
+        for (event, calls) in [("plain", "1"), ("forgets", "2"), ("forgets", "3")] {
+            assert_eq!(call_as(&kit, &function, event).await.0, calls);
+        }
+        let is_reported = || kit.runner.has_late_timer(&function.id, &function.package);
+        assert!(!is_reported());
+        let (_, mut lines) = call_as(&kit, &function, "late").await;
+        call_as(&kit, &function, "resumes").await;
+        assert!(
+            lines
+                .recv()
+                .await
+                .unwrap()
+                .contains("after a later call had begun")
+        );
+        assert_eq!(lines.recv().await.unwrap(), "late");
+        until(is_reported).await;
+
+        let (calls, mut lines) = call_as(&kit, &function, "holds").await;
+        call_as(&kit, &function, "plain").await;
+        assert_eq!(lines.recv().await.unwrap(), calls);
+    }
+}
+
+#[tokio::test]
+async fn a_refresh_loop_or_a_socket_without_replies_keeps_no_call_waiting_for_the_time_limit() {
+    let text = r"
+        const sink = require('net').createServer().listen(0, '127.0.0.1');
+        const listening = require('events').once(sink, 'listening');
+        const request = () => require('http').get(JSON.parse(process.env.TCB_CONTEXT_CNFG).URL);
+        const refresh = () => { request(); setTimeout(refresh, 200); };
+        let [calls, socket] = [0];
+        exports.main = async (event) => {
+            await listening;
+            if (event === 'writes') (socket ??= require('net').connect(sink.address().port, '127.0.0.1')).write('a');
+            if (calls === 0) setTimeout(event === 'loops' ? refresh : request, 10);
+            return ++calls;
+        };";
+    let kit = at_capacity(false).await;
+    let case = async |event: &str| {
+        let function = kit.function(event, text);
+        for calls in 1..=4 {
+            assert_eq!(kit.value(&function, json!(event)).await, calls);
+        }
+    };
+    tokio::join!(case("loops"), case("writes"));
 }
 
 #[tokio::test]

@@ -1,7 +1,6 @@
 //! Calls that have been answered. Work that their handlers did not await may go on until their time limit.
 //!
-//! The worker takes further calls meanwhile, so this costs a call without such work no message and no wait. The host only has to log
-//! what the work prints, and to let it finish before it ends the process.
+//! The host logs what that work prints, and lets it finish before it ends the process.
 
 use std::collections::VecDeque;
 use std::time::Instant;

@@ -19,10 +19,20 @@ pub(super) struct Running {
     pub(super) taken: Instant,
     /// When it has to be over.
     pub(super) until: Instant,
+    /// The part of that time that it was given because other functions computed.
+    pub(super) extension: Duration,
     pub(super) output: Output,
     pub(super) is_cold: bool,
     /// The worker's counters when it took the call.
     pub(super) counters: Counters,
+}
+
+impl Running {
+    /// When its caller stops waiting.
+    pub(super) fn deadline(&self) -> Instant {
+        let invocation = self.job.invocation.as_ref();
+        invocation.map_or(self.until, |invocation| invocation.deadline)
+    }
 }
 
 /// The calls that the process has, by the numbers that the frames name them by.
@@ -62,6 +72,25 @@ impl Calls {
 
     pub(super) fn take(&mut self, id: u32) -> Option<Running> {
         self.running.remove(&id)
+    }
+
+    pub(super) fn is_only(&self, id: u32) -> bool {
+        self.running.len() == 1 && self.running.contains_key(&id)
+    }
+
+    /// Gives a call more time, as far as its caller waits.
+    pub(super) fn extend(&mut self, id: u32, time: Duration) {
+        if let Some(call) = self.running.get_mut(&id) {
+            let time = time.min(call.deadline() - call.until);
+            call.until += time;
+            call.extension += time;
+        }
+    }
+
+    /// The calls that should be over.
+    pub(super) fn late(&self, now: Instant) -> impl Iterator<Item = (u32, &Running)> {
+        let calls = self.running.iter().map(|(id, call)| (*id, call));
+        calls.filter(move |(_, call)| call.until <= now)
     }
 
     /// Where what a call prints goes.

@@ -4,12 +4,14 @@
 //! Nothing that arrives is trusted: the function can write frames too.
 
 use std::io::{ErrorKind, IoSlice};
+use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
 use serde::Deserialize;
 use tokio::io::AsyncReadExt;
 
 use crate::call::Level;
+use crate::runner::Timers;
 use crate::sandbox::{Reader, Stream, Writer};
 
 const HEADER: usize = 9;
@@ -79,7 +81,18 @@ pub(super) enum Message {
     /// Bytes of output that the worker has left out.
     Cut(u64),
     Line(Level, Bytes),
+    Hold(HoldMessage),
     Shared(SharedMessage),
+}
+
+/// What a worker says about work that a call did not await.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HoldMessage {
+    /// The call keeps its instance after its result. With a time, it only waits for a timer that is due after that time.
+    Held(Option<Duration>),
+    Released,
+    /// A finding about the version; in a shared worker, that with the frame's number.
+    Timers(Timers),
 }
 
 /// What only a shared worker says.
@@ -98,6 +111,17 @@ pub(super) enum SharedMessage {
     Limited,
     /// The call's instance has called `process.exit`.
     Exited(String),
+    /// The call's instance was ended to free memory.
+    OutOfMemory,
+    /// Code of the version with the frame's number runs next. Any other number means that this is unknown.
+    Running,
+    /// Code of the version with the frame's number has run for long without a pause.
+    LongTurn {
+        cpu: Duration,
+        elapsed: Duration,
+    },
+    /// Like `Alone`, for something that has affected other functions.
+    Harmful(String),
 }
 
 #[derive(Debug, PartialEq, Eq, Deserialize)]
@@ -232,6 +256,10 @@ impl Channel {
 fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
     let text = |payload: &[u8]| String::from_utf8_lossy(payload).into_owned();
     let clause = |payload: &[u8]| text(payload).chars().take(CLAUSE_MAX).collect::<String>();
+    let millis = |text: &str| match text.parse::<u32>() {
+        Ok(millis) => Ok(Duration::from_millis(millis.into())),
+        Err(_) => Err(Closed::Garbled),
+    };
     Ok(match kind {
         16 => Message::Ready,
         17 => Message::Loaded,
@@ -248,6 +276,12 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         26 => Message::Action(payload),
         27 => Message::Waiting,
         28 => Message::Compiled(payload),
+        29 if payload.is_empty() => Message::Hold(HoldMessage::Held(None)),
+        29 => Message::Hold(HoldMessage::Held(Some(millis(&text(&payload))?))),
+        30 => Message::Hold(HoldMessage::Released),
+        31 => Message::Hold(HoldMessage::Timers(
+            serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?,
+        )),
         32 => Message::Line(Level::Debug, payload),
         33 => Message::Line(Level::Info, payload),
         34 => Message::Line(Level::Warn, payload),
@@ -259,6 +293,15 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         68 => Message::Shared(SharedMessage::Alone(clause(&payload))),
         69 => Message::Shared(SharedMessage::Limited),
         70 => Message::Shared(SharedMessage::Exited(clause(&payload))),
+        71 => Message::Shared(SharedMessage::OutOfMemory),
+        72 => Message::Shared(SharedMessage::Running),
+        73 => {
+            let times = text(&payload);
+            let (cpu, elapsed) = times.split_once(' ').ok_or(Closed::Garbled)?;
+            let (cpu, elapsed) = (millis(cpu)?, millis(elapsed)?);
+            Message::Shared(SharedMessage::LongTurn { cpu, elapsed })
+        }
+        74 => Message::Shared(SharedMessage::Harmful(clause(&payload))),
         _ => return Err(Closed::Garbled),
     })
 }

@@ -5,20 +5,26 @@ use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-const FILES: [(&str, &str); 32] = [
+const FILES: &[(&str, &str)] = &[
     ("advice.js", include_str!("js/advice.js")),
+    ("authored.js", include_str!("js/authored.js")),
     ("calls.js", include_str!("js/calls.js")),
     ("child.js", include_str!("js/child.js")),
     ("children.js", include_str!("js/children.js")),
     ("compiled.js", include_str!("js/compiled.js")),
+    ("connections.js", include_str!("js/connections.js")),
     ("direct.js", include_str!("js/direct.js")),
     ("egress.js", include_str!("js/egress.js")),
     ("ejson.js", include_str!("js/ejson.js")),
     ("frames.js", include_str!("js/frames.js")),
     ("globals.js", include_str!("js/globals.js")),
+    ("holds.js", include_str!("js/holds.js")),
     ("instances.js", include_str!("js/instances.js")),
+    ("intrinsics.js", include_str!("js/intrinsics.js")),
     ("legacy.js", include_str!("js/legacy.js")),
     ("load.js", include_str!("js/load.js")),
+    ("loop.js", include_str!("js/loop.js")),
+    ("memory.js", include_str!("js/memory.js")),
     ("modules.js", include_str!("js/modules.js")),
     ("names.js", include_str!("js/names.js")),
     ("network.js", include_str!("js/network.js")),
@@ -26,17 +32,19 @@ const FILES: [(&str, &str); 32] = [
     ("packages.js", include_str!("js/packages.js")),
     ("paths.js", include_str!("js/paths.js")),
     ("printing.js", include_str!("js/printing.js")),
+    ("requests.js", include_str!("js/requests.js")),
     ("resources.js", include_str!("js/resources.js")),
     ("root.js", include_str!("js/root.js")),
     ("sdk-copies.js", include_str!("js/sdk-copies.js")),
     ("sdk.js", include_str!("js/sdk.js")),
     ("server-node.js", include_str!("js/server-node.js")),
     ("server.js", include_str!("js/server.js")),
-    ("shared.js", include_str!("js/shared.js")),
     ("sources.js", include_str!("js/sources.js")),
     ("thread.js", include_str!("js/thread.js")),
+    ("turns.js", include_str!("js/turns.js")),
     ("vendor.js", include_str!("js/vendor.js")),
     ("windows.js", include_str!("js/windows.js")),
+    ("work.js", include_str!("js/work.js")),
     ("worker.js", include_str!("js/worker.js")),
 ];
 

@@ -3,6 +3,9 @@
 //! The process reports each call before it begins it. A call without that report has not run, and goes to another worker if this one
 //! ends; any other call fails with the worker, and is never run again.
 
+mod admission;
+mod harm;
+mod holds;
 mod watchdog;
 
 use std::collections::{BTreeMap, HashMap};
@@ -14,9 +17,12 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 use tokio::time::sleep_until;
 
+use self::admission::{Room, VERSION_CALLS_MAX};
+use self::harm::{COMPUTES, Excess};
+use self::holds::Holds;
 use self::watchdog::{Verdict, Watchdog};
 use super::calls::{Calls, Running};
-use super::channel::{Closed, Message, Request, SharedMessage};
+use super::channel::{Closed, HoldMessage, Message, Request, SharedMessage};
 use super::output::Output;
 use super::{Worker, head, timed_out};
 use crate::call::{CallError, Completion, Observed, Reason, Version};
@@ -28,16 +34,6 @@ use crate::sandbox::{PACKAGES_MAX, SandboxError};
 const SHARED_REQUESTS_MAX: usize = 2048;
 /// Connections of all instances together to outside hosts.
 const CONNECTIONS_MAX: usize = 512;
-/// Calls in one worker, and of one version in it, other than nested ones. Each may need an instance.
-const CALLS_MAX: usize = 400;
-const VERSION_CALLS_MAX: usize = 200;
-/// No further call is sent while this many have not begun, so that a queue forms in the node, where it is measured and bounded.
-const UNBEGUN_MAX: usize = 8;
-/// Nor while this many recent requests are in progress: the node is then what calls wait for.
-const RECENT_REQUESTS_MAX: usize = 32;
-/// Both limits grow by one for this many waiting calls. On a saturated node this task gets a turn only after thousands of others,
-/// and must then send enough calls to get its share of the time.
-const WAITING_PER_EXTRA_CALL: usize = 12;
 /// A worker that has been given this many versions is replaced.
 const VERSIONS_MAX: usize = 4096;
 /// How often time limits and the queue are looked at, with and without calls.
@@ -72,14 +68,17 @@ struct Define<'a> {
 /// A version that the process knows. Its number is its place in [`Session::versions`].
 struct Known {
     version: Arc<Version>,
+    /// Including those that have been answered and keep their instances.
     calls: usize,
     calls_max: usize,
     loaded: Option<Instant>,
+    excess: Excess,
 }
 
 struct Session<'a> {
     worker: Worker,
     seat: &'a Seat,
+    memory_mib: u32,
     versions: Vec<Known>,
     /// The numbers of the versions that are not retired, by id.
     numbers: HashMap<String, usize>,
@@ -88,6 +87,11 @@ struct Session<'a> {
     unbegun: BTreeMap<u32, (usize, Entry)>,
     calls: Calls,
     version_of: HashMap<u32, usize>,
+    holds: Holds,
+    /// The version whose code is running, or ran last.
+    running: Option<usize>,
+    /// When the process last answered a ping.
+    ponged: Instant,
     /// The version whose modules are being evaluated.
     loading: Option<usize>,
     /// The versions of calls that have timed out since the process was last heard.
@@ -132,12 +136,16 @@ impl Worker {
         let mut session = Session {
             worker: self,
             seat,
+            memory_mib,
             versions: Vec::new(),
             numbers: HashMap::new(),
             folders: HashMap::new(),
             unbegun: BTreeMap::new(),
             calls: Calls::default(),
             version_of: HashMap::new(),
+            holds: Holds::default(),
+            running: None,
+            ponged: Instant::now(),
             loading: None,
             late: Vec::new(),
             watchdog: Watchdog::default(),
@@ -148,7 +156,7 @@ impl Worker {
             computed: Duration::ZERO,
         };
         let closed = session.serve().await;
-        session.finish(closed, memory_mib).await;
+        session.finish(closed).await;
     }
 }
 
@@ -166,7 +174,9 @@ impl Session<'_> {
                 self.take_calls().await;
             }
             let is_done = self.calls.len() == 0 && (self.unbegun.is_empty() || self.is_blocked);
-            if !self.is_open && is_done {
+            // A process that only computes for a while still owes other functions their work.
+            let is_owed = self.is_blocked && self.holds.len() > 0 && self.worker.has_work_left();
+            if !self.is_open && is_done && !is_owed {
                 return None;
             }
             let soon = Instant::now() + BUSY_TICK;
@@ -199,30 +209,6 @@ impl Session<'_> {
         }
     }
 
-    /// Takes no more calls, and has the scheduler separate the versions that were running; all of them if `is_anyone`.
-    fn blame(&mut self, why: &str, is_anyone: bool) {
-        let mut numbers: Vec<usize> = self
-            .version_of
-            .values()
-            .chain(&self.late)
-            .copied()
-            .collect();
-        if is_anyone || numbers.is_empty() {
-            numbers = self.numbers.values().copied().collect();
-        }
-        if let Some(loading) = self.loading.filter(|_| !is_anyone) {
-            numbers = vec![loading];
-        }
-        let known = numbers
-            .into_iter()
-            .filter_map(|number| self.versions.get(number));
-        let versions = known.filter(|known| known.loaded.is_some() || self.loading.is_some());
-        let versions = versions.map(|known| known.version.clone()).collect();
-        if std::mem::take(&mut self.is_open) {
-            self.seat.blame(versions, why);
-        }
-    }
-
     /// Forgets retired versions, and sends the waiting calls that the process has room for.
     async fn take_calls(&mut self) {
         let Some(retired) = self.seat.report(self.load()) else {
@@ -233,18 +219,8 @@ impl Session<'_> {
             link.send(Request::Forget, number as u32, b"", b"");
         }
         while self.is_open {
-            let extra = self.waiting / WAITING_PER_EXTRA_CALL;
-            let is_full = self.unbegun.len() >= UNBEGUN_MAX + extra
-                || self.load() >= CALLS_MAX
-                || self.worker.link.recent_requests() >= RECENT_REQUESTS_MAX + extra
-                || self.watchdog.is_doubtful();
-            let has_room = |version: &Version| {
-                let known = self
-                    .numbers
-                    .get(&version.id)
-                    .and_then(|number| self.versions.get(*number));
-                known.is_none_or(|known| known.calls < known.calls_max)
-            };
+            let is_full = self.is_full();
+            let has_room = |entry: &Entry| self.room_for(entry).is_some();
             let entry;
             (entry, self.waiting) = self.seat.take(is_full, has_room);
             let Some(entry) = entry else {
@@ -301,6 +277,7 @@ impl Session<'_> {
             calls: 0,
             calls_max: VERSION_CALLS_MAX,
             loaded: None,
+            excess: Excess::default(),
         });
         Ok(number)
     }
@@ -310,7 +287,9 @@ impl Session<'_> {
         let mut first = (number as u32).to_le_bytes().to_vec();
         let mut event = &b""[..];
         if let Some(invocation) = &entry.job.invocation {
-            first.extend(head(invocation));
+            let timers = self.seat.findings().timers(&entry.version);
+            let may_reuse = self.room_for(&entry) == Some(Room::Reused);
+            first.extend(head(invocation, timers, may_reuse));
             event = &invocation.event;
         }
         self.worker.activity().called(entry.job.arrived);
@@ -339,8 +318,10 @@ impl Session<'_> {
     fn begin(&mut self, id: u32) {
         let Some((number, Entry { version, job, .. })) = self.unbegun.remove(&id) else {
             // It has been answered as late.
+            self.running = None;
             return self.worker.link.send(Request::Discard, id, b"", b"");
         };
+        self.running = Some(number);
         let taken = Instant::now();
         let known = self.versions.get_mut(number);
         let loaded = known.map_or(taken, |known| *known.loaded.get_or_insert(taken));
@@ -355,6 +336,7 @@ impl Session<'_> {
             counters: self.worker.activity().counters(),
             taken,
             until: invocation.deadline.min(taken + version.timeout),
+            extension: Duration::ZERO,
             output: Output::default(),
             is_cold: job.queued < loaded,
             job,
@@ -372,6 +354,10 @@ impl Session<'_> {
     fn hear(&mut self, id: u32, message: Message) {
         let (result, is_settled) = match message {
             Message::Shared(SharedMessage::Exited(how)) => (Err(Reason::Exited(how)), false),
+            Message::Shared(SharedMessage::OutOfMemory) => {
+                (Err(Reason::OutOfMemory(self.memory_mib)), false)
+            }
+            Message::Hold(message) => return self.hear_of_hold(id, message),
             Message::Shared(message) => return self.hear_of_instances(id, message),
             Message::Spoiled(why) if why.is_empty() => return self.close(),
             Message::Spoiled(why) => return self.blame(&why, true),
@@ -399,6 +385,33 @@ impl Session<'_> {
         self.worker.conclude(id, call, result);
     }
 
+    fn hear_of_hold(&mut self, id: u32, message: HoldMessage) {
+        let findings = self.seat.findings();
+        match message {
+            HoldMessage::Held(timer) => {
+                let number = self.version_of.get(&id).copied();
+                if let Some(number) = number.or_else(|| self.holds.version_of(id))
+                    && let Some(known) = self.versions.get_mut(number)
+                {
+                    let timer = timer.filter(|left| !findings.timers(&known.version).needs(*left));
+                    let due = timer.map(|left| Instant::now() + left);
+                    known.calls += usize::from(self.holds.insert(id, number, due));
+                }
+            }
+            HoldMessage::Released => {
+                if let Some(number) = self.holds.remove(id) {
+                    self.worker.activity().paused();
+                    self.release(number);
+                }
+            }
+            HoldMessage::Timers(timers) => {
+                if let Some(known) = self.versions.get(id as usize) {
+                    findings.note_timers(&known.version, timers);
+                }
+            }
+        }
+    }
+
     fn hear_of_instances(&mut self, id: u32, message: SharedMessage) {
         let workers_max = self.worker.limits.workers_per_version_max;
         match (message, self.versions.get_mut(id as usize)) {
@@ -409,7 +422,18 @@ impl Session<'_> {
             }
             (SharedMessage::Loading, Some(_)) => {
                 self.heard();
-                self.loading = Some(id as usize);
+                (self.loading, self.running) = (Some(id as usize), Some(id as usize));
+            }
+            (SharedMessage::Harmful(why), _) => self.expel(id as usize, &why),
+            (SharedMessage::Running, known) => {
+                self.running = known.map(|_| id as usize);
+                if self.running.is_some() && self.loading.is_none() {
+                    // The CPU time so far was not this version's.
+                    self.watchdog.heard();
+                }
+            }
+            (SharedMessage::LongTurn { cpu, elapsed }, _) => {
+                self.note_long_turn(id as usize, cpu, elapsed);
             }
             (SharedMessage::Begun, _) => {
                 self.heard();
@@ -425,14 +449,17 @@ impl Session<'_> {
                     self.seat.give_back(entry);
                 }
             }
-            (SharedMessage::Pong, _) => self.heard(),
+            (SharedMessage::Pong, _) => {
+                self.heard();
+                self.ponged = Instant::now();
+            }
             _ => {}
         }
     }
 
     fn tick(&mut self) {
         let now = Instant::now();
-        while let Some((id, _)) = self.calls.next_late().filter(|(_, until)| *until <= now) {
+        for id in self.timed_out_calls(now) {
             let Some((number, call)) = self.take_running(id) else {
                 break;
             };
@@ -449,7 +476,7 @@ impl Session<'_> {
                 ended: Some(Box::default()),
             }));
         }
-        if self.load() == 0 && self.late.is_empty() {
+        if self.load() + self.holds.len() == 0 && self.late.is_empty() {
             if self.seat.is_unneeded(now - self.used) {
                 self.close();
             }
@@ -464,13 +491,13 @@ impl Session<'_> {
             Verdict::Ping => self.worker.link.send(Request::Ping, 0, b"", b""),
             Verdict::Blocked => {
                 self.is_blocked = true;
-                self.blame("it computes for over a second without a pause", false);
+                self.blame_running(COMPUTES);
             }
         }
     }
 
     /// Ends the process, and settles every call that it has.
-    async fn finish(mut self, closed: Option<Closed>, memory_mib: u32) {
+    async fn finish(mut self, closed: Option<Closed>) {
         if closed.is_none() && !self.is_blocked {
             self.worker.drain(true).await;
             self.worker.end(&mut self.calls, true).await;
@@ -483,22 +510,19 @@ impl Session<'_> {
             unknown.into_iter().for_each(|id| self.begin(id));
         }
         let is_out_of_memory = self.worker.is_out_of_memory();
-        let mut numbers = self.version_of.values();
-        let only = numbers
-            .next()
-            .filter(|first| numbers.all(|other| other == *first));
-        let reason = match (is_out_of_memory, only) {
-            (true, Some(_)) => Reason::OutOfMemory(memory_mib),
-            (true, None) => Reason::Exited("the shared worker ran out of memory".into()),
-            (false, _) => Reason::Exited(how),
-        };
-        let why = match is_out_of_memory {
-            true => "it has exhausted the memory of a shared worker",
-            false => "it has crashed a shared worker",
-        };
-        self.blame(why, false);
-        for call in self.calls.take_all() {
-            self.worker.answer(call, |_| Err(reason.clone()));
+        match is_out_of_memory {
+            true => self.blame_running("it has exhausted the memory of a shared worker"),
+            false => self.blame("it has crashed a shared worker", false),
+        }
+        for (id, number) in std::mem::take(&mut self.version_of) {
+            let reason = match (is_out_of_memory, self.running == Some(number)) {
+                (true, true) => Reason::OutOfMemory(self.memory_mib),
+                (true, false) => Reason::Exited("the shared worker ran out of memory".into()),
+                (false, _) => Reason::Exited(how.clone()),
+            };
+            if let Some(call) = self.calls.take(id) {
+                self.worker.answer(call, |_| Err(reason));
+            }
         }
         for (_, entry) in std::mem::take(&mut self.unbegun).into_values() {
             self.seat.give_back(entry);

@@ -208,6 +208,7 @@ impl Engine {
             preload,
         });
         let runner = runner.await.map_err(|error| error.to_string())?;
+        runner.keep_findings_in(options.folder.join("findings"));
         if let Some(total_mib) = self.0.memory_mib.get() {
             runner.limit_memory(*total_mib);
         }

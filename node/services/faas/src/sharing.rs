@@ -118,6 +118,18 @@ impl Sharing {
         listed
     }
 
+    /// The names of the functions whose timers have sent a request during a later call on this node.
+    pub(crate) fn with_late_timers(&self, env: &str, lives: Vec<Live>) -> Vec<String> {
+        let Some(runner) = self.0.engine.started() else {
+            return Vec::new();
+        };
+        let late = lives.into_iter().filter(|Live { function, version }| {
+            let id = worker_id(env, &function.name, version.number, function.generation);
+            runner.has_late_timer(&id, &version.digest)
+        });
+        late.map(|live| live.function.name).collect()
+    }
+
     async fn why_alone(&self, env: &str, live: &Live, deadline: Instant) -> Option<Alone> {
         let Live { function, version } = live;
         if version.config.is_server() {
@@ -144,7 +156,9 @@ impl Sharing {
             return Some(Alone::Setting);
         }
         let id = worker_id(env, &function.name, version.number, function.generation);
-        self.0.engine.started()?.why_alone(&id).map(Alone::Code)
+        let runner = self.0.engine.started()?;
+        let harm = runner.harm_of(&id, &version.digest);
+        harm.or_else(|| runner.why_alone(&id)).map(Alone::Code)
     }
 
     /// Retires the workers of each environment that is deleted or whose setting changes, until the node stops.

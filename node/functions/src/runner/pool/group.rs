@@ -31,6 +31,10 @@ pub(super) struct Slot {
     pub(super) is_server: bool,
     /// The depths of its calls, ascending. The deepest is taken to end first.
     pub(super) running: Vec<u32>,
+    /// Its call has been answered, and has left work.
+    pub(super) is_held: bool,
+    /// Set if that call only waits for a timer, which is due then.
+    pub(super) timer: Option<Instant>,
     pub(super) calls: u64,
     pub(super) since: Instant,
     pub(super) used: Instant,
@@ -64,6 +68,8 @@ pub(super) struct Group {
     pub(super) failure: Option<(Reason, Instant)>,
     pub(super) crashes: Crashes,
     pub(super) is_retired: bool,
+    /// When a call last got a worker that was waiting for a timer.
+    pub(super) reused: Option<Instant>,
 }
 
 impl Slot {
@@ -75,6 +81,31 @@ impl Slot {
     pub(super) fn begin(&mut self, depth: u32) {
         let at = self.running.partition_point(|other| *other <= depth);
         self.running.insert(at, depth);
+    }
+
+    /// The depths of its calls, without one that only waits for a timer.
+    pub(super) fn active(&self) -> &[u32] {
+        match self.timer {
+            Some(_) => &[],
+            None => &self.running,
+        }
+    }
+
+    /// Returns the call if the worker cannot take it.
+    pub(super) fn send(&mut self, job: Job, now: Instant) -> Option<Job> {
+        let depth = job.depth;
+        if self.timer.take().is_some() {
+            // The entry that remains after the earlier call has ended must have the new depth.
+            self.running.fill(depth);
+        }
+        self.used = now;
+        match self.jobs.try_send(job) {
+            Ok(()) => {
+                self.begin(depth);
+                None
+            }
+            Err(error) => Some(error.into_inner()),
+        }
     }
 }
 
@@ -93,6 +124,7 @@ impl Group {
             failure: None,
             crashes: Crashes::default(),
             is_retired: false,
+            reused: None,
         }
     }
 
@@ -100,17 +132,17 @@ impl Group {
         self.slots.len() + self.starting
     }
 
-    fn concurrency(&self) -> usize {
+    pub(super) fn concurrency(&self) -> usize {
         self.version.concurrency.max(1) as usize
     }
 
     pub(super) fn running(&self) -> usize {
-        self.slots.iter().map(|slot| slot.running.len()).sum()
+        self.slots.iter().map(|slot| slot.active().len()).sum()
     }
 
     /// Whether a call of at least this depth runs.
     pub(super) fn runs_as_deep(&self, depth: u32) -> bool {
-        let mut deepest = self.slots.iter().filter_map(|slot| slot.running.last());
+        let mut deepest = self.slots.iter().filter_map(|slot| slot.active().last());
         deepest.any(|deepest| *deepest >= depth)
     }
 
@@ -189,17 +221,9 @@ impl Group {
     }
 
     fn run(&mut self, job: Job, now: Instant) -> Option<Job> {
-        let Some(slot) = self.free_slot() else {
-            return Some(job);
-        };
-        let depth = job.depth;
-        slot.used = now;
-        match slot.jobs.try_send(job) {
-            Ok(()) => {
-                slot.begin(depth);
-                None
-            }
-            Err(error) => Some(error.into_inner()),
+        match self.free_slot() {
+            Some(slot) => slot.send(job, now),
+            None => Some(job),
         }
     }
 
@@ -269,8 +293,14 @@ impl Group {
     }
 
     pub(super) fn describe(&self) -> String {
+        let held = match self.slots.iter().filter(|slot| slot.is_held).count() {
+            0 => String::new(),
+            count => {
+                format!("; {count} workers are occupied by work or timers that calls did not await")
+            }
+        };
         format!(
-            "the function {} has {} calls running in {} workers and {} waiting",
+            "the function {} has {} calls running in {} workers and {} waiting{held}",
             self.version.function,
             self.running(),
             self.slots.len(),

@@ -7,11 +7,12 @@ use std::time::Instant;
 use tokio::sync::{SemaphorePermit, mpsc};
 
 use super::group::{Group, Slot};
+use super::reuse::Pressure;
 use super::{Pool, stopping};
 use crate::call::{CallError, Reason, Version};
 use crate::limits::{GONE_MAX, LOAD_PAUSE};
 use crate::runner::crashes::Crashes;
-use crate::runner::{Charge, Job, refused};
+use crate::runner::{Charge, Job, Timers, refused};
 use crate::server::Host;
 use crate::worker::{LoadError, Worker};
 
@@ -127,6 +128,8 @@ impl Place {
             charge: worker.charge(),
             is_server: self.host.is_some(),
             running: Vec::new(),
+            is_held: false,
+            timer: None,
             calls: 0,
             since: now,
             used: now,
@@ -154,14 +157,38 @@ impl Place {
         self.pool.schedule(&mut state);
     }
 
+    pub(crate) fn timers(&self) -> Timers {
+        self.pool.findings.timers(&self.version)
+    }
+
+    pub(crate) fn note_timers(&self, timers: Timers) {
+        self.pool.findings.note_timers(&self.version, timers);
+    }
+
+    /// The worker's call has been answered, and keeps its place. With `timer`, it only waits for that time.
+    pub(crate) fn hold(&self, timer: Option<Instant>) {
+        let mut state = self.pool.state.lock();
+        if let Some(group) = state.groups.get_mut(&self.version.id)
+            && let Some(slot) = group.slots.iter_mut().find(|slot| slot.id == self.id)
+            // Otherwise the next call is on its way.
+            && slot.running.len() == 1
+        {
+            (slot.is_held, slot.timer) = (true, timer);
+            group.reuse(&self.pool.findings, Pressure::MayGrow, Instant::now());
+        }
+    }
+
     /// A call is over. Gives the next one, if the worker is to take one.
     pub(crate) fn done(&self) -> Option<Job> {
         let now = Instant::now();
         let mut state = self.pool.state.lock();
         let group = state.groups.get_mut(&self.version.id)?;
         let at = group.slots.iter().position(|slot| slot.id == self.id)?;
+        let concurrency = group.concurrency();
         let slot = group.slots.get_mut(at)?;
         slot.running.pop();
+        (slot.is_held, slot.timer) = (false, None);
+        let has_next = slot.running.len() >= concurrency;
         slot.calls += 1;
         slot.used = now;
         let is_over = slot.is_worn(&self.pool.limits, now) || self.is_on_probation;
@@ -176,6 +203,9 @@ impl Place {
         }
         if may_give_way && state.give_way(&self.version.id, self.id, now) {
             self.pool.schedule(&mut state);
+            return None;
+        }
+        if has_next {
             return None;
         }
         let group = state.groups.get_mut(&self.version.id)?;

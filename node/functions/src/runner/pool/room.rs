@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::group::Group;
+use super::reuse::Pressure;
 use super::{Place, Pool, State};
 use crate::limits::{
     BUSY_GROWTH_PAUSE, FAIR_AFTER, IN_USE_FOR, LOAD_COUNTS_FOR, NESTED_EXTRA_WORKERS,
@@ -51,6 +52,12 @@ impl Pool {
         let (now, mut has_queue) = (Instant::now(), false);
         for group in state.groups.values_mut() {
             group.dispatch(now);
+            let pressure =
+                match state.is_full || group.workers() >= self.limits.workers_per_version_max {
+                    true => Pressure::AtCapacity,
+                    false => Pressure::MayGrow,
+                };
+            group.reuse(&self.findings, pressure, now);
             has_queue |= !group.waiting.is_empty();
         }
         if has_queue {
@@ -127,6 +134,7 @@ impl Pool {
         let (budget, workers) = (self.budget(), state.workers());
         let (group, workers_max) = (state.groups.get(&applicant.id)?, self.limits.workers_max);
         let is_deploy = group.waiting.front()?.job.is_preparation();
+        let has_timers = group.first_timer().is_some();
         if workers < workers_max {
             let sizes = group.slots.iter().filter_map(|slot| slot.charge.upgrade());
             let reserved = match sizes.map(|charge| charge.kib()).max() {
@@ -142,6 +150,10 @@ impl Pool {
         }
         let stalled = applicant.stalled.0;
         if stalled.is_none() && applicant.workers > 0 && budget.excess_kib() > 0 {
+            return None;
+        }
+        // Timers that may be forgotten cost no other function its worker.
+        if has_timers {
             return None;
         }
         if let Some(victim) = state.least_used(Some(&applicant.id)) {
@@ -231,7 +243,7 @@ impl State {
         let groups = self.groups.iter();
         let groups = groups.filter(|(id, group)| Some(*id) != except && !group.needs_all_workers());
         let idle = groups.flat_map(|(id, group)| {
-            let idle = group.slots.iter().filter(|slot| slot.running.is_empty());
+            let idle = group.slots.iter().filter(|slot| slot.active().is_empty());
             idle.map(move |slot| (slot.used, slot.id, id))
         });
         idle.min().map(|(used, slot, group)| Victim {

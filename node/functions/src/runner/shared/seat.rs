@@ -9,7 +9,7 @@ use super::suspects::Suspects;
 use super::{Entry, Family, LaneId, Shared, State};
 use crate::call::{Reason, Version};
 use crate::limits::GONE_MAX;
-use crate::runner::Charge;
+use crate::runner::{Charge, Findings};
 
 /// The memory limit of a shared worker, unless the budget is smaller.
 const WORKER_MIB_MAX: u32 = 768;
@@ -41,6 +41,10 @@ impl Seat {
 
     pub(crate) fn family(&self) -> &Family {
         &self.lane.0
+    }
+
+    pub(crate) fn findings(&self) -> &Arc<Findings> {
+        self.shared.pool.findings()
     }
 
     /// The life of a worker, which is started for a call of `first`.
@@ -78,7 +82,7 @@ impl Seat {
     pub(crate) fn take(
         &self,
         is_full: bool,
-        has_room: impl Fn(&Version) -> bool,
+        has_room: impl Fn(&Entry) -> bool,
     ) -> (Option<Entry>, usize) {
         let (now, mut state) = (Instant::now(), self.shared.state.lock());
         let Some(lane) = state.lanes.get_mut(&self.lane) else {
@@ -89,9 +93,10 @@ impl Seat {
             let has_waited = is_first || now - entry.job.queued >= HELP_AFTER;
             has_waited && (entry.job.is_nested || !is_full)
         };
-        let at = lane.waiting.iter().take_while(is_due).position(|entry| {
-            entry.job.is_wanted(now) && (entry.job.is_nested || has_room(&entry.version))
-        });
+        let at =
+            lane.waiting.iter().take_while(is_due).position(|entry| {
+                entry.job.is_wanted(now) && (entry.job.is_nested || has_room(entry))
+            });
         let entry = at.and_then(|at| lane.remove(at));
         let waiting = lane.waiting.len();
         if entry.as_ref().is_some_and(|entry| !entry.job.is_nested) {
@@ -158,6 +163,8 @@ impl Seat {
                 state.exclude(version, why.to_owned());
                 let suspects = state.suspects.get(self.family());
                 if suspects.is_some_and(|all| all.lane_of(&version.id).is_some()) {
+                    // One crash may have had a cause outside the worker, but this version was a suspect already.
+                    self.findings().note_harm(version, why);
                     state.suspects.remove(self.family());
                 }
             }

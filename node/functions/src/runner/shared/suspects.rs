@@ -1,4 +1,4 @@
-//! Finds the version that blocks, crashes or exhausts a shared worker when several could have.
+//! Finds the version that harms a shared worker when the worker cannot name it, as after a crash.
 //!
 //! The suspects are divided between two workers. When one of those fails, its suspects are divided again and all others return to
 //! their family's worker, so the search never takes more than two further workers.

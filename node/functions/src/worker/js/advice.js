@@ -1,6 +1,8 @@
 'use strict';
 // Explains the load errors that come from how a package is built or installed, and says how to proceed.
 
+const { find, replaceAll } = require('./intrinsics');
+
 /** What packages say when their compiled part is missing, or was built for another system. */
 const NATIVE = /Cannot find module '[^']*(\.node|\/build\/(Release|Debug)\/[^']*)'|Could not locate the bindings file|No native build was found|went wrong installing the|NODE_MODULE_VERSION|invalid ELF header|not a valid Win32 application|not a mach-o file/;
 /** Packages that only search for the compiled part of another. */
@@ -11,7 +13,7 @@ const SYSTEM = new Map([['win32', 'Windows'], ['darwin', 'macOS']]).get(process.
  * The packages whose files a text names, in order.
  * @param {string} text
  */
-const packagesIn = (text) => [...text.replaceAll('\\', '/').matchAll(/(?:\/[^\s:()]*)?\/node_modules\/((?:@[^/\s]+\/)?[^/\s]+)\//g)].map((match) => match[1]);
+const packagesIn = (text) => [...replaceAll(text, '\\', '/').matchAll(/(?:\/[^\s:()]*)?\/node_modules\/((?:@[^/\s]+\/)?[^/\s]+)\//g)].map((match) => match[1]);
 
 /** @param {string} message */
 function hiddenPath(message) {
@@ -25,7 +27,7 @@ function hiddenPath(message) {
 
 /** @param {string} text The message and the stack. */
 function missingBinary(text) {
-  const name = packagesIn(text).find((found) => !LOADERS.has(found)) ?? 'one of its packages';
+  const name = find(packagesIn(text), (found) => !LOADERS.has(found)) ?? 'one of its packages';
   const upgrade = name === 'sharp' ? 'sharp 0.33 or later' : 'a version that includes prebuilt binaries';
   return `${name} has no compiled module for this node, and deploying does not run install scripts; use ${upgrade}, or run "npm install" `
     + `in the function's directory on ${SYSTEM} ${process.arch} with Node.js ${parseInt(process.versions.node, 10)} and deploy it with its node_modules`;

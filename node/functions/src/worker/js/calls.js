@@ -23,15 +23,14 @@ function newScope(concurrency, timeoutMs, variables) {
     open: new Set(),
     isOneAtATime: concurrency === 1,
     timeLimitMs: timeoutMs,
-    /** The call that was answered last, as long as no other has run since. */
-    alone: undefined,
+    /** The call that began last. With one call at a time, the scope belongs to it (`holds.js`). */
+    latest: undefined,
+    connections: new Map(),
     variables,
     /** Requests that are in progress on the channel. */
     requests: 0,
     isEnded: false,
   };
-  /** The context of code that may be working for any call. */
-  scope.nobody = { isOver: true, until: 0, scope };
   /** The context of code that no call has started, such as the top level of a module. */
   scope.outside = { scope };
   return scope;
@@ -55,6 +54,9 @@ function instance() {
 /** Runs `body` as code of an instance outside its calls; without one, as the worker's own code. */
 const within = (scope, body) => storage.run((scope ?? ownScope).outside, body);
 
+/** The context of the running code: a call, one of `withoutUserOf`, or a scope's `outside`. */
+const context = () => storage.getStore() ?? ownScope.outside;
+
 /** The call that is looking; `undefined` outside of calls. */
 function current() {
   const context = storage.getStore() ?? ownScope.outside;
@@ -62,21 +64,21 @@ function current() {
   const { scope } = call;
   if (scope.isEnded) return undefined;
   // Some packages lose track of who called. With one call at a time there is no doubt.
-  if (call === scope.outside) call = scope.isOneAtATime ? (scope.open.values().next().value ?? scope.alone) : undefined;
+  if (call === scope.outside) call = scope.isOneAtATime ? scope.latest : undefined;
   return call?.isOver && uptimeMs() >= call.until ? undefined : call;
 }
 
-/**
- * Calls a function that another call may have registered. It gets the identity of an answered call only if there was no later one,
- * and the user of a running call only if no other has overlapped with it.
- */
-function guard(callback, self, values) {
-  const context = storage.getStore();
-  const call = context?.withoutUserOf ?? context;
-  if (call === undefined || call === call.scope.alone || !(call.isOver || call.hasOverlapped)) return Reflect.apply(callback, self, values);
-  const safe = call.isOver ? call.scope.nobody : { scope: call.scope, withoutUserOf: call };
-  return storage.run(safe, Reflect.apply, callback, self, values);
+/** The context of code that may be working for another call: it has the log and a key of this one, but no user. */
+const withoutUserOf = (call) => (call.withoutUser ??= { scope: call.scope, withoutUserOf: call });
+
+/** Calls a function in another context. */
+function runIn(other, callback, self, values) {
+  other.scope.onEnter?.();
+  return other === context() ? Reflect.apply(callback, self, values) : storage.run(other, Reflect.apply, callback, self, values);
 }
+
+/** Sets the context of the callback that is about to run. */
+const enter = (other) => storage.enterWith(other);
 
 /** Names that describe the user of a call. */
 const OF_USER = /^(WX_(OPENID|UNIONID|CLIENTIP|CLIENTIPV6)|TCB_(UUID|CUSTOM_USER_ID|ISANONYMOUS_USER|SOURCE_IP)|YUNBASE_PRIVILEGED_CALL)$/;
@@ -98,7 +100,8 @@ function identityOf(call) {
 function run(call, body) {
   const scope = (call.scope ??= ownScope);
   call.until = uptimeMs() + scope.timeLimitMs;
-  scope.alone = undefined;
+  call.isFirst = scope.latest === undefined;
+  scope.latest = call;
   scope.open.add(call);
   call.hasOverlapped = scope.open.size > 1;
   if (scope.open.size === 2) scope.open.values().next().value.hasOverlapped = true;
@@ -111,7 +114,6 @@ function end(call) {
   const { scope } = call;
   call.isOver = true;
   if (scope.open.delete(call)) openCount -= 1;
-  if (scope.open.size === 0 && scope.isOneAtATime) scope.alone = call;
   scope.onAnswer?.(call);
 }
 
@@ -162,4 +164,7 @@ Object.defineProperty(process, 'env', {
   set: (values) => Object.assign(environment, values),
 });
 
-module.exports = { start, newScope, instance, within, current, identityOf, guard, run, end, uptimeMs, running: () => [...ownScope.open], isIdle: () => openCount === 0 };
+module.exports = {
+  start, newScope, ownScope, instance, within, context, current, identityOf, withoutUserOf, runIn, enter, run, end, uptimeMs,
+  running: () => [...ownScope.open], isIdle: () => openCount === 0,
+};

@@ -6,6 +6,7 @@
 const childProcess = require('node:child_process');
 const path = require('node:path');
 const threads = require('node:worker_threads');
+const { find } = require('./intrinsics');
 
 /** The key under which threads inherit the settings of `network.js`. */
 const SETTINGS = 'yunbase:network';
@@ -28,7 +29,7 @@ function setVariables(variablesFor) {
     const original = childProcess[name];
     /** @type {(command: string, ...rest: any[]) => unknown} */
     const withVariables = (command, ...rest) => {
-      const options = rest.find((value) => typeof value === 'object' && value !== null && !Array.isArray(value));
+      const options = find(rest, (value) => typeof value === 'object' && value !== null && !Array.isArray(value));
       const own = { ...(options?.env ?? process.env) };
       const env = { ...own, ...variablesFor(own) };
       return Reflect.apply(original, childProcess, [command, ...rest.filter(Array.isArray), { ...options, env }]);

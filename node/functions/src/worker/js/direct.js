@@ -1,15 +1,10 @@
 'use strict';
 // Requests to the cluster over the worker's channel, and the reports from which the node learns what calls are waiting for.
 
-const { createHook } = require('node:async_hooks');
+const holds = require('./holds');
+const { afterTurn, withoutTracking } = require('./loop');
 
-/**
- * @typedef {object} Call
- * @property {number} requests Those that are not answered.
- * @property {boolean} hasOtherWork It has started something that can call back later, such as a timer or a hash in the thread pool,
- *   or one of its requests has had an effect.
- * @property {{requests: number, isEnded: boolean, isQuiet?: () => boolean}} scope
- */
+/** @typedef {holds.Call & {scope: {requests: number, isQuiet?: () => boolean}}} Call */
 
 /** @type {(name: string) => any} These modules have no types. */
 const load = require;
@@ -21,8 +16,8 @@ const REQUESTS_MAX = 64;
 /** Of all instances of a shared worker: the node's `SHARED_REQUESTS_MAX`. */
 const SHARED_REQUESTS_MAX = 2048;
 // A function may replace the globals, for example with fake timers.
-const { clearTimeout, queueMicrotask, setTimeout } = globalThis;
-const { getActiveResourcesInfo, nextTick } = process;
+const { clearTimeout, setTimeout } = globalThis;
+const { getActiveResourcesInfo } = process;
 
 /**
  * @typedef {object} Request
@@ -40,27 +35,6 @@ const queued = new Set();
 let lastNumber = 0;
 let timers = 0;
 let isReportDue = false;
-let isOwnTimer = false;
-
-/** These run within the current turn. Older releases of Node.js also report promises. */
-const IMMEDIATE_TYPES = new Set(['PROMISE', 'TickObject', 'Microtask']);
-
-/** Begins to note which calls start other work. */
-function start() {
-  /** @type {(id: number, type: string) => void} */
-  const init = (_id, type) => {
-    const call = isOwnTimer || IMMEDIATE_TYPES.has(type) ? undefined : calls.current();
-    if (call) call.hasOtherWork = true;
-  };
-  const options = { init, trackPromises: false };
-  createHook(options).enable();
-}
-
-/**
- * Calls `callback` once all promises that can continue now have done so.
- * @param {() => void} callback
- */
-const afterTurn = (callback) => queueMicrotask(() => nextTick(callback));
 
 /** @param {Request} request */
 const hasRoom = ({ call }) => call.scope.requests < REQUESTS_MAX && sent.size < SHARED_REQUESTS_MAX;
@@ -100,13 +74,12 @@ function send(call, frame, timeoutMs, timeoutError) {
   return new Promise((resolve, reject) => {
     /** @type {Request} */
     const request = { frame, call, resolve, reject };
-    isOwnTimer = true;
-    request.timer = setTimeout(() => {
+    holds.noteRequest(true);
+    request.timer = withoutTracking(() => setTimeout(() => {
       stopTimer(request);
       if (queued.delete(request)) call.requests -= 1;
       if (!call.scope.isEnded) reject(timeoutError());
-    }, timeoutMs);
-    isOwnTimer = false;
+    }, timeoutMs));
     timers += 1;
     call.requests += 1;
     if (hasRoom(request)) transmit(request);
@@ -131,6 +104,8 @@ function receive(type, number, payload) {
   if (type !== frames.REPLY) call.hasOtherWork = true;
   // The code of an instance that has ended must not continue.
   if (!call.scope.isEnded) {
+    call.scope.onEnter?.();
+    holds.checkSoon(call);
     if (type === frames.LOST) request.reject(Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' }));
     else request.resolve(type === frames.DECLINED ? undefined : payload.toString());
   }
@@ -144,7 +119,7 @@ function receive(type, number, payload) {
 
 function report() {
   isReportDue = false;
-  if (sent.size === 0 && !calls.isIdle()) frames.send(frames.WAITING, 0, '');
+  if (sent.size === 0 && !(calls.isIdle() && holds.isEmpty())) frames.send(frames.WAITING, 0, '');
 }
 
 /** Tells the node if, after this turn, calls wait for something other than its replies. */
@@ -163,4 +138,4 @@ function isSettled(call) {
   return call.scope.isQuiet?.() ?? getActiveResourcesInfo().filter((kind) => kind !== 'PipeWrap').length <= timers;
 }
 
-module.exports = { afterTurn, isSettled, mayNest, receive, reportWaiting, send, start };
+module.exports = { isSettled, mayNest, receive, reportWaiting, send };

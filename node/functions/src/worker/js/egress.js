@@ -7,6 +7,7 @@
  */
 const net = require('node:net');
 const { domainToASCII } = require('node:url');
+const { includes, startsWith } = require('./intrinsics');
 
 const HOST = '127.0.0.1';
 /** Requests in progress. The proxy queues 64, and must keep accepting the second connections of those that it has answered. */
@@ -74,10 +75,10 @@ async function exchange(socket, { host, request, localAddress }) {
         if (end < 0) return;
         const [head, body] = [received.slice(0, end), received.slice(end + 4)];
         if (body.length < Number(/^content-length: (\d+)/im.exec(head)?.[1] ?? 0)) return;
-        if (head.startsWith('HTTP/1.1 200')) return resolve({ head, body });
+        if (startsWith(head, 'HTTP/1.1 200')) return resolve({ head, body });
         const why = Buffer.from(body, 'latin1').toString().trim();
         const code = /^yunbase-error: (\w+)/im.exec(head)?.[1] ?? 'ECONNREFUSED';
-        reject(failure(code, why.includes(host) ? why : `cannot connect to ${host}: ${why}`, host));
+        reject(failure(code, includes(why, host) ? why : `cannot connect to ${host}: ${why}`, host));
       });
       Reflect.apply(connect, socket, [{ host: HOST, port: proxyPort, localAddress, noDelay: true }]);
       socket.write(`${request}\r\n\r\n`);

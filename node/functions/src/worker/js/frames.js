@@ -149,6 +149,7 @@ const whenFlushed = (onFlushed) => socket.write(Buffer.alloc(0), onFlushed);
 
 module.exports = {
   listen,
+  isChannel: (other) => other === socket,
   isFlushed,
   whenFlushed,
   whenIdle,
@@ -185,6 +186,9 @@ module.exports = {
   ACTION: 26,
   WAITING: 27,
   COMPILED: 28,
+  HELD: 29,
+  RELEASED: 30,
+  TIMERS: 31,
   /** A printed line; its level is added: 0 debug, 1 info, 2 warn, 3 error. */
   LINE: 32,
   // To the host, from a shared worker.
@@ -195,4 +199,8 @@ module.exports = {
   ALONE: 68,
   LIMITED: 69,
   EXITED: 70,
+  OUT_OF_MEMORY: 71,
+  RUNNING: 72,
+  LONG_TURN: 73,
+  HARMFUL: 74,
 };

@@ -29,11 +29,16 @@ const VOLATILE = new Set([
   '_eventsCount', '_events', '_exiting', 'domain', 'prepareStackTrace', 'stackTraceLimit', 'title', 'debugPort', '__BluebirdErrorTypes__',
 ]);
 
+/** Stands for a name that is computed. */
+const ANY_NAME = '*';
+
 const { defineProperty, getOwnPropertyDescriptor, ownKeys } = Reflect;
 /** @type {Map<any, {name: string, members: Map<PropertyKey, PropertyDescriptor>, isFixed: boolean}>} */
 const watched = new Map();
 /** @type {WeakSet<object>} The getters that `separate` has made. */
 const getters = new WeakSet();
+/** @type {Set<string>} Such as `Date.prototype.getTime`. */
+const standardMembers = new Set();
 /** @type {Record<string, any>} */
 const builtins = {};
 
@@ -140,11 +145,22 @@ function adopt(instance) {
   }
 }
 
-/** Whether code has changed the built-in objects for all instances. */
-function hasChanged() {
-  const isChanged = changes().length > 0;
-  if (isChanged) record();
-  return isChanged;
+/** What code has put into the built-in objects for all instances since the last look. @returns {unknown[]} */
+function changedValues() {
+  const found = changes();
+  if (found.length > 0) record();
+  return found.map(({ now }) => now?.get ?? now?.value);
+}
+
+/** `delete` never reaches the proxy, so a global that the source deletes needs a process. @param {PropertyKey} name @param {unknown} value */
+function setNewGlobal(name, value) {
+  /** @type {Instance | undefined} */
+  const instance = calls.instance();
+  if (instance === undefined) return defineProperty(globalThis, name, { value, writable: true, enumerable: true, configurable: true });
+  const { deleted } = instance.version.code;
+  if (typeof name === 'string' && (deleted.has(name) || deleted.has(ANY_NAME))) instance.needsOwnProcess(`it deletes the global ${name}`);
+  instance.globals.set(name, value);
+  return true;
 }
 
 /** Puts the instance's globals between the global object and its prototype. */
@@ -154,7 +170,7 @@ function interceptNewGlobals() {
   Object.setPrototypeOf(globalThis, new Proxy(Object.getPrototypeOf(globalThis), {
     has: (inherited, name) => own()?.has(name) || name in inherited,
     get: (inherited, name, receiver) => (own()?.has(name) ? own()?.get(name) : Reflect.get(inherited, name, receiver)),
-    set: (_, name, value) => Boolean(own()?.set(name, value)) || defineProperty(globalThis, name, { value, writable: true, enumerable: true, configurable: true }),
+    set: (_, name, value) => setNewGlobal(name, value),
   }));
 }
 
@@ -172,6 +188,7 @@ function start() {
   for (const name of Object.getOwnPropertyNames(globalThis)) if (!standard.has(name) && !FREQUENT.test(name)) separate(globalThis, name);
   interceptNewGlobals();
   record();
+  for (const { name, members } of watched.values()) for (const member of members.keys()) standardMembers.add(`${name}.${String(member)}`);
 }
 
-module.exports = { BUILTINS, adopt, expectAssignment, hasChanged, record, separate, start };
+module.exports = { ANY_NAME, BUILTINS, adopt, changedValues, expectAssignment, record, separate, standardMembers, start };

@@ -7,14 +7,15 @@
  * Instances prevent accidents, not attacks. A function that needs more than an instance is reported, and the node gives it its own
  * processes.
  */
-const v8 = require('node:v8');
-const vm = require('node:vm');
 const globals = require('./globals');
+const holds = require('./holds');
+const { at, includes } = require('./intrinsics');
+const memory = require('./memory');
 const modules = require('./modules');
 const paths = require('./paths');
 const resources = require('./resources');
 const sdkCopies = require('./sdk-copies');
-const sources = require('./sources');
+const turns = require('./turns');
 
 /** @type {(name: string) => any} These modules have no types. */
 const load = require;
@@ -49,6 +50,7 @@ const printing = load('./printing');
  * @typedef {object} Instance A scope of `calls.js`.
  * @property {Version} version
  * @property {Set<any>} open
+ * @property {holds.Call} [latest]
  * @property {boolean} isEnded
  * @property {boolean} isClosed It takes no further call.
  * @property {boolean} isBroken It ends with its last call, without waiting for work that was not awaited.
@@ -63,6 +65,9 @@ const printing = load('./printing');
  * @property {import('node:events').EventEmitter} [events] Its listeners on `process`.
  * @property {{module: any, member: string}} [target]
  * @property {(why: string) => void} needsOwnProcess
+ * @property {(why: string) => void} onHarm The same, for a reason that the node remembers.
+ * @property {() => void} onOutOfMemory
+ * @property {() => void} onEnter Its code is about to run.
  * @property {(status: unknown) => never} exit
  */
 
@@ -86,11 +91,9 @@ const SPARE_IDLE_MS = 30_000;
 const KEPT_LINES_MAX = 100;
 /** The node allows only few instances of a version that takes more CPU time than this to evaluate again. */
 const CHEAP_LOAD_US = 100_000;
-/** Shares of the memory limit: above the first, memory is released; if the second remains in use, the worker is replaced. */
-const [MEMORY_HIGH, MEMORY_LIVE_MAX] = [0.6, 0.45];
 
 const { setInterval } = globalThis;
-const { cpuUsage, memoryUsage } = process;
+const { cpuUsage } = process;
 
 /** @type {Settings} */
 let settings;
@@ -105,14 +108,12 @@ const running = new Map();
 /** @type {Array<[number, number, Buffer]>} Frames that wait until the channel is flushed. */
 const deferred = [];
 let hasServed = false;
-/** @type {() => void} */
-let collectGarbage;
 
-/** @param {Version} version @param {string} why */
-function exclude(version, why) {
+/** @param {Version} version @param {string} why @param {number} type Of the frame that reports it. */
+function exclude(version, why, type = frames.ALONE) {
   if (version.whyAlone !== undefined) return;
   version.whyAlone = why;
-  frames.send(frames.ALONE, version.number, why);
+  frames.send(type, version.number, why);
   for (const instance of [...version.free]) close(instance);
 }
 
@@ -125,7 +126,7 @@ function limit(version) {
 /** @param {Instance} instance */
 function close(instance) {
   const { free } = instance.version;
-  if (free.includes(instance)) free.splice(free.indexOf(instance), 1);
+  if (includes(free, instance)) free.splice(free.indexOf(instance), 1);
   instance.isClosed = true;
 }
 
@@ -146,15 +147,20 @@ function abandon(instance) {
   if (instance.open.size === 0) end(instance);
 }
 
-/** @param {Instance} instance @param {unknown} status @returns {never} */
-function exit(instance, status) {
-  exclude(instance.version, 'it calls process.exit');
+/** Ends an instance, and answers its calls with a frame. @param {Instance} instance @param {number} type @param {string} text */
+function abort(instance, type, text) {
   for (const call of [...instance.open]) {
     printing.finish(call);
     calls.end(call);
-    frames.send(frames.EXITED, call.id, `exit status: ${Number(status ?? 0) & 0xff}`);
+    frames.send(type, call.id, text);
   }
   end(instance);
+}
+
+/** @param {Instance} instance @param {unknown} status @returns {never} */
+function exit(instance, status) {
+  exclude(instance.version, 'it calls process.exit');
+  abort(instance, frames.EXITED, `exit status: ${Number(status ?? 0) & 0xff}`);
   throw new Error('process.exit was called');
 }
 
@@ -164,11 +170,16 @@ function onAnswer(instance, call) {
   instance.usedMs = calls.uptimeMs();
   instance.served += 1;
   if (instance.isBroken) return abandon(instance);
+  if (instance.served === 1 && resources.isPermanent(instance)) limit(instance.version);
   if (instance.served >= settings.callsMax || instance.usedMs - instance.sinceMs >= settings.ageMs) close(instance);
+}
+
+/** A call's work has ended, or its time limit has passed. @param {Instance} instance @param {boolean} isReusable */
+function onRelease(instance, isReusable) {
   const { version } = instance;
-  if (instance.served === 1 && resources.isPermanent(instance)) limit(version);
+  if (!isReusable) return end(instance);
   if (version.whyAlone !== undefined || !versions.has(version.number)) close(instance);
-  if (!instance.isClosed && instance.open.size === version.concurrency - 1) version.free.push(instance);
+  if (!instance.isClosed && !includes(version.free, instance)) version.free.push(instance);
 }
 
 /** @param {Version} version @returns {Instance} */
@@ -192,15 +203,21 @@ function newInstance(version) {
     events: undefined,
     target: undefined,
     needsOwnProcess: (/** @type {string} */ why) => exclude(version, why),
+    onHarm: (/** @type {string} */ why) => exclude(version, why, frames.HARMFUL),
+    onOutOfMemory: () => abort(instance, frames.OUT_OF_MEMORY, ''),
+    onEnter: () => turns.enter(instance),
+    onRelease: (/** @type {boolean} */ isReusable) => onRelease(instance, isReusable),
+    onRequest: (/** @type {import('node:http').ClientRequest} */ request) => resources.addRequest(instance, request),
     exit: (/** @type {unknown} */ status) => exit(instance, status),
     isQuiet: () => resources.isQuiet(instance),
     onAnswer: (/** @type {any} */ call) => onAnswer(instance, call),
     onCall(/** @type {any} */ call) {
+      turns.enter(instance);
       running.set(call.id, call);
       for (const [level, text] of version.lines.splice(0)) printing.print(level, text);
     },
     onVariable(/** @type {string} */ name, /** @type {string} */ value) {
-      if (settings.processVariables.includes(name) && value !== baseVariables[name]) exclude(version, `it sets the variable ${name}`);
+      if (includes(settings.processVariables, name) && value !== baseVariables[name]) exclude(version, `it sets the variable ${name}`);
     },
     keepLine(/** @type {number} */ level, /** @type {string} */ text) {
       if (!instance.isEnded && version.lines.length < KEPT_LINES_MAX) version.lines.push([level, text]);
@@ -216,12 +233,9 @@ function newInstance(version) {
  */
 function addInstance(version) {
   const isFirst = version.loads++ === 0;
-  frames.send(frames.LOADING, version.number, '');
   const [instance, before] = [newInstance(version), cpuUsage()];
   try {
-    const why = isFirst ? sources.whyAlone(version.folder) : undefined;
-    if (why !== undefined) exclude(version, why);
-    else instance.target = calls.within(instance, () => modules.loadHandler(instance));
+    instance.target = turns.loading(instance, () => modules.loadHandler(instance));
   } catch (error) {
     exclude(version, `it cannot be loaded there: ${printing.describe(error).message.split('\n')[0]}`);
   }
@@ -236,17 +250,27 @@ function addInstance(version) {
  */
 function begin(id, payload) {
   const version = versions.get(payload.readUInt32LE(0));
-  if (version?.free.length === 0 && version.whyAlone === undefined) addInstance(version);
-  const instance = version?.free.at(-1);
+  if (version?.free.length === 0 && version.whyAlone === undefined) {
+    /** @type {any} */
+    const waiting = payload[4] & holds.MAY_REUSE && holds.furthest((other) => other.version === version && !other.isClosed);
+    if (waiting) {
+      holds.displace(waiting);
+      version.free.push(waiting);
+    } else {
+      addInstance(version);
+    }
+  }
+  const instance = at(version?.free ?? [], -1);
   if (instance === undefined) return frames.send(frames.REFUSED, id, '');
   // The node passes a call to another worker unless it has received this frame.
   frames.send(frames.BEGUN, id, '');
+  turns.noteReported(instance.version.number);
   if (payload.length === 4) return;
   if (instance.open.size === instance.version.concurrency - 1) instance.version.free.pop();
   hasServed = true;
-  if (frames.isFlushed()) return settings.invoke(id, payload.subarray(4), instance);
-  const invocation = Buffer.from(payload.subarray(4));
-  frames.whenFlushed(() => settings.invoke(id, invocation, instance));
+  const invoke = () => settings.invoke(id, payload.subarray(4), instance);
+  if (frames.isFlushed()) invoke();
+  else frames.whenFlushed(invoke);
 }
 
 /** A call has exceeded its time limit, and the node has answered it. @param {number} id */
@@ -281,7 +305,7 @@ function receive(type, id, payload) {
   if (type === frames.PING) frames.send(frames.PONG, 0, '');
   else if (type === frames.DISCARD) discard(id);
   else if (deferred.length === 0 && frames.isFlushed()) handle(type, id, payload);
-  else if (deferred.push([type, id, Buffer.from(payload)]) === 1) frames.whenFlushed(resume);
+  else if (deferred.push([type, id, payload]) === 1) frames.whenFlushed(resume);
 }
 
 /** @param {unknown} error */
@@ -308,24 +332,32 @@ function onUncaught(error) {
 function endUnused(spareIdleMs) {
   const now = calls.uptimeMs();
   for (const instance of instances) {
-    if (instance.open.size > 0) continue;
+    if (instance.open.size > 0 || instance.latest?.due !== undefined) continue;
     const { version, usedMs } = instance;
     if (resources.isPermanent(instance) && now - usedMs > SWEEP_EVERY_MS) limit(version);
-    if (now - usedMs >= (version.free.at(-1) === instance ? settings.idleMs : spareIdleMs)) close(instance);
+    if (now - usedMs >= (at(version.free, -1) === instance ? settings.idleMs : spareIdleMs)) close(instance);
     if (instance.isClosed && (now - usedMs >= version.timeoutMs || (now - usedMs >= SWEEP_EVERY_MS && resources.isQuiet(instance)))) end(instance);
   }
 }
 
+/** A package has changed built-in objects during a call. A new function is found in the source that defines it. */
+function reportChanges() {
+  const why = 'it changes built-in objects during calls';
+  const values = globals.changedValues();
+  if (values.length === 0) return;
+  const texts = values.filter((value) => typeof value === 'function').map(String);
+  const culprits = [...versions.values()].filter((version) => modules.defines(version.code, texts));
+  for (const version of culprits) exclude(version, why, frames.HARMFUL);
+  frames.send(frames.SPOILED, 0, culprits.length > 0 ? '' : why);
+}
+
 function sweep() {
-  const isHigh = memoryUsage.rss() > settings.memoryBytes * MEMORY_HIGH;
+  const isHigh = memory.isHigh();
   endUnused(Math.min(settings.idleMs, isHigh ? SWEEP_EVERY_MS : SPARE_IDLE_MS));
   if (!hasServed) return;
-  hasServed = false;
-  if (globals.hasChanged()) frames.send(frames.SPOILED, 0, 'it changes built-in objects during calls');
-  if (!isHigh) return;
-  collectGarbage();
-  const { heapUsed, external } = memoryUsage();
-  if (heapUsed + external > settings.memoryBytes * MEMORY_LIVE_MAX) frames.send(frames.SPOILED, 0, 'it holds too much memory');
+  hasServed = !calls.isIdle();
+  reportChanges();
+  if (isHigh && memory.isExhausted()) frames.send(frames.SPOILED, 0, memory.TOO_MUCH);
 }
 
 /** @param {Settings} options */
@@ -333,11 +365,8 @@ function start(options) {
   settings = options;
   Object.assign(process.env, options.environment);
   baseVariables = { ...process.env };
-  // V8 sizes its heap by the machine, and would let garbage grow to several times what is in use.
-  v8.setFlagsFromString('--heap-growing-percent=40');
-  v8.setFlagsFromString('--expose-gc');
-  collectGarbage = vm.runInNewContext('gc');
-  v8.setFlagsFromString('--no-expose-gc');
+  memory.start(options.memoryBytes);
+  calls.ownScope.onEnter = () => turns.enter();
   setInterval(sweep, SWEEP_EVERY_MS).unref();
   paths.start(options.hasOwnTmp);
   resources.start();

@@ -7,6 +7,7 @@ const { createRequire } = require('node:module');
 const path = require('node:path');
 const { pathToFileURL } = require('node:url');
 const { advise } = require('./advice');
+const { endsWith, replaceAll, startsWith } = require('./intrinsics');
 const { searchLast } = require('./root');
 const { provideTmp } = require('./windows');
 
@@ -27,7 +28,7 @@ function locate(folder, name) {
       continue;
     }
     const inside = path.relative(fs.realpathSync(folder), fs.realpathSync(file));
-    if (!inside.startsWith('..')) return file;
+    if (!startsWith(inside, '..')) return file;
     throw new Error(`its module ${candidate} is outside its package`);
   }
   const files = fs.readdirSync(folder).slice(0, 10).join(', ') || 'nothing';
@@ -41,12 +42,12 @@ function explain(error, folder) {
   const text = String(error?.message ?? error);
   if (error?.code === 'MODULE_NOT_FOUND' || error?.code === 'ERR_MODULE_NOT_FOUND') {
     const [, name] = /Cannot find (?:module|package) '([^']+)'/.exec(text) ?? [];
-    if (name && !name.startsWith('.') && !path.isAbsolute(name)) {
+    if (name && !startsWith(name, '.') && !path.isAbsolute(name)) {
       return `it needs the package ${name}, which is not in its node_modules: add it with "npm install ${name}" and deploy again`;
     }
   }
   // The stack of a syntax error begins with its file, its line and the text there.
-  const stack = String(error?.stack ?? text).replaceAll(folder + path.sep, '');
+  const stack = replaceAll(String(error?.stack ?? text), folder + path.sep, '');
   if (error instanceof SyntaxError) {
     const [, wide] = /^(.+):1\n\ufffd\ufffd/.exec(stack) ?? [];
     if (wide) return `${wide} is not UTF-8; save it as UTF-8`;
@@ -63,7 +64,7 @@ async function load({ folder, module: name, member }) {
   let loaded;
   try {
     try {
-      if (file.endsWith('.mjs')) loaded = await import(pathToFileURL(file));
+      if (endsWith(file, '.mjs')) loaded = await import(pathToFileURL(file));
       else loaded = createRequire(file)(file);
     } catch (error) {
       if (!IS_ES_MODULE.has(error?.code)) throw error;

@@ -8,9 +8,11 @@ const { readFileSync } = require('node:fs');
 const path = require('node:path');
 const vm = require('node:vm');
 const globals = require('./globals');
+const { endsWith, find, includes } = require('./intrinsics');
 const paths = require('./paths');
 const sdkCopies = require('./sdk-copies');
 const sources = require('./sources');
+const turns = require('./turns');
 
 /** @type {(name: string) => any} These modules have no types. */
 const load = require;
@@ -30,7 +32,12 @@ const { locate } = load('./load');
  * @property {Map<string, string | Error>} resolved
  */
 
-/** @typedef {{entry?: string, units: Map<string, Unit>}} Code What the instances of one version share. */
+/**
+ * @typedef {object} Code What the instances of one version share.
+ * @property {string} [entry]
+ * @property {Map<string, Unit>} units
+ * @property {Set<string>} deleted The globals that these files may delete.
+ */
 
 const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname'];
 /** Common packages that always load `child_process` but rarely use it. `urllib` and `tenpay` bring `address`. */
@@ -43,7 +50,10 @@ const collected = new FinalizationRegistry((/** @type {string} */ key) => compil
 const builtinMembers = new Map();
 
 /** @returns {Code} */
-const newCode = () => ({ entry: undefined, units: new Map() });
+const newCode = () => ({ entry: undefined, units: new Map(), deleted: new Set() });
+
+/** Whether a loaded file contains one of these texts. @param {Code} code @param {string[]} texts */
+const defines = ({ units }, texts) => [...units.values()].some(({ run }) => texts.some((text) => includes(String(run), text)));
 
 /** @param {Unit} unit @param {string} source */
 function compile({ file, shownFile }, source) {
@@ -53,7 +63,7 @@ function compile({ file, shownFile }, source) {
   const key = `${filename} ${createHash('sha1').update(source).digest('base64')}`;
   let run = compiled.get(key)?.deref();
   if (run !== undefined) return run;
-  if (file.endsWith('.json')) {
+  if (endsWith(file, '.json')) {
     run = (/** @type {unknown[]} */ ...values) => Object.assign(/** @type {object} */ (values[2]), { exports: JSON.parse(source) });
   } else {
     const importModuleDynamically = hasImport ? vm.constants?.USE_MAIN_CONTEXT_DEFAULT_LOADER : undefined;
@@ -70,22 +80,28 @@ function prepare(instance, file) {
   const sdkPart = sdkCopies.partOf(file);
   /** @type {Unit} */
   const unit = { file, shownFile: sdkPart ? file : paths.shown(version, file), isSdk: sdkPart === 'top', resolved: new Map() };
-  if (file.endsWith('.node')) instance.needsOwnProcess(`it loads the native module ${path.basename(file)}`);
-  if (sdkPart === 'lower' || file.endsWith('.node')) return unit;
+  if (endsWith(file, '.node')) instance.needsOwnProcess(`it loads the native module ${path.basename(file)}`);
+  if (sdkPart === 'lower' || endsWith(file, '.node')) return unit;
+  const source = readFileSync(file, 'utf8').replace(/^\uFEFF/, '');
+  if (!unit.isSdk && !endsWith(file, '.json')) {
+    const problem = sources.guardedAdditionIn(source);
+    if (problem !== undefined) instance.needsOwnProcess(`${path.relative(version.folder, file)} ${problem}`);
+    for (const name of sources.deletedGlobalsIn(source)) version.code.deleted.add(name);
+  }
   try {
-    if (!file.endsWith('.mjs')) unit.run = compile(unit, readFileSync(file, 'utf8').replace(/^\uFEFF/, ''));
+    if (!endsWith(file, '.mjs')) unit.run = compile(unit, source);
   } catch (error) {
     // Node.js loads it if it is an ES module, and otherwise reports the error.
     if (!(error instanceof SyntaxError)) throw error;
   }
-  if (unit.run === undefined && !file.includes(`${path.sep}node_modules${path.sep}`)) {
+  if (unit.run === undefined && !includes(file, `${path.sep}node_modules${path.sep}`)) {
     instance.needsOwnProcess(`${path.relative(version.folder, file)} is not a CommonJS module`);
   }
   return unit;
 }
 
 /** @param {Instance} instance @param {Unit} unit @param {string} request @returns {string} */
-function find({ version }, unit, request) {
+function search({ version }, unit, request) {
   unit.parent ??= Object.assign(new Module(unit.file), { filename: unit.file, paths: Module._nodeModulePaths(path.dirname(unit.file)) });
   try {
     return sdkCopies.choose(request, Module._resolveFilename(paths.inPackage(version, request), unit.parent, false));
@@ -100,7 +116,7 @@ function find({ version }, unit, request) {
 function resolve(instance, unit, request) {
   let found = unit.resolved.get(request);
   if (found === undefined) {
-    found = calls.within(undefined, () => find(instance, unit, request));
+    found = calls.within(undefined, () => search(instance, unit, request));
     // A function may write a module to /tmp, or build requests from its input.
     if (typeof found === 'string' || unit.resolved.size < 64) unit.resolved.set(request, /** @type {string | Error} */ (found));
   }
@@ -115,7 +131,7 @@ function resolve(instance, unit, request) {
  */
 function builtin(instance, request) {
   const name = request.replace(/^node:/, '');
-  if (sources.PROCESS_MODULES.includes(name)) instance.needsOwnProcess(`it uses the module ${name}`);
+  if (includes(sources.PROCESS_MODULES, name)) instance.needsOwnProcess(`it uses the module ${name}`);
   const original = load(request);
   if (typeof original !== 'object' || name === 'process' || name === 'console') return original;
   if (!instance.values.has(original)) {
@@ -134,6 +150,9 @@ function childProcessOnUse(instance) {
   return Object.fromEntries(members.map((name) => [name, (/** @type {unknown[]} */ ...values) => builtin(instance, 'child_process')[name](...values)]));
 }
 
+/** The module `worker_threads`, likewise. @param {Instance} instance */
+const threadsOnUse = (instance) => Object.defineProperty({ ...load('worker_threads') }, 'Worker', { get: () => builtin(instance, 'worker_threads').Worker });
+
 /** The modules of one instance. */
 class Loader {
   /** @type {Record<string, any>} `require.cache` */
@@ -151,10 +170,13 @@ class Loader {
     /** @param {string} request */
     const require = (request) => {
       if (/^(node:)?child_process$/.test(request) && RARELY_SPAWNING.test(unit.file)) return childProcessOnUse(instance);
+      if (/^(node:)?worker_threads$/.test(request) && !sources.startsThreads(unit.file)) return threadsOnUse(instance);
       if (Module.isBuiltin(request)) return unit.isSdk ? load(request) : builtin(instance, request);
       if (paths.isTemporary(instance.version, request)) return calls.within(undefined, load.bind(undefined, paths.real(instance, request)));
       const file = resolve(instance, unit, request);
-      return unit.isSdk && sdkCopies.partOf(file) !== 'top' ? sdkCopies.loadShared(file) : this.evaluate(file, module);
+      if (unit.isSdk && sdkCopies.partOf(file) !== 'top') return sdkCopies.loadShared(file);
+      const isFirstLoad = this.depth === 0 && !instance.version.code.units.has(file);
+      return isFirstLoad ? turns.loading(instance, () => this.evaluate(file, module)) : this.evaluate(file, module);
     };
     const resolveShown = (/** @type {string} */ request) => paths.shown(instance.version, resolve(instance, unit, request));
     return Object.assign(require, { resolve: resolveShown, cache, main: process.mainModule, extensions: { ...Module._extensions } });
@@ -195,11 +217,14 @@ class Loader {
  */
 function loadHandler(instance) {
   const { code, folder, module: name, member } = instance.version;
-  code.entry ??= /** @type {string} */ (calls.within(undefined, () => locate(folder, name)));
-  const loaded = new Loader(instance).evaluate(code.entry, process.mainModule);
-  const module = [loaded, loaded?.default].find((one) => typeof one?.[member] === 'function');
+  const entry = code.entry ?? /** @type {string} */ (locate(folder, name));
+  const why = code.entry === undefined ? sources.whyAlone(folder, entry) : undefined;
+  code.entry = entry;
+  if (why !== undefined) instance.needsOwnProcess(why);
+  const loaded = calls.within(instance, () => new Loader(instance).evaluate(entry, process.mainModule));
+  const module = find([loaded, loaded?.default], (one) => typeof one?.[member] === 'function');
   if (module === undefined) throw new Error(`it exports no function "${member}"`);
   return { module, member };
 }
 
-module.exports = { loadHandler, newCode };
+module.exports = { defines, loadHandler, newCode };

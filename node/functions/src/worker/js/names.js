@@ -8,6 +8,7 @@ const net = require('node:net');
 const os = require('node:os');
 const { promisify } = require('node:util');
 const egress = require('./egress');
+const { startsWith } = require('./intrinsics');
 
 /** Hosts that mean the sandbox itself. */
 const LOCAL = new Set(['localhost', 'function', '127.0.0.1', '0.0.0.0', '::1', '::', '::ffff:127.0.0.1']);
@@ -91,7 +92,7 @@ function replaceLookup() {
 
 function replaceResolvers() {
   const types = new Map([['resolve4', 'A'], ['resolve6', 'AAAA']]);
-  for (const name of Object.keys(dns.promises).filter((key) => key.startsWith('resolve'))) {
+  for (const name of Object.keys(dns.promises).filter((key) => startsWith(key, 'resolve'))) {
     const type = types.get(name) ?? name.slice('resolve'.length).toUpperCase();
     /** @type {(host: string, options?: {ttl?: boolean}) => Promise<unknown>} */
     const ofType = (host, options) => resolve(host, type, options);

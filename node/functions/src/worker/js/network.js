@@ -13,6 +13,7 @@ const tls = require('node:tls');
 const { threadId } = require('node:worker_threads');
 const children = require('./children');
 const egress = require('./egress');
+const { find } = require('./intrinsics');
 const names = require('./names');
 const vendor = require('./vendor');
 
@@ -39,8 +40,8 @@ function parse(given) {
   // `net.connect` passes a list of both.
   const values = Array.isArray(given[0]) ? given[0] : given;
   const positional = typeof values[0] === 'object' ? {} : { port: values[0], host: typeof values[1] === 'string' ? values[1] : undefined };
-  const options = values.find((value) => typeof value === 'object' && value !== null);
-  return [{ ...positional, ...options }, values.find((value) => typeof value === 'function')];
+  const options = find(values, (value) => typeof value === 'object' && value !== null);
+  return [{ ...positional, ...options }, find(values, (value) => typeof value === 'function')];
 }
 
 /**

@@ -9,6 +9,7 @@ const fs = require('node:fs');
 const Module = require('node:module');
 const path = require('node:path');
 const { pathToFileURL } = require('node:url');
+const { startsWith } = require('./intrinsics');
 
 const versionIn = (folder) => {
   try {
@@ -36,14 +37,14 @@ function offer({ folder, names, isAhead }) {
       found = find.call(this, request, ...rest);
     } catch (error) {
       // A path, or not there at all: the error names what the function has asked for.
-      if (name === undefined || name.startsWith('.')) throw error;
+      if (name === undefined || startsWith(name, '.')) throw error;
       try {
         return findOurs(request);
       } catch {
         throw error;
       }
     }
-    if (!versions.has(name) || found.startsWith(ours)) return found;
+    if (!versions.has(name) || startsWith(found, ours)) return found;
     const inside = path.normalize(`/node_modules/${name}`);
     const own = found.slice(0, found.lastIndexOf(inside) + inside.length);
     return versionIn(own) === versions.get(name) ? findOurs(request) : found;

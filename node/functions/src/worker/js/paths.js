@@ -10,6 +10,7 @@ const os = require('node:os');
 const path = require('node:path');
 const { fileURLToPath } = require('node:url');
 const { promisify } = require('node:util');
+const { endsWith, includes, startsWith } = require('./intrinsics');
 
 /** @type {(name: string) => any} This module has no types. */
 const load = require;
@@ -33,7 +34,7 @@ let instancesTmp = '';
 let lastNumber = 0;
 
 /** @type {(file: string, folder: string) => boolean} */
-const isIn = (file, folder) => file.startsWith(folder) && (file.length === folder.length || file[folder.length] === path.sep);
+const isIn = (file, folder) => startsWith(file, folder) && (file.length === folder.length || file[folder.length] === path.sep);
 
 /** @type {(version: Definition, file: string) => string} The path by which a function knows a file of its package. */
 const shown = ({ folder, shownFolder }, file) => (isIn(file, folder) ? shownFolder + file.slice(folder.length) : file);
@@ -47,7 +48,7 @@ const isTemporary = (version, file) => tmp !== '' && isIn(file, tmp) && !isIn(fi
 /** @param {Instance} instance @param {string} given */
 function real(instance, given) {
   // The end of a path can matter, as in `mkdtemp('/tmp/')`.
-  const file = path.resolve(instance.cwd, given) + (given.endsWith(path.sep) && given !== path.sep ? path.sep : '');
+  const file = path.resolve(instance.cwd, given) + (endsWith(given, path.sep) && given !== path.sep ? path.sep : '');
   if (!isTemporary(instance.version, file) || isIn(file, instancesTmp)) return inPackage(instance.version, file);
   if (instance.tmp === undefined) {
     instance.tmp = path.join(instancesTmp, String(++lastNumber));
@@ -64,7 +65,7 @@ function translate(instance, value) {
 
 /** @param {any} original @param {string} name @returns {any} */
 function translating(original, name) {
-  const count = TWO_PATHS.includes(name) ? 2 : 1;
+  const count = includes(TWO_PATHS, name) ? 2 : 1;
   /** @type {(this: unknown, ...values: unknown[]) => unknown} */
   const translated = function translated(...values) {
     const instance = calls.instance();

@@ -10,6 +10,7 @@ const { Writable } = require('node:stream');
 const { format, inspect } = require('node:util');
 const calls = require('./calls');
 const frames = require('./frames');
+const { endsWith, includes } = require('./intrinsics');
 
 const LEVELS = { debug: 0, log: 1, info: 1, warn: 2, error: 3 };
 /** What is left out is reported after so many bytes, for calls that never end. */
@@ -61,7 +62,7 @@ function divert(name, fd, level) {
     decodeStrings: false,
     write(chunk, _encoding, done) {
       const text = String(chunk);
-      print(level, text.endsWith('\n') ? text.slice(0, -1) : text);
+      print(level, endsWith(text, '\n') ? text.slice(0, -1) : text);
       done();
     },
   });
@@ -92,7 +93,7 @@ function describe(thrown) {
       return { message: cut(text), stack: '' };
     }
     // With its code and its cause, which the stack alone leaves out, and without the places in these scripts.
-    const lines = inspect(thrown).split('\n').filter((line) => !line.includes(__dirname) && !line.includes('(node:'));
+    const lines = inspect(thrown).split('\n').filter((line) => !includes(line, __dirname) && !includes(line, '(node:'));
     return { message: cut(thrown.message), stack: cut(lines.join('\n')) };
   } catch {
     return { message: 'the thrown value cannot be converted to a string', stack: '' };

@@ -3,11 +3,12 @@
  * The timers, connections and `process` listeners of each instance of a shared worker. They end with their instance, as they would
  * with a process, and an instance that has ended gets no new ones.
  */
-const { subscribe } = require('node:diagnostics_channel');
 const { EventEmitter } = require('node:events');
 const { syncBuiltinESMExports } = require('node:module');
 const net = require('node:net');
 const timers = require('node:timers');
+const { isOfAgent, isUnreferenced, userOf } = require('./connections');
+const requests = require('./requests');
 
 /** @type {(name: string) => any} This module has no types. */
 const load = require;
@@ -28,8 +29,6 @@ const calls = load('./calls');
 const PRUNE_AT_MIN = 16;
 const { clearImmediate, clearTimeout } = timers;
 const ignore = () => {};
-/** @type {WeakMap<object, Instance>} */
-const ownerOfRequest = new WeakMap();
 
 /** @returns {Held} */
 const newHeld = () => ({ timers: new Set(), pruneAt: PRUNE_AT_MIN, sockets: new Set(), requests: new Set(), fetches: undefined, fetching: 0 });
@@ -43,9 +42,6 @@ function prune(held) {
 
 /** @param {any} timer */
 const clear = (timer) => ('_onImmediate' in timer ? clearImmediate(timer) : clearTimeout(timer));
-
-/** The socket of an HTTP agent serves one request after another, of any instance that uses the agent. @param {net.Socket} socket */
-const isOfAgent = (socket) => socket.listenerCount('agentRemove') > 0;
 
 /** @param {Held} held */
 const hasOwnSockets = ({ sockets }) => sockets.size > 0 && ![...sockets].every(isOfAgent);
@@ -69,9 +65,18 @@ function release(instance) {
   held.fetches?.abort();
   held.requests.forEach(closeSilently);
   for (const socket of held.sockets) {
-    if (!isOfAgent(socket)) closeSilently(socket);
-    else if ((ownerOfRequest.get(Reflect.get(socket, '_httpMessage')) ?? instance) === instance) socket.destroy();
+    // A pooled socket may serve another instance now. Its pool must learn of its end.
+    if (Reflect.get(socket, '_httpMessage') || (userOf(socket) ?? instance) !== instance) continue;
+    if (isUnreferenced(socket)) socket.destroy();
+    else if (!isOfAgent(socket)) closeSilently(socket);
   }
+}
+
+/** @param {Instance} instance @param {import('node:http').ClientRequest} request One that it has just made. */
+function addRequest({ held, isEnded }, request) {
+  if (isEnded) return process.nextTick(closeSilently, request);
+  held.requests.add(request);
+  request.once('close', () => held.requests.delete(request));
 }
 
 /**
@@ -117,27 +122,33 @@ function trackConnections() {
     if (instance?.held.sockets.add(this)) this.once('close', () => instance.held.sockets.delete(this));
     return Reflect.apply(connect, this, values);
   };
-  subscribe('http.client.request.start', (message) => {
-    const { request } = /** @type {{request: import('node:http').ClientRequest}} */ (message);
-    /** @type {Instance | undefined} */
-    const instance = calls.instance();
-    if (instance === undefined) return;
-    if (instance.isEnded) return closeSilently(request);
-    ownerOfRequest.set(request, instance);
-    instance.held.requests.add(request);
-    request.once('close', () => instance.held.requests.delete(request));
-  });
+}
+
+/** A body arrives in a turn of the worker's own code, and the function continues in that turn. */
+function trackBodies() {
+  for (const name of /** @type {const} */ (['arrayBuffer', 'blob', 'formData', 'json', 'text'])) {
+    const original = Response.prototype[name];
+    /** @this {Response} */
+    const tracked = function tracked() {
+      return Reflect.apply(original, this, []).finally(calls.instance()?.onEnter);
+    };
+    Object.assign(Response.prototype, { [name]: tracked });
+  }
 }
 
 /** The connections and timers of `fetch` serve all instances, so it runs as the worker's own code. */
 function trackFetch() {
   const original = globalThis.fetch;
   const never = () => new Promise(ignore);
+  let isLoaded = false;
   globalThis.fetch = async function fetch(input, options) {
     /** @type {Instance | undefined} */
     const instance = calls.instance();
     if (instance === undefined) return original(input, options);
     if (instance.isEnded) return never();
+    // Node.js loads `fetch` on first use.
+    if (!isLoaded) calls.within(undefined, trackBodies);
+    isLoaded = true;
     const { held } = instance;
     Object.assign(calls.current() ?? {}, { hasOtherWork: true });
     const given = options?.signal ?? (input instanceof Request ? input.signal : undefined);
@@ -145,6 +156,7 @@ function trackFetch() {
     held.fetching += 1;
     return calls.within(undefined, () => original(input, { ...options, signal })).finally(() => {
       held.fetching -= 1;
+      instance.onEnter();
       return instance.isEnded ? never() : undefined;
     });
   };
@@ -172,8 +184,9 @@ function start() {
   trackTimers();
   trackConnections();
   trackFetch();
+  requests.trackFetch();
   trackProcess();
   syncBuiltinESMExports();
 }
 
-module.exports = { isPermanent, isQuiet, newHeld, notify, release, start };
+module.exports = { addRequest, isPermanent, isQuiet, newHeld, notify, release, start };

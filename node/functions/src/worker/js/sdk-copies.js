@@ -6,6 +6,7 @@
 const { readFileSync } = require('node:fs');
 const path = require('node:path');
 const globals = require('./globals');
+const { includes, startsWith } = require('./intrinsics');
 
 /** @type {(name: string) => any} These modules have no types. */
 const load = require;
@@ -27,7 +28,7 @@ function packageFolder(file) {
   const start = file.lastIndexOf(MODULES);
   if (start < 0) return '';
   const parts = file.slice(start + MODULES.length).split(path.sep);
-  return file.slice(0, start + MODULES.length) + parts.slice(0, parts[0].startsWith('@') ? 2 : 1).join(path.sep);
+  return file.slice(0, start + MODULES.length) + parts.slice(0, startsWith(parts[0], '@') ? 2 : 1).join(path.sep);
 }
 
 /** @param {string} folder @returns {{name?: string, version?: string, dependencies?: Record<string, string>}} */
@@ -47,7 +48,7 @@ function manifestOf(folder) {
 function choose(request, file) {
   const own = /sdk|tcb/.test(request) ? packageFolder(file) : '';
   const { name = '', version, dependencies = {} } = own === '' ? {} : manifestOf(own);
-  if (!NAMES.includes(name)) return file;
+  if (!includes(NAMES, name)) return file;
   const { resolve } = Module.createRequire(path.join(own, 'package.json'));
   const below = NAMES.filter((other) => other in dependencies).map((other) => manifestOf(packageFolder(resolve(other))).version);
   const release = [name, version, ...below].join(' ');
@@ -79,7 +80,7 @@ function loadShared(file) {
 
 /** Moves the module variables of a loaded SDK module into the instances. @param {string} file @param {any} members */
 function separateState(file, members) {
-  if (!file.includes(`${MODULES}@cloudbase${path.sep}`) || typeof members !== 'object' || members === null) return;
+  if (!includes(file, `${MODULES}@cloudbase${path.sep}`) || typeof members !== 'object' || members === null) return;
   if (typeof members.Db === 'function') globals.separate(members.Db, 'reqClass');
   if (typeof members.CloudBase === 'function') globals.separate(members.CloudBase, 'scfContext');
   const { setThrowOnCode, processReturn } = members;

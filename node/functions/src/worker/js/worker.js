@@ -9,17 +9,21 @@
 const calls = require('./calls');
 const children = require('./children');
 const compiled = require('./compiled');
+const connections = require('./connections');
 const direct = require('./direct');
 const frames = require('./frames');
+const holds = require('./holds');
+const { includes } = require('./intrinsics');
 const legacy = require('./legacy');
 const { load } = require('./load');
 const network = require('./network');
 const openid = require('./openid');
 const packages = require('./packages');
 const printing = require('./printing');
+const requests = require('./requests');
 const sdk = require('./sdk');
 const server = require('./server');
-const shared = require('./shared');
+const work = require('./work');
 
 /** The function: `{ module, member }`, called as a method as the module itself would do. */
 let target = null;
@@ -43,10 +47,11 @@ function guardVariables(own) {
   return openid.variablesForChild(own, () => (code.mentionsId ??= require('./sources').mentions(code.folder, /(OPEN|UNION)ID|\bopenId\b/)));
 }
 
-/** @returns {boolean} Whether the source of the current function has both words of `userInfo.openId`. */
-function mentionsUserInfo() {
-  const code = calls.instance()?.version ?? assignment;
-  return (code.mentionsUserInfo ??= [/\buserInfo\b/, /\bopenId\b/].every((word) => require('./sources').mentions(code.folder, word)));
+/** @type {(code: any, pattern: RegExp) => boolean} Whether the source of a version has a match of a constant pattern. */
+function mentions(code, pattern) {
+  code.matches ??= new Map();
+  if (!code.matches.has(pattern)) code.matches.set(pattern, require('./sources').mentions(code.folder, pattern));
+  return code.matches.get(pattern);
 }
 
 /** Prepares the process: `{environment, network, preload: {folder, names, isAhead}, python, lineBytesMax, logBytesMax, resultBytesMax}`. */
@@ -57,9 +62,10 @@ function start(options) {
   legacy.start();
   printing.start(options);
   children.setVariables(guardVariables);
-  shared.start(calls.guard);
   network.start(options.network);
-  direct.start();
+  requests.start();
+  connections.start();
+  work.start();
   sdk.start();
   openid.startForCalls(calls);
   compiled.start(options.network.proxyPort !== null, resultBytesMax);
@@ -92,12 +98,12 @@ async function assign(options) {
 }
 
 /** Ends a call with a result, unless it has ended. */
-function succeed(call, value, isAwaited) {
+function succeed(call, value, isAwaited, isUrgent = false) {
   if (call.isOver) return;
   let json;
   let problem = '';
   try {
-    json = value === undefined ? 'null' : JSON.stringify(value);
+    json = openid.resultJson(call, value);
     if (json === undefined) problem = `a ${typeof value} is not JSON`;
   } catch (error) {
     // A circle, a BigInt, a `toJSON` that throws, or more text than a string can hold.
@@ -109,17 +115,19 @@ function succeed(call, value, isAwaited) {
   }
   printing.finish(call);
   calls.end(call);
-  if (problem) frames.send(frames.BAD_RESULT, call.id, problem);
-  else if (isAwaited) direct.afterTurn(() => frames.send(direct.isSettled(call) ? frames.SETTLED_RESULT : frames.RESULT, call.id, json));
-  else frames.send(frames.RESULT, call.id, json);
+  holds.answer(call, isUrgent, () => {
+    if (problem) frames.send(frames.BAD_RESULT, call.id, problem);
+    else frames.send(isAwaited && direct.isSettled(call) ? frames.SETTLED_RESULT : frames.RESULT, call.id, json);
+  });
 }
 
 /** Ends a call with what it threw, unless it has ended. */
-function fail(call, thrown) {
+function fail(call, thrown, isUrgent = true) {
   if (call.isOver) return;
   printing.finish(call);
   calls.end(call);
-  frames.send(frames.THREW, call.id, JSON.stringify(printing.describe(thrown)));
+  const description = JSON.stringify(printing.describe(thrown));
+  holds.answer(call, isUrgent, () => frames.send(frames.THREW, call.id, description));
 }
 
 /** The older form of an identity in the context, which has no way to write a `;`. */
@@ -127,34 +135,34 @@ function environ(identity) {
   let pairs = '';
   for (const name in identity) {
     const value = identity[name];
-    if (!value.includes(';')) pairs += pairs === '' ? `${name}=${value}` : `;${name}=${value}`;
+    if (!includes(value, ';')) pairs += pairs === '' ? `${name}=${value}` : `;${name}=${value}`;
   }
   return pairs;
 }
 
-/** One call. The payload: two lengths (u32), then the identity, the context and the event, each JSON. */
+/** One call. The payload: flags (u8), two lengths (u32), then the identity, the context and the event, each JSON. */
 function invoke(id, payload, instance) {
-  const identityEnd = 8 + payload.readUInt32LE(0);
-  const contextEnd = identityEnd + payload.readUInt32LE(4);
-  const environment = payload.toString('utf8', 8, identityEnd);
+  const identityEnd = 9 + payload.readUInt32LE(1);
+  const contextEnd = identityEnd + payload.readUInt32LE(5);
+  const environment = payload.toString('utf8', 9, identityEnd);
   const identity = JSON.parse(environment);
-  calls.run({ id, identity, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false, scope: instance }, (call) => {
+  holds.displace(instance ?? calls.ownScope);
+  calls.run({ id, flags: payload[0], identity, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false, scope: instance }, (call) => {
     try {
       instance?.onCall(call);
       const context = JSON.parse(payload.toString('utf8', identityEnd, contextEnd));
       context.environment = environment;
       context.environ = environ(identity);
       const text = payload.toString('utf8', contextEnd);
-      const event = JSON.parse(text);
-      openid.watchEvent(event, text, identity.TCB_SOURCE, mentionsUserInfo);
+      const event = openid.parseEvent(text, identity.TCB_SOURCE, (pattern) => mentions(instance?.version ?? assignment, pattern));
       const { module, member } = instance?.target ?? target;
-      const answer = (error, value) => (error ? fail(call, error) : succeed(call, value));
+      const answer = (error, value) => (error ? fail(call, error) : succeed(call, value, false, true));
       const returned = module[member](event, context, answer);
-      if (isPromise(returned)) returned.then((value) => succeed(call, value, true), (error) => fail(call, error));
+      if (isPromise(returned)) returned.then((value) => succeed(call, value, true), (error) => fail(call, error, false));
       // Only who asks for the callback is waited for.
       else if (returned !== undefined || module[member].length < 3) succeed(call, returned);
     } catch (error) {
-      fail(call, error);
+      fail(call, error, false);
     }
   });
   direct.reportWaiting();
@@ -190,7 +198,7 @@ process.on('unhandledRejection', (error, promise) => {
   calls.instance()?.events?.emit('unhandledRejection', error, promise);
 });
 
-frames.listen((type, id, payload) => {
+function receive(type, id, payload) {
   if (type === frames.INVOKE) invoke(id, payload);
   else if ((type >= frames.REPLY && type <= frames.LOST) || type === frames.REPLY_AFTER_EFFECT) direct.receive(type, id, payload);
   else if (type > frames.SHARE) instances.receive(type, id, payload);
@@ -200,4 +208,10 @@ frames.listen((type, id, payload) => {
   else if (type === frames.ASSIGN) assign(JSON.parse(payload.toString()));
   else if (type === frames.DRAIN) frames.whenIdle(() => frames.send(frames.DRAINED, 0, ''));
   else if (type === frames.END) end();
-});
+}
+
+// A function may replace the globals.
+const { setImmediate } = globalThis;
+
+// In a shared worker each frame gets a turn of its own, so that the promises of different functions do not continue together.
+frames.listen((type, id, payload) => (instances === null ? receive(type, id, payload) : setImmediate(receive, type, id, Buffer.from(payload))));

@@ -1,0 +1,224 @@
+'use strict';
+/*
+ * Connections, child processes, threads and intervals outlive the call that created them, and Node.js runs their callbacks in its
+ * context. Promises need no correction: each continuation runs in the context of the code that waits.
+ *
+ * The protocol of a connection is unknown, so messages are counted: it works for the call that sent the last one, and holds that
+ * call's instance until a reply has come. Where a callback could also be another call's, it runs without a user.
+ */
+const { ChildProcess } = require('node:child_process');
+const { syncBuiltinESMExports } = require('node:module');
+const { Socket } = require('node:net');
+const timers = require('node:timers');
+const { Worker } = require('node:worker_threads');
+const holds = require('./holds');
+const requests = require('./requests');
+
+/** @type {(name: string) => any} These modules have no types. */
+const load = require;
+const calls = load('./calls');
+const frames = load('./frames');
+
+/** @typedef {import('./holds').Call} Call */
+
+/**
+ * @typedef {object} Exchange The state of one connection.
+ * @property {import('./holds').Scope} scope
+ * @property {Call} [call] The last one that sent a message.
+ * @property {number} until The end of its time limit.
+ * @property {number} [sentAt]
+ * @property {boolean} [hasReplied] Something has arrived, at any time.
+ * @property {boolean} [isWriteOnly] Nothing had arrived when a second call used it.
+ * @property {number} unanswered An upper bound, since several replies can arrive together.
+ * @property {boolean} awaitsReply Nothing has arrived since the last message.
+ * @property {number} quietAt Until then more may arrive.
+ * @property {number} sharedUntil Until then a reply may be for an earlier call.
+ */
+
+const { ENDED, NONE } = holds;
+/** How long a server's greeting, or the next part of a reply, is waited for. */
+const QUIET_MS = 250;
+/** A peer that has sent nothing for this long may never reply, like a collector of logs. */
+const FIRST_REPLY_MS = 1000;
+
+/** @type {WeakMap<object, Exchange>} */
+const exchanges = new WeakMap();
+/** @type {WeakMap<object, ChildProcess>} */
+const childOfPipe = new WeakMap();
+/** @type {WeakSet<object>} Connections that do not keep the process running, which is how pools mark idle ones. */
+const unreferenced = new WeakSet();
+let isInInterval = false;
+
+/** The socket of an HTTP agent serves one request after another, of any instance. @param {any} socket */
+const isOfAgent = (socket) => socket.listenerCount('agentRemove') > 0;
+
+/** @param {any} connection */
+const hasEnded = (connection) => connection.destroyed || connection.threadId === -1 || connection._closesGot >= connection._closesNeeded;
+
+/** @param {any} connection @param {Exchange} exchange @returns {import('./holds').Work} */
+const workOf = (connection, exchange) => (call, now) => {
+  if (hasEnded(connection) || exchanges.get(connection) !== exchange) return ENDED;
+  if ((exchange.call ?? call) !== call || unreferenced.has(connection) || connection._httpMessage || isOfAgent(connection)) return NONE;
+  const awaitsEnd = connection instanceof ChildProcess && connection.listenerCount('close') > 0;
+  if (!(exchange.awaitsReply || awaitsEnd || connection.connecting || connection.secureConnecting)) {
+    return exchange.quietAt > now ? Math.min(exchange.quietAt, call.until) : NONE;
+  }
+  if (exchange.until <= now || (exchange.isWriteOnly && !exchange.hasReplied)) return NONE;
+  const since = exchange.sentAt ?? now;
+  return exchange.hasReplied || awaitsEnd || now - since < FIRST_REPLY_MS ? holds.expected(since, call, now) : call.until;
+};
+
+/** The running code uses a connection. @param {any} connection */
+function use(connection) {
+  const [context, now] = [calls.context(), calls.uptimeMs()];
+  const { scope } = context;
+  let exchange = exchanges.get(connection);
+  if (exchange === undefined || exchange.scope !== scope) {
+    exchange = { scope, call: undefined, until: now + scope.timeLimitMs, unanswered: 0, awaitsReply: false, quietAt: 0, sharedUntil: 0 };
+    exchanges.set(connection, exchange);
+    if (scope.isOneAtATime && scope.timeLimitMs > 0) scope.connections.set(connection, workOf(connection, exchange));
+    // TLS has taken over that socket.
+    exchanges.delete(connection._parent);
+  }
+  exchange.sentAt = now;
+  const call = context.withoutUserOf ? undefined : calls.current();
+  if (call === undefined || call === exchange.call) return exchange;
+  if (exchange.call && (exchange.unanswered > 0 || exchange.quietAt > now)) exchange.sharedUntil = Math.max(exchange.sharedUntil, exchange.until);
+  exchange.isWriteOnly = exchange.call !== undefined && exchange.awaitsReply && !exchange.hasReplied;
+  return Object.assign(exchange, { call, until: call.until, unanswered: 0, quietAt: 0 });
+}
+
+/** @param {any} connection */
+function noteSent(connection) {
+  if (isInInterval || connection._httpMessage || connection.server || frames.isChannel(connection)) return;
+  const exchange = use(childOfPipe.get(connection) ?? connection);
+  exchange.unanswered += 1;
+  exchange.awaitsReply = true;
+}
+
+/** @param {object} connection */
+function noteReceived(connection) {
+  const exchange = exchanges.get(childOfPipe.get(connection) ?? connection);
+  if (exchange === undefined) return;
+  exchange.unanswered = Math.max(0, exchange.unanswered - 1);
+  [exchange.awaitsReply, exchange.hasReplied] = [false, true];
+  // A handler that waits for a reply returns only when it has all of it.
+  exchange.quietAt = exchange.unanswered > 0 || exchange.call?.due !== undefined ? calls.uptimeMs() + QUIET_MS : 0;
+}
+
+/** A new process or thread is expected to send something. @param {object} connection */
+const noteStarted = (connection) => void (use(connection).awaitsReply = true);
+
+/** @param {any} connection */
+function contextOf(connection) {
+  const exchange = exchanges.get(childOfPipe.get(connection) ?? connection);
+  const context = calls.context();
+  const { latest, isOneAtATime, outside } = exchange?.scope ?? context.scope;
+  const call = (isOneAtATime && exchange?.call) || (context.withoutUserOf ?? context);
+  if (latest === undefined || (call === outside && isOneAtATime)) return context;
+  if (call === latest && !call.hasOverlapped && !(Number(exchange?.sharedUntil) > calls.uptimeMs())) return call;
+  return calls.withoutUserOf(call.isOver === false ? call : latest);
+}
+
+/** @param {any} prototype @param {(emitter: any, name: unknown) => object | undefined} choose The context of an event, if it needs one. */
+function bindEvents(prototype, choose) {
+  const inherited = Object.getPrototypeOf(prototype);
+  /** @param {unknown[]} values */
+  prototype.emit = function emit(...values) {
+    const context = choose(this, values[0]);
+    return context ? calls.runIn(context, inherited.emit, this, values) : Reflect.apply(inherited.emit, this, values);
+  };
+}
+
+/** Calls `note` before a method. @param {any} owner @param {string} name @param {(self: any) => unknown} note */
+function observe(owner, name, note) {
+  const original = owner[name];
+  /** @param {unknown[]} values */
+  owner[name] = function observed(...values) {
+    note(this);
+    return Reflect.apply(original, this, values);
+  };
+}
+
+/** The end of a process or thread completes `exec`, whose callback belongs to the call that started it. @param {object} connection */
+const contextOfEnd = (connection) => (calls.context().scope.isOneAtATime ? exchanges.get(connection)?.call : undefined);
+
+function trackSockets() {
+  observe(Socket.prototype, 'connect', use);
+  observe(Socket.prototype, '_writeGeneric', noteSent);
+  observe(Socket.prototype, 'push', noteReceived);
+  bindEvents(Socket.prototype, (socket, name) => {
+    if (name === 'newListener' || name === 'removeListener' || frames.isChannel(socket)) return undefined;
+    const exchange = exchanges.get(socket);
+    if (name === 'close') exchange?.scope.connections.delete(socket);
+    if (socket._httpMessage) return requests.contextOf(socket._httpMessage);
+    if (isOfAgent(socket)) return undefined;
+    if (exchange && (name === 'connect' || name === 'secureConnect')) exchange.quietAt = calls.uptimeMs() + QUIET_MS;
+    const child = childOfPipe.get(socket);
+    return child && name !== 'data' ? contextOfEnd(child) : contextOf(socket);
+  });
+}
+
+function trackProcessesAndThreads() {
+  const prototype = /** @type {any} */ (ChildProcess.prototype);
+  const { spawn } = prototype;
+  /** @param {unknown} options */
+  prototype.spawn = function spawnTracked(options) {
+    const outcome = spawn.call(this, options);
+    for (const pipe of this.stdio ?? []) if (pipe) childOfPipe.set(pipe, this);
+    if (this.send) observe(this, 'send', noteSent);
+    noteStarted(this);
+    return outcome;
+  };
+  process.on('worker', noteStarted);
+  observe(Worker.prototype, 'postMessage', noteSent);
+  for (const owner of [prototype, Worker.prototype]) {
+    bindEvents(owner, (connection, name) => {
+      if (name !== 'message') return contextOfEnd(connection);
+      noteReceived(connection);
+      return contextOf(connection);
+    });
+  }
+}
+
+/** An interval keeps its call. It loses the user to a later call that starts none, whose callbacks it may be running from a queue. */
+function guardIntervals() {
+  const original = timers.setInterval;
+  /** @type {(callback: any, ...rest: any[]) => NodeJS.Timeout} */
+  const setInterval = (callback, ...rest) => {
+    /** @type {(this: unknown, ...values: unknown[]) => void} */
+    const guarded = function guarded(...values) {
+      const context = calls.context();
+      const { latest, isOneAtATime } = context.scope;
+      const isShared = context.identity && (isOneAtATime ? !latest.hasInterval : context !== latest || context.hasOverlapped);
+      isInInterval = true;
+      try {
+        calls.runIn(isShared ? calls.withoutUserOf(context) : context, callback, this, values);
+      } finally {
+        isInInterval = false;
+      }
+    };
+    calls.context().hasInterval = true;
+    return original(typeof callback === 'function' ? guarded : callback, ...rest);
+  };
+  for (const owner of [timers, globalThis]) Object.assign(owner, { setInterval });
+}
+
+function start() {
+  trackSockets();
+  trackProcessesAndThreads();
+  for (const { prototype } of [Socket, ChildProcess, Worker]) {
+    observe(prototype, 'ref', (connection) => unreferenced.delete(connection));
+    observe(prototype, 'unref', (connection) => unreferenced.add(connection));
+  }
+  guardIntervals();
+  syncBuiltinESMExports();
+}
+
+/** The scope that has used a socket last. @param {Socket} socket @returns {unknown} */
+const userOf = (socket) => exchanges.get(socket)?.scope;
+
+/** @param {Socket} socket */
+const isUnreferenced = (socket) => unreferenced.has(socket);
+
+module.exports = { isOfAgent, isUnreferenced, start, userOf };

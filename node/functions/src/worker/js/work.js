@@ -1,0 +1,101 @@
+'use strict';
+// Finds the timers, file operations and jobs in the thread pool that a call has started, from the resources that Node.js reports.
+
+const { AsyncResource, asyncWrapProviders, createHook, executionAsyncResource } = require('node:async_hooks');
+const holds = require('./holds');
+const { find } = require('./intrinsics');
+const loop = require('./loop');
+
+/** @type {(name: string) => any} This module has no types. */
+const load = require;
+const calls = load('./calls');
+
+/** @typedef {import('./holds').Work} Work */
+
+const { ENDED, HOLDS_INTERVALS, IN_PROGRESS, NONE } = holds;
+
+/** Operations that call back once. */
+const OPERATIONS = /^(FSREQ|FILEHANDLECLOSEREQ|GET(ADDR|NAME)INFOREQWRAP|QUERYWRAP)/;
+/** So do these, unless they run synchronously. */
+const CRYPTO_JOBS = /^(?!HTTP).*REQUEST$/;
+
+/** @type {WeakSet<object>} The resources that have called back. */
+const called = new WeakSet();
+/** @type {WeakSet<object>} Those that can outlive their call, and serve later ones. */
+const handles = new WeakSet();
+
+/** @param {any} timer @returns {Work} */
+function ofTimer(timer) {
+  let [start, due] = [timer._idleStart, calls.uptimeMs() + timer._idleTimeout];
+  return (call, now) => {
+    if (timer._destroyed) return ENDED;
+    if (!timer.hasRef() || (timer._repeat && !(call.flags & HOLDS_INTERVALS))) return NONE;
+    // It has been refreshed or repeated.
+    if ((start ??= timer._idleStart) !== timer._idleStart) [start, due] = [timer._idleStart, now + timer._idleTimeout];
+    return due;
+  };
+}
+
+/** @param {any} handle @returns {any} The object through which a function uses it. */
+const ownerOf = (handle) => handle[find(Object.getOwnPropertySymbols(handle), (symbol) => symbol.description === 'owner_symbol') ?? ''];
+
+/** @param {string} type @param {any} resource @returns {Work | undefined} */
+function workOf(type, resource) {
+  if (type === 'Timeout') return ofTimer(resource);
+  if (type === 'Immediate') return () => (resource._destroyed ? ENDED : IN_PROGRESS);
+  if (resource instanceof AsyncResource) return undefined;
+  if (OPERATIONS.test(type)) return () => (called.has(resource) ? ENDED : IN_PROGRESS);
+  if (CRYPTO_JOBS.test(type)) return () => (called.has(resource) || !resource.ondone ? ENDED : IN_PROGRESS);
+  handles.add(resource);
+  if (type === 'ZLIB') return () => (ownerOf(resource)?._handle !== resource ? ENDED : resource.buffer ? IN_PROGRESS : NONE);
+  // A stream can stay open for later calls, and a resource of a native module need not call back at all.
+  const since = calls.uptimeMs();
+  if (type === 'HTTP2STREAM') return (call, now) => (ownerOf(resource)?.destroyed === false ? holds.expected(since, call, now) : ENDED);
+  return type in asyncWrapProviders ? undefined : (call, now) => (called.has(resource) ? ENDED : holds.expected(since, call, now));
+}
+
+/** @type {(id: number, type: string, trigger: number, resource: object) => void} */
+function init(id, type, _trigger, resource) {
+  if (type === 'TickObject') return loop.countTick();
+  // Older releases of Node.js also report promises.
+  const call = type === 'Microtask' || type === 'PROMISE' || loop.isOwn() ? undefined : calls.current();
+  if (call === undefined) return;
+  call.hasOtherWork = true;
+  // A timer that renews itself since the module was loaded is an interval.
+  if (call !== call.scope.latest || (type === 'Timeout' && calls.context() !== call)) return;
+  const work = call.scope.isOneAtATime ? workOf(type, resource) : undefined;
+  if (work) holds.add(call, id, work);
+}
+
+/** @param {number} id Of the resource whose callback is about to run. */
+function before(id) {
+  const context = calls.context();
+  const { scope } = context;
+  if (scope.version) scope.onEnter();
+  if (scope.latest?.work?.has(id)) called.add(executionAsyncResource());
+  if (context === scope.latest) holds.checkSoon(context);
+  else if (context.isOver && handles.has(executionAsyncResource())) calls.enter(calls.withoutUserOf(scope.latest));
+}
+
+/** The jobs of Web Crypto have no callback. */
+function trackWebCrypto() {
+  const prototype = Object.getPrototypeOf(globalThis.crypto.subtle);
+  for (const name of Object.keys(prototype)) {
+    const original = prototype[name];
+    /** @type {(this: unknown, ...values: unknown[]) => Promise<unknown>} */
+    prototype[name] = function tracked(...values) {
+      let due = IN_PROGRESS;
+      const result = Reflect.apply(original, this, values).finally(() => (due = ENDED));
+      holds.add(calls.current(), result, () => due);
+      return result;
+    };
+  }
+}
+
+function start() {
+  const options = { init, before, trackPromises: false };
+  createHook(options).enable();
+  trackWebCrypto();
+}
+
+module.exports = { start };

@@ -1,0 +1,82 @@
+'use strict';
+// Generated functions, called by many users at once: every identity that they read, store or pass on must be the caller's.
+// YUNBASE_SEEDS=FIRST-LAST chooses the programs.
+
+const test = require('node:test');
+const assert = require('node:assert/strict');
+const http = require('node:http');
+const https = require('node:https');
+
+const HOST = '127.0.0.2';
+// With fewer processes than users, a call is always waiting for one that becomes free.
+require('../js/own-cluster')({ portOffset: 1270, count: 1, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: `${HOST}/32`, YUNBASE_FUNCTIONS_WORKERS_MAX: '5' } });
+const { until } = require('../lib/wait');
+const harness = require('./harness');
+const { newWechatUser } = require('./callers');
+const { BRANCHES, PREAMBLE, STEPS, program } = require('./identity-programs');
+const { listen, mysql, newCertificate } = require('./network-servers');
+const { folderWith } = require('./runtime-folders');
+
+const [FIRST, LAST = FIRST] = (process.env.YUNBASE_SEEDS ?? `1-${process.env.YUNBASE_TEST_FULL ? 200 : Object.keys(STEPS).length}`).split('-').map(Number);
+const SEEDS = Array.from({ length: LAST - FIRST + 1 }, (_, at) => FIRST + at);
+const [USERS, AT_ONCE] = [8, 4];
+const users = [];
+
+function serve(request, response) {
+  const [, kind, ms] = request.url.split('/');
+  if (kind === 'silent') return;
+  response.write('begun');
+  setTimeout(() => (kind === 'broken' ? response.destroy() : response.end()), Number(ms) + 1);
+}
+
+test.before(async () => {
+  const pem = newCertificate();
+  const servers = {
+    ca: pem,
+    http: `http://${HOST}:${await listen(http.createServer({ keepAliveTimeout: 600_000 }, serve), HOST)}`,
+    https: `https://${HOST}:${await listen(https.createServer({ key: pem, cert: pem, keepAliveTimeout: 600_000 }, serve), HOST)}`,
+    mysql: { host: HOST, port: await listen(mysql(harness.packages('mysql2')), HOST), user: 'app' },
+  };
+  const generated = (config) => ({
+    preamble: `${PREAMBLE}\nconst programs = {\n${SEEDS.map((seed) => `${seed}: ${program(seed)}`).join(',\n')}\n};`,
+    main: '(event, context, callback) => programs[event.seed](event, callback)',
+    packages: ['bluebird', 'mysql2', 'q', 'request', 'request-promise'],
+    files: { 'servers.json': JSON.stringify(servers) },
+    config,
+  });
+  harness.cli('policy', 'set', 'shared_workers=true');
+  harness.cli('deploy', folderWith(harness, {
+    alone: generated({ sharedWorker: false }), shared: generated(), neighbour: generated(), who: { main: async () => process.env.WX_OPENID },
+  }));
+  await harness.db().createCollection('readings');
+  while (users.length < USERS) users.push(await newWechatUser());
+});
+
+/** Returns what the calls of one program have read wrongly. */
+async function mistakesOf(seed, functions) {
+  const run = `${seed} ${functions}`;
+  await harness.together(USERS, AT_ONCE, (at) => {
+    const { openid, token } = users[at];
+    return harness.call(functions[at % functions.length], { seed, run, caller: openid }, { token }).catch((error) => assert.match(error.message, /planned/));
+  });
+  const readings = () => harness.db().collection('readings').where({ run });
+  const wrong = (stored) => stored.flatMap(({ caller, branch, seen }) => seen.filter(({ who }) => who !== caller).map((one) => ({ caller, branch, ...one })));
+  const stored = await until(async () => {
+    const { data } = await readings().get();
+    return (data.length === USERS * BRANCHES.length || wrong(data).length > 0) && data;
+  }, { timeoutMs: 20_000, intervalMs: 50, description: `all branches of seed ${seed} have stored their readings:\n${program(seed)}` });
+  await readings().remove();
+  return wrong(stored);
+}
+
+test.describe('generated functions', { concurrency: true }, () => {
+  for (const [where, functions] of [['a shared worker', ['shared', 'neighbour']], ['its own processes', ['alone']]]) {
+    test(`a function in ${where} never runs as another user`, async () => {
+      for (const seed of SEEDS) {
+        const mistakes = await mistakesOf(seed, functions);
+        assert.deepEqual(mistakes, [], `seed ${seed}: ${JSON.stringify(mistakes.slice(0, 3))}\n${program(seed)}`);
+      }
+      assert.deepEqual(harness.rows('fn', 'list').filter((row) => !row.shared).map((row) => row.function), ['alone']);
+    });
+  }
+});
