@@ -25,6 +25,13 @@ const RELAY = `exports.main = async (event) => {
   const called = require('@cloudbase/node-sdk').init().callFunction({ name: to, data: own ? { resultCode: 'SUCCESS', outTradeNo: own, nonceStr: 'n'.repeat(32) } : data });
   return { outcome: await called.then(({ result }) => result, ({ code }) => code) };
 }`;
+/** Writes a notice, and sends it as an unknown release of the SDK would. */
+const UNMARKED = `exports.main = async () => {
+  const { TCB_CONTEXT_CNFG, TENCENTCLOUD_SECRETID: id, TENCENTCLOUD_SECRETKEY: secret } = process.env;
+  const headers = { authorization: 'Bearer ' + id + '.' + secret, 'content-type': 'application/json' };
+  const body = JSON.stringify({ resultCode: 'SUCCESS', outTradeNo: 'no-1' });
+  return (await fetch(new URL('/v1/functions/paid?env=prod', JSON.parse(TCB_CONTEXT_CNFG).URL), { method: 'POST', headers, body })).status;
+}`;
 const NOTICE = { resultCode: 'SUCCESS', outTradeNo: 'no-1', nonceStr: 'a'.repeat(32) };
 
 let wechat, ann, visitor;
@@ -82,6 +89,7 @@ before(async () => {
     support: { source: "exports.main = async (event) => event.MsgType === 'text' ? 'stored' : event.action === 'list' && 'listed'" },
     lookup: { source: 'exports.main = async ({ outTradeNo }) => outTradeNo' },
     relay: { source: RELAY, triggers: pathsOf('relay') },
+    unmarked: { source: UNMARKED },
     orders: { source: "exports.main = async () => require('wx-server-sdk').getWXContext().OPENID" },
   });
   await cluster.deploy({ coupon: { source: 'exports.main = async () => 2' }, server: { source: serverOf(2), triggers: pathsOf('server') } });
@@ -174,6 +182,7 @@ test('enabling another sign-in method, and doctor, name the open functions that 
 test('code senders, and push handlers and payment callbacks that accept any event, are closed to users', async () => {
   const statuses = (token) => Promise.all(['sender', 'receiver', 'paid', 'checkout'].map(async (name) => (await call(name, token)).status));
   assert.deepEqual(await statuses(ann), [200, 200, 200, 200]);
+  assert.equal((await call('paid', ann, NOTICE)).status, 403, 'a notice before the first order');
   const setSender = ['auth', 'sender', 'set', 'sms', '--function', 'sender'];
   const setPush = ['auth', 'wechat', 'push', 'set', APPID, '--token-file', write('token', 'token1'), '--aes-key-file', write('aes', 'A'.repeat(43)), '--route', '*=receiver', '--route', 'text=support'];
   for (const words of [setSender, setPush]) assert.doesNotMatch(await warningsOf(...words), /forged/);
@@ -184,6 +193,9 @@ test('code senders, and push handlers and payment callbacks that accept any even
   // A function that takes the notices of its own orders must stay open.
   await retry(async () => assert.deepEqual(await statuses(ann), [403, 403, 403, 200]));
   assert.deepEqual(await statuses(KEY), [200, 200, 200, 200]);
+  const routed = async (to, token) => (await call('relay', token, { to, outTradeNo: 'no-1' })).body.outcome;
+  assert.deepEqual([await routed('paid', ann), await routed('lookup', ann), await routed('paid', KEY)], ['PERMISSION_DENIED', 'no-1', { outTradeNo: 'no-1' }]);
+  assert.equal((await call('unmarked', ann)).body, 200);
   assert.deepEqual(await openFunctions(), ['pay_callback_open checkout']);
 
   await cluster.cli('policy', 'set', 'invoke_triggered=true');

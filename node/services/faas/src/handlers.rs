@@ -22,7 +22,7 @@ use yunbase_docdb_core::op::FindOp;
 use self::shape::Shape;
 use crate::calls::Parts;
 use crate::deploy::Live;
-use crate::identity::is_openid_optional;
+use crate::identity::{Origin, is_openid_optional};
 use crate::packages::{Mentions, Sign};
 use crate::record::{FUNCTIONS, FunctionRecord, VersionRecord};
 use crate::registry::{Registry, worker_prefix};
@@ -97,6 +97,8 @@ struct Named {
     /// The names that are in their code.
     callbacks: BTreeSet<String>,
     lets_caller_choose: bool,
+    /// One of them may call a handler with an event of its own making.
+    writes_events: bool,
 }
 
 impl Named {
@@ -174,10 +176,33 @@ impl Parts {
             return Ok(());
         }
         let (shape, function) = (Shape::of(&call.event), &version.function);
+        let origin = Origin::of(call);
+        if origin == Origin::Routed && Box::pin(self.is_closed_callback(scope, version)).await? {
+            let message = format!(
+                "`{function}` takes any event for a payment notice, so a client cannot call it through another function; make it test SOURCE"
+            );
+            return Err(Failure::new(
+                ErrorCode::PermissionDenied,
+                message,
+                Retry::Never,
+            ));
+        }
         if shape == Shape::default() {
             return Ok(());
         }
-        for handler in Box::pin(handlers_of(&self.registry, scope, function)).await? {
+        let named = Box::pin(self.named_callbacks(scope)).await?;
+        if origin == Origin::Unmarked && named.writes_events {
+            return Ok(());
+        }
+        let mut handlers = Box::pin(handlers_of(&self.registry, scope, function)).await?;
+        // The app can have unpaid orders before the node has seen one.
+        handlers.extend(
+            named
+                .callbacks
+                .contains(function)
+                .then_some(Handler::Payment),
+        );
+        for handler in handlers {
             let (kind, member) = match (handler, shape.notice, shape.message) {
                 (Handler::Push, _, Some(member)) => ("pushed messages", member),
                 (Handler::Payment, Some(member), _)
@@ -198,6 +223,18 @@ impl Parts {
             ));
         }
         Ok(())
+    }
+
+    async fn is_closed_callback(
+        &self,
+        scope: &Scope,
+        version: &VersionRecord,
+    ) -> Result<bool, Failure> {
+        let policy = self.map.policy(&scope.env);
+        Ok(
+            policy.is_some_and(|policy| policy.invoke_rule(&version.function, true).1 == "false")
+                && self.unprotected(scope, version).await? == (Some(Handler::Payment), true),
+        )
     }
 
     /// Whether the callback `version` could act on a part of a notice.
@@ -283,6 +320,7 @@ impl Parts {
                 .packages
                 .mentions(&scope.env, &runnable.version)
                 .await?;
+            names.writes_events |= code.has(Sign::WritesEvents);
             names.lets_caller_choose |= code.lets_caller_choose;
             names.callbacks.extend(code.callbacks.iter().cloned());
         }

@@ -5,6 +5,7 @@
 //! environment: each call has a key that expires soon after the call.
 
 mod headers;
+mod origin;
 mod payer;
 
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::keys::{FunctionKeys, Grant, IssuedKey, Right};
 use yunbase_functions::Invocation;
 
+pub(crate) use self::origin::Origin;
 use crate::packages::{Packages, Sign};
 use crate::permissions::Permissions;
 use crate::registry::{REGION, Runnable};
@@ -42,8 +44,6 @@ const PRIVILEGED: &str = "YUNBASE_PRIVILEGED_CALL";
 const KEY_WITHOUT_CALLER: &str = "YUNBASE_KEY_WITHOUT_CALLER";
 /// The source of calls that are made with that key.
 const UNKNOWN_SOURCE: &str = "wx_unknown";
-/// How the event of a nested call ends if the calling function has not taken its sensitive members from a client; see `authored.js`.
-const AUTHORED_END: &[u8] = b"\r}";
 
 /// Whether a function with these variables declares that it handles callers without an OPENID; see `openid.js`.
 pub(crate) fn is_openid_optional(variables: &BTreeMap<String, String>) -> bool {
@@ -120,12 +120,10 @@ impl Identities {
         if user.is_none() && is_privileged(call, &grant.source) {
             identity.insert(PRIVILEGED, "true".to_owned());
         }
-        if runnable.version.config.concurrency > 1 {
-            grant.right.user = None;
-            UNKNOWN_SOURCE.clone_into(&mut grant.source);
-            let key = self.issue(&grant, call)?;
-            identity.insert(KEY_WITHOUT_CALLER, format!("{}.{}", key.id, key.secret));
-        }
+        grant.right.user = None;
+        UNKNOWN_SOURCE.clone_into(&mut grant.source);
+        let key = self.issue(&grant, call)?;
+        identity.insert(KEY_WITHOUT_CALLER, format!("{}.{}", key.id, key.secret));
         let is_declared = is_openid_optional(&runnable.worker.environment);
         let text = match call.event.trim_ascii() {
             b"" => b"{}",
@@ -154,7 +152,7 @@ impl Identities {
 
     /// Whether a user, a visitor or a stranger may have written the event. Many functions pass on what they receive.
     pub(crate) fn is_clients_event(&self, call: &FunctionCall) -> bool {
-        if call.depth > 0 && call.event.ends_with(AUTHORED_END) {
+        if Origin::of(call) == Origin::Authored {
             return false;
         }
         match &call.caller {

@@ -22,7 +22,7 @@ const { endsWith, includes, startsWith } = require('./intrinsics');
  * @property {boolean} [hasWarnedOfId]
  * @property {boolean} [hasHiddenId] A WeChat user's event cannot hold her id. She counts as a user without an OPENID.
  * @property {boolean} [hasDroppedId] A function that it called has read the missing id, and returned an undefined value.
- * @property {Parameters<typeof markAuthored>[2]} [eventOrigin]
+ * @property {Parameters<typeof markAuthored>[3]} [eventOrigin]
  */
 
 /**
@@ -109,11 +109,11 @@ function watch(holder) {
   if (includes([Object.prototype, null], Object.getPrototypeOf(holder))) Reflect.setPrototypeOf(holder, WATCHER);
 }
 
-/** @type {(text: string) => string} The JSON of an event, as the current call sends it to another function. */
-function markEvent(text) {
+/** @type {(text: string, name: string) => string} The JSON of an event, as the current call sends it to another function. */
+function markEvent(text, name) {
   const caller = currentCaller();
   const { eventOrigin, hasReadMissingId } = caller.call;
-  const marked = eventOrigin ? markAuthored(text, caller, eventOrigin) : text;
+  const marked = eventOrigin ? markAuthored(text, name, caller, eventOrigin) : text;
   return lacksId(caller) && hasReadMissingId ? marked.replace(/^[{[]/, `$&${READ_MARK}`) : marked;
 }
 

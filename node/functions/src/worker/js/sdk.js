@@ -145,10 +145,10 @@ function replaceDatabaseTransport(module, family) {
 function replaceCallTransport(module, family) {
   const [sdk, overHttp] = [open(module, family), module.exports[family.request]];
   if (!sdk) return;
-  /** @type {(args: {config: any, params?: {action: string, request_data?: unknown}, opts?: object}) => Promise<unknown>} */
+  /** @type {(args: {config: any, params?: {action: string, function_name?: string, request_data?: unknown}, opts?: object}) => Promise<unknown>} */
   module.exports[family.request] = async (args) => {
     const [{ config, params, opts }, call] = [args, calls.current()];
-    if (params?.action === INVOKE && typeof params.request_data === 'string') params.request_data = markEvent(params.request_data);
+    if (params?.action === INVOKE && typeof params.request_data === 'string') params.request_data = markEvent(params.request_data, String(params.function_name));
     // The node knows a nested call by `action`, which these releases put first.
     const request = params?.action === INVOKE && sdk.encode(call, config, opts, params);
     if (request && direct.mayNest(call)) {

@@ -35,6 +35,8 @@ pub(crate) enum Sign {
     UsesPay,
     /// It reads a member by which a notice names its order.
     ReadsOrderNumber,
+    /// It calls functions, and writes a notice or a pushed message or asks WeChat Pay for one.
+    WritesEvents,
     /// It has the result that accepts a notice.
     AcceptsNotices,
     /// It tests the status of a notice in its event.
@@ -86,6 +88,13 @@ static SIGNS: LazyLock<Vec<(Sign, Regex)>> = LazyLock::new(|| {
             Sign::ToleratesNoStatus,
             format!(
                 r"(?:{status})\s*&&\s*[\w.?]*(?:{status})\s*!=|![\w.?]*(?:{status})\s*\|\|\s*[\w.?]*(?:{status})\s*=="
+            ),
+        ),
+        (
+            Sign::WritesEvents,
+            both(
+                "callFunction",
+                r#"(?:\b(?:resultCode|returnCode|MsgType)['"]?\s*:|\.query(?:Order|Refund)\()"#,
             ),
         ),
         (Sign::UsesPay, "cloudPay".into()),
