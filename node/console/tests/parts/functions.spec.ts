@@ -108,7 +108,9 @@ test('the settings say why a function does not share a worker, and why it is clo
   const detail = 'it loads the native module sharp.node';
   await fake(page, {
     ...answers,
-    'Workers/ListSharing': ({ name = '' }) => ({ functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'pay_callback' }] }),
+    'Workers/ListSharing': ({ name = '' }) => ({
+      functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'pay_callback' }],
+    }),
   });
   await asOperator(page);
   await page.goto('demo/functions/pay-order/settings');

@@ -5,7 +5,19 @@ export const INVOKE_PREFIX = 'invoke.';
 export const UNLIMITED = 'unlimited';
 export const NO_URL = 'none';
 
-export const GROUPS = ['signIn', 'servers', 'files', 'workers', 'triggers', 'traces', 'invoke', 'user', 'env', 'compatibility', 'other'] as const;
+export const GROUPS = [
+  'signIn',
+  'servers',
+  'files',
+  'workers',
+  'triggers',
+  'traces',
+  'invoke',
+  'user',
+  'env',
+  'compatibility',
+  'other',
+] as const;
 export type Group = (typeof GROUPS)[number];
 
 /** The section of the page. Settings that only a newer node knows may be in `other`. */

@@ -1,0 +1,1 @@
+export{t as default}from"./HostNotes-C_L8M4-A.js";

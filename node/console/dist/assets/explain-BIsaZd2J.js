@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-BE5nw3Yx.js";
