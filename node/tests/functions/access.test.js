@@ -25,7 +25,7 @@ const RELAY = `exports.main = async (event) => {
   const called = require('@cloudbase/node-sdk').init().callFunction({ name: to, data: own ? { resultCode: 'SUCCESS', outTradeNo: own, nonceStr: 'n'.repeat(32) } : data });
   return { outcome: await called.then(({ result }) => result, ({ code }) => code) };
 }`;
-/** Writes a notice, and sends it as an unknown release of the SDK would. */
+/** Writes a notice, and sends it without the SDK. */
 const UNMARKED = `exports.main = async () => {
   const { TCB_CONTEXT_CNFG, TENCENTCLOUD_SECRETID: id, TENCENTCLOUD_SECRETKEY: secret } = process.env;
   const headers = { authorization: 'Bearer ' + id + '.' + secret, 'content-type': 'application/json' };

@@ -97,7 +97,7 @@ struct Named {
     /// The names that are in their code.
     callbacks: BTreeSet<String>,
     lets_caller_choose: bool,
-    /// One of them may call a handler with an event of its own making.
+    /// One of them may call a handler with an event of its own making, which its worker cannot mark.
     writes_events: bool,
 }
 
@@ -106,8 +106,7 @@ impl Named {
     fn includes(&self, function: &str, code: &Mentions) -> bool {
         self.callbacks.contains(function)
             || (code.has(Sign::ReadsOrderNumber) && code.has(Sign::AcceptsNotices))
-            || (!self.lets_caller_choose
-                && (code.has(Sign::ReadsOrderNumber) || code.has(Sign::AcceptsNotices)))
+            || !self.lets_caller_choose
     }
 }
 
@@ -320,7 +319,9 @@ impl Parts {
                 .packages
                 .mentions(&scope.env, &runnable.version)
                 .await?;
-            names.writes_events |= code.has(Sign::WritesEvents);
+            let is_unmarked =
+                runnable.version.config.is_server() || code.has(Sign::HasOwnTransport);
+            names.writes_events |= is_unmarked && code.has(Sign::WritesEvents);
             names.lets_caller_choose |= code.lets_caller_choose;
             names.callbacks.extend(code.callbacks.iter().cloned());
         }
@@ -379,7 +380,7 @@ mod tests {
             ("pay(event.outTradeNo); return { errcode: 0 }", [true, true]),
             ("pay(event.outTradeNo)", [true, false]),
             ("grant(OPENID); return { errcode: 0 }", [true, false]),
-            ("list()", [false, false]),
+            ("list()", [true, false]),
         ] {
             let found = [false, true].map(|lets_caller_choose| {
                 let named = Named {

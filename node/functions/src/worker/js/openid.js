@@ -187,7 +187,7 @@ function parseEvent(text, source, mentions) {
   };
   if (endsWith(source ?? '', ',scf')) {
     if (text[1] === READ_MARK) onRead();
-    // Only known releases of the SDK send the mark. Without a uid, the first caller may be an administrator on an HTTP path.
+    // A bundled SDK sends no mark. Without a uid, the first caller may be an administrator on an HTTP path.
     else if (!caller.openid && caller.uid) watch(event);
   }
   if (isObject(info) && Object.hasOwn(info, 'openId')) return event;

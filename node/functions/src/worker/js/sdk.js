@@ -52,6 +52,7 @@ const FAMILIES = [
   },
 ];
 
+const REQUESTER = /\/(node-sdk|tcb-admin-node)[^/]*\/\w+\/utils\/(httpRequest|tcbapirequester)\.js$/;
 const HTTP_SETTINGS = ['secretId', 'accessKey', 'sessionToken', 'getCrossAccountInfo', 'serviceUrl', 'proxy', 'retries', 'debug'];
 const DEFAULT_TIMEOUT_MS = 15_000;
 /** A longer body could exceed the size of a frame. */
@@ -145,10 +146,9 @@ function replaceDatabaseTransport(module, family) {
 function replaceCallTransport(module, family) {
   const [sdk, overHttp] = [open(module, family), module.exports[family.request]];
   if (!sdk) return;
-  /** @type {(args: {config: any, params?: {action: string, function_name?: string, request_data?: unknown}, opts?: object}) => Promise<unknown>} */
+  /** @type {(args: {config: any, params?: {action: string}, opts?: object}) => Promise<unknown>} */
   module.exports[family.request] = async (args) => {
     const [{ config, params, opts }, call] = [args, calls.current()];
-    if (params?.action === INVOKE && typeof params.request_data === 'string') params.request_data = markEvent(params.request_data, String(params.function_name));
     // The node knows a nested call by `action`, which these releases put first.
     const request = params?.action === INVOKE && sdk.encode(call, config, opts, params);
     if (request && direct.mayNest(call)) {
@@ -158,6 +158,23 @@ function replaceCallTransport(module, family) {
       if (text !== undefined) return sdk.decode(config, text);
     }
     return overHttp(args);
+  };
+}
+
+/**
+ * Marks the events of nested calls (`openid.js`), in any release of the SDK.
+ * @param {NodeJS.Module} module One that `REQUESTER` matches.
+ */
+function markEvents(module) {
+  /** @type {[any, string]} */
+  const [owner, name] = typeof module.exports === 'function' ? [module, 'exports'] : [module.exports, module.exports.default ? 'default' : 'request'];
+  const original = owner[name];
+  if (typeof original !== 'function') return;
+  /** @param {any[]} values */
+  owner[name] = (...values) => {
+    const params = values[0]?.params;
+    if (params?.action === INVOKE && typeof params.request_data === 'string') params.request_data = markEvent(params.request_data, String(params.function_name));
+    return original(...values);
   };
 }
 
@@ -175,6 +192,7 @@ function start() {
     } catch {
       // A modified or incomplete copy of the SDK keeps its own transport.
     }
+    if (REQUESTER.test(name)) markEvents(this);
   };
 }
 

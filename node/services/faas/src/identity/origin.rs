@@ -10,7 +10,7 @@ pub(crate) enum Origin {
     Routed,
     /// The calling function.
     Authored,
-    /// It has no sensitive members, or comes from an HTTP function or an SDK that the worker does not know.
+    /// It has no sensitive members, or comes from an HTTP function or a bundled SDK.
     Unmarked,
 }
 

@@ -37,6 +37,8 @@ pub(crate) enum Sign {
     ReadsOrderNumber,
     /// It calls functions, and writes a notice or a pushed message or asks WeChat Pay for one.
     WritesEvents,
+    /// It calls functions through a bundled SDK, or without one.
+    HasOwnTransport,
     /// It has the result that accepts a notice.
     AcceptsNotices,
     /// It tests the status of a notice in its event.
@@ -93,9 +95,13 @@ static SIGNS: LazyLock<Vec<(Sign, Regex)>> = LazyLock::new(|| {
         (
             Sign::WritesEvents,
             both(
-                "callFunction",
+                "(?:callFunction|/v1/functions/)",
                 r#"(?:\b(?:resultCode|returnCode|MsgType)['"]?\s*:|\.query(?:Order|Refund)\()"#,
             ),
+        ),
+        (
+            Sign::HasOwnTransport,
+            r"functions\.invokeFunction|/v1/functions/".into(),
         ),
         (Sign::UsesPay, "cloudPay".into()),
         (
