@@ -34,6 +34,7 @@ function branch(event, name) {
 const STEPS = {
   timeout: (ms) => `setTimeout(next, ${ms})`,
   sleep: (ms) => `require('timers/promises').setTimeout(${ms}).then(next)`,
+  poll: (ms) => `let left = 2; const poll = setInterval(() => { if (--left === 0) { clearInterval(poll); next(); } }, ${ms})`,
   immediate: () => 'setImmediate(next)',
   ticks: () => '(async () => { for (let count = 0; count < 5; count++) await new Promise(process.nextTick); })().then(next)',
   race: (ms) => `Promise.race([readings.doc('none').get().catch(ignore), new Promise((late) => setTimeout(late, ${ms + 50}))]).then(next)`,

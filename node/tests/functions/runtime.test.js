@@ -6,13 +6,13 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const { execSync } = require('node:child_process');
 const harness = require('./harness');
-const { newWechatUser } = require('./callers');
+const { newUser, newWechatUser } = require('./callers');
 const { folderWith } = require('./runtime-folders');
 
 const { cli, collection, dev, eventually, newFunction, refusal, rows } = harness;
 const OLD_SDKS = ['0.8', '1', '2.0', '2.2'];
 const SDK = "const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });";
-const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'legacy', ...OLD_SDKS].map((key) => [key, newFunction()]));
+const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', ...OLD_SDKS].map((key) => [key, newFunction()]));
 const call = (key, data, user) => harness.call(names[key], data, { node: dev.http[0], token: user?.token });
 const users = [];
 
@@ -31,9 +31,10 @@ const unawaited = async ({ name, delayMs }) => {
 const polling = async ({ name, step }) => {
   globalThis.step = step;
   if (step === 3) return;
-  const interval = setInterval(() => {
-    if (globalThis.step !== step + 1) return;
-    clearInterval(interval);
+  let hasWritten = false;
+  setInterval(() => {
+    if (globalThis.step !== step + 1 || hasWritten) return;
+    hasWritten = true;
     cloud.database().collection(name).add({ data: { step, openid: cloud.getWXContext().OPENID ?? 'none' } });
   }, 20);
 };
@@ -60,7 +61,8 @@ const files = async ({ mib }) => {
   return { folder: process.cwd(), text: fs.readFileSync('./data.txt', 'utf8'), written, size: (blocks * bsize) >> 20 };
 };
 
-const oldSdk = async ({ name, other }) => {
+const oldSdk = async ({ name, other, claims }) => {
+  if (claims) return (await cloud.callFunction({ name: other, data: { userInfo: { openId: 'own' } } })).result;
   const { OPENID, APPID } = cloud.getWXContext();
   const notes = cloud.database().collection(name);
   const { _id } = await notes.add({ data: { openid: OPENID } });
@@ -98,6 +100,7 @@ test.before(async () => {
     [names.files]: { main: files, files: { 'data.txt': 'packaged' }, config: { memorySize: 128 } },
     [names.rooted]: { main: async () => require('helper'), files: { 'helper.js': 'module.exports = 42;' } },
     [names.legacy]: { main: legacy, config: { timeout: 30 } },
+    [names.claimed]: { main: async (event) => event.userInfo.openId ?? 'none' },
     [names.who]: { main: async () => process.env.WX_OPENID },
     ...Object.fromEntries(OLD_SDKS.map((version) => [names[version], {
       // With this list, a request that is not led to the cluster fails instead of leaving the machine.
@@ -194,6 +197,7 @@ for (const version of OLD_SDKS) {
       const answer = await call(version, { name: collectionName, other: names.who }, user);
       assert.deepEqual(answer, { openids: Array(5).fill(user.openid), appid: user.appid, deleted: 0, refused: -604101 });
     }
+    assert.equal(await call(version, { other: names.claimed, claims: true }, await newUser()), 'own', 'an event that the function wrote is passed on');
   });
 }
 

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use serde_json::{Value, json};
 
 use super::kit_test::{Kit, until};
+use super::unawaited_test::call_as;
 use crate::call::{Reason, Version};
 
 /// Keeps the thread busy for `ms` of CPU time.
@@ -44,7 +45,12 @@ async fn the_first_stall_names_its_function_for_good_and_times_out_no_other() {
     let mut small = kit.package("small", &[("index.js", text)]);
     small.timeout = Duration::from_secs(1);
     let small = Arc::new(small);
+    let text = "exports.main = async () => void setTimeout(() => console.log(process.env.WX_OPENID), 300);";
+    let mut unawaited = kit.package("unawaited", &[("index.js", text)]);
+    unawaited.timeout = small.timeout;
+    let (_, mut lines) = call_as(&kit, &Arc::new(unawaited), "ann").await;
     let pids = tokio::join!(kit.value(&small, json!(0)), kit.value(&export, json!(1500)));
+    assert_eq!(lines.recv().await.unwrap(), "ann");
     assert_eq!(pids.0, pids.1);
     until(|| file.exists()).await;
     assert_eq!(harm(&kit, &small), "");

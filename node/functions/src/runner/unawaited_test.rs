@@ -10,7 +10,7 @@ use super::kit_test::{Kit, LONG, invocation, until};
 use crate::call::{LateOutput, Version};
 
 /// Calls as a user. Returns the result, and the lines that the call prints after it.
-async fn call_as(
+pub(super) async fn call_as(
     kit: &Kit,
     version: &Arc<Version>,
     openid: &str,

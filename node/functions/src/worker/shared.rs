@@ -18,7 +18,7 @@ use serde::Serialize;
 use tokio::time::sleep_until;
 
 use self::admission::{Room, VERSION_CALLS_MAX};
-use self::harm::{COMPUTES, Excess};
+use self::harm::{COMPUTES, DRAIN_EXTENSION_MAX, Excess};
 use self::holds::Holds;
 use self::watchdog::{Verdict, Watchdog};
 use super::calls::{Calls, Running};
@@ -175,7 +175,10 @@ impl Session<'_> {
             }
             let is_done = self.calls.len() == 0 && (self.unbegun.is_empty() || self.is_blocked);
             // A process that only computes for a while still owes other functions their work.
-            let is_owed = self.is_blocked && self.holds.len() > 0 && self.worker.has_work_left();
+            let is_owed = self.is_blocked
+                && self.holds.len() > 0
+                && (self.worker.answered.until)
+                    .is_some_and(|until| until.elapsed() < DRAIN_EXTENSION_MAX);
             if !self.is_open && is_done && !is_owed {
                 return None;
             }

@@ -47,6 +47,8 @@ const exchanges = new WeakMap();
 const childOfPipe = new WeakMap();
 /** @type {WeakSet<object>} Connections that do not keep the process running, which is how pools mark idle ones. */
 const unreferenced = new WeakSet();
+/** @type {WeakSet<object>} Intervals that end themselves. */
+const polls = new WeakSet();
 let isInInterval = false;
 
 /** The socket of an HTTP agent serves one request after another, of any instance. @param {any} socket */
@@ -59,7 +61,7 @@ const hasEnded = (connection) => connection.destroyed || connection.threadId ===
 const workOf = (connection, exchange) => (call, now) => {
   if (hasEnded(connection) || exchanges.get(connection) !== exchange) return ENDED;
   if ((exchange.call ?? call) !== call || unreferenced.has(connection) || connection._httpMessage || isOfAgent(connection)) return NONE;
-  const awaitsEnd = connection instanceof ChildProcess && connection.listenerCount('close') > 0;
+  const awaitsEnd = exchange.call && connection instanceof ChildProcess && connection.listenerCount('close') > 0;
   if (!(exchange.awaitsReply || awaitsEnd || connection.connecting || connection.secureConnecting)) {
     return exchange.quietAt > now ? Math.min(exchange.quietAt, call.until) : NONE;
   }
@@ -106,8 +108,8 @@ function noteReceived(connection) {
   exchange.quietAt = exchange.unanswered > 0 || exchange.call?.due !== undefined ? calls.uptimeMs() + QUIET_MS : 0;
 }
 
-/** A new process or thread is expected to send something. @param {object} connection */
-const noteStarted = (connection) => void (use(connection).awaitsReply = true);
+/** A process or thread that a call starts is expected to send something. @param {object} connection */
+const noteStarted = (connection) => void (use(connection).awaitsReply = calls.current() !== undefined);
 
 /** @param {any} connection */
 function contextOf(connection) {
@@ -191,7 +193,7 @@ function guardIntervals() {
       const context = calls.context();
       const { latest, isOneAtATime } = context.scope;
       const isShared = context.identity && (isOneAtATime ? !latest.hasInterval : context !== latest || context.hasOverlapped);
-      isInInterval = true;
+      isInInterval = !polls.has(interval);
       try {
         calls.runIn(isShared ? calls.withoutUserOf(context) : context, callback, this, values);
       } finally {
@@ -199,7 +201,9 @@ function guardIntervals() {
       }
     };
     calls.context().hasInterval = true;
-    return original(typeof callback === 'function' ? guarded : callback, ...rest);
+    const interval = original(typeof callback === 'function' ? guarded : callback, ...rest);
+    if (/\bclearInterval\b/.test(String(callback))) polls.add(interval);
+    return interval;
   };
   for (const owner of [timers, globalThis]) Object.assign(owner, { setInterval });
 }
@@ -221,4 +225,7 @@ const userOf = (socket) => exchanges.get(socket)?.scope;
 /** @param {Socket} socket */
 const isUnreferenced = (socket) => unreferenced.has(socket);
 
-module.exports = { isOfAgent, isUnreferenced, start, userOf };
+/** Such an interval is work of its call, like a timeout. @param {object} timer */
+const isPoll = (timer) => polls.has(timer);
+
+module.exports = { isOfAgent, isPoll, isUnreferenced, start, userOf };

@@ -36,6 +36,7 @@ const frames = load('./frames');
  * @property {number} flags
  * @property {Scope} scope
  * @property {number} until The end of its time limit.
+ * @property {number} [untilMax] How far that can move because other functions compute.
  * @property {boolean} isOver It has been answered.
  * @property {number} requests Those on the channel that are not answered.
  * @property {boolean} hasOtherWork It has started something that can call back later, or one of its requests has had an effect.

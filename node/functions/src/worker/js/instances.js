@@ -67,6 +67,7 @@ const printing = load('./printing');
  * @property {(why: string) => void} needsOwnProcess
  * @property {(why: string) => void} onHarm The same, for a reason that the node remembers.
  * @property {() => void} onOutOfMemory
+ * @property {(elapsedMs: number) => void} onLongTurn
  * @property {() => void} onEnter Its code is about to run.
  * @property {(status: unknown) => never} exit
  */
@@ -91,6 +92,8 @@ const SPARE_IDLE_MS = 30_000;
 const KEPT_LINES_MAX = 100;
 /** The node allows only few instances of a version that takes more CPU time than this to evaluate again. */
 const CHEAP_LOAD_US = 100_000;
+/** Well within the life of a call's key. */
+const EXTENSION_MS_MAX = 10_000;
 
 const { setInterval } = globalThis;
 const { cpuUsage } = process;
@@ -182,6 +185,15 @@ function onRelease(instance, isReusable) {
   if (!instance.isClosed && !includes(version.free, instance)) version.free.push(instance);
 }
 
+/** Gives the work of other versions back the time that this one took, as the node does for their calls. @param {Version} version @param {number} ms */
+function extendOthers(version, ms) {
+  for (const { version: other, latest: call } of instances) {
+    if (other === version || call === undefined || (call.isOver && call.due === undefined)) continue;
+    call.untilMax ??= call.until + EXTENSION_MS_MAX;
+    call.until = Math.min(call.until + ms, call.untilMax);
+  }
+}
+
 /** @param {Version} version @returns {Instance} */
 function newInstance(version) {
   const now = calls.uptimeMs();
@@ -205,6 +217,7 @@ function newInstance(version) {
     needsOwnProcess: (/** @type {string} */ why) => exclude(version, why),
     onHarm: (/** @type {string} */ why) => exclude(version, why, frames.HARMFUL),
     onOutOfMemory: () => abort(instance, frames.OUT_OF_MEMORY, ''),
+    onLongTurn: (/** @type {number} */ elapsedMs) => extendOthers(version, elapsedMs),
     onEnter: () => turns.enter(instance),
     onRelease: (/** @type {boolean} */ isReusable) => onRelease(instance, isReusable),
     onRequest: (/** @type {import('node:http').ClientRequest} */ request) => resources.addRequest(instance, request),

@@ -7,7 +7,7 @@ const { EventEmitter } = require('node:events');
 const { syncBuiltinESMExports } = require('node:module');
 const net = require('node:net');
 const timers = require('node:timers');
-const { isOfAgent, isUnreferenced, userOf } = require('./connections');
+const { isOfAgent, isPoll, isUnreferenced, userOf } = require('./connections');
 const requests = require('./requests');
 
 /** @type {(name: string) => any} This module has no types. */
@@ -47,7 +47,7 @@ const clear = (timer) => ('_onImmediate' in timer ? clearImmediate(timer) : clea
 const hasOwnSockets = ({ sockets }) => sockets.size > 0 && ![...sockets].every(isOfAgent);
 
 /** Whether the instance keeps a connection or an interval, of which a worker can hold only few. @param {Instance} instance */
-const isPermanent = ({ held }) => hasOwnSockets(held) || [...prune(held)].some((timer) => timer._repeat && timer.hasRef());
+const isPermanent = ({ held }) => hasOwnSockets(held) || [...prune(held)].some((timer) => timer._repeat && timer.hasRef() && !isPoll(timer));
 
 /** Whether nothing could make the instance's code run again. @param {Instance & {requests?: number}} instance */
 const isQuiet = ({ held, requests }) => !requests && held.fetching === 0 && held.requests.size === 0 && prune(held).size === 0 && !hasOwnSockets(held);

@@ -34,13 +34,19 @@ function measureCpu(now) {
   return measuredCpuMs - before;
 }
 
+/** @param {Instance} instance @param {number} cpuMs @param {number} elapsedMs */
+function reportLongTurn(instance, cpuMs, elapsedMs) {
+  frames.send(frames.LONG_TURN, instance.version.number, `${Math.round(cpuMs)} ${Math.round(elapsedMs)}`);
+  instance.onLongTurn(elapsedMs);
+}
+
 function leave() {
   const [instance, now] = [running, calls.uptimeMs()];
   running = undefined;
   const elapsed = now - beganMs;
   if (instance === undefined || (elapsed < MEASURED_TURN_MS && now - measuredMs < MEASURE_EVERY_MS)) return;
   const cpu = Math.min(elapsed, measureCpu(now));
-  if (cpu >= LONG_TURN_MS) frames.send(frames.LONG_TURN, instance.version.number, `${Math.round(cpu)} ${Math.round(elapsed)}`);
+  if (cpu >= LONG_TURN_MS) reportLongTurn(instance, cpu, elapsed);
   memory.measure(instance);
 }
 
@@ -73,7 +79,7 @@ function loading(instance, body) {
     const now = calls.uptimeMs();
     beganMs += now - since;
     measureCpu(now);
-    if (now - since >= LONG_TURN_MS) frames.send(frames.LONG_TURN, number, `0 ${Math.round(now - since)}`);
+    if (now - since >= LONG_TURN_MS) reportLongTurn(instance, 0, now - since);
     // Unlike the first load of an instance, one during a call is followed by no other frame.
     if (instance.target !== undefined) frames.send(frames.PONG, 0, '');
   }

@@ -2,6 +2,7 @@
 // Finds the timers, file operations and jobs in the thread pool that a call has started, from the resources that Node.js reports.
 
 const { AsyncResource, asyncWrapProviders, createHook, executionAsyncResource } = require('node:async_hooks');
+const { isPoll } = require('./connections');
 const holds = require('./holds');
 const { find } = require('./intrinsics');
 const loop = require('./loop');
@@ -29,7 +30,7 @@ function ofTimer(timer) {
   let [start, due] = [timer._idleStart, calls.uptimeMs() + timer._idleTimeout];
   return (call, now) => {
     if (timer._destroyed) return ENDED;
-    if (!timer.hasRef() || (timer._repeat && !(call.flags & HOLDS_INTERVALS))) return NONE;
+    if (!timer.hasRef() || (timer._repeat && !isPoll(timer) && !(call.flags & HOLDS_INTERVALS))) return NONE;
     // It has been refreshed or repeated.
     if ((start ??= timer._idleStart) !== timer._idleStart) [start, due] = [timer._idleStart, now + timer._idleTimeout];
     return due;

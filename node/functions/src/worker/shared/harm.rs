@@ -11,6 +11,8 @@ pub(super) const COMPUTES: &str = "it computes for over a second with hardly a p
 /// A version leaves when its long turns exceed this fraction of the time between them by [`EXCESS_MAX`].
 const SHARE_DIVISOR: u32 = 3;
 const EXCESS_MAX: Duration = Duration::from_secs(1);
+/// The most time that work which was not awaited gets back before its worker ends.
+pub(super) const DRAIN_EXTENSION_MAX: Duration = Duration::from_secs(10);
 
 /// The CPU time of a version's long turns that exceeds its share.
 #[derive(Debug, Default)]
@@ -73,6 +75,10 @@ impl Session<'_> {
     pub(super) fn note_long_turn(&mut self, number: usize, cpu: Duration, elapsed: Duration) {
         for (id, _) in self.version_of.iter().filter(|(_, of)| **of != number) {
             self.calls.extend(*id, elapsed);
+        }
+        if self.is_open || self.is_blocked {
+            let until = &mut self.worker.answered.until;
+            *until = (*until).max(Some(Instant::now() + elapsed.min(DRAIN_EXTENSION_MAX)));
         }
         let known = self.versions.get_mut(number);
         if known.is_some_and(|known| known.excess.add(cpu, elapsed, Instant::now())) {
