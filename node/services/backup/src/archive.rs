@@ -14,6 +14,7 @@ use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::{FILES, FUNCTION_LOGS};
+use yunbase_base::functions::results::RUNS;
 use yunbase_docdb_core::Position;
 use yunbase_proto::StoredBackup;
 use yunbase_protocol::proto::backup_change::Kind as Changed;
@@ -494,10 +495,18 @@ impl Archive {
         }
         let mut events = self.events(read.changes, read.ended_ms).await?;
         if self.version >= OUTPUT_VERSION && self.chain.lineage.taken_by == TakenBy::Schedule {
-            let start = || call_output::Queue::new(self.chain.repository.clone());
+            let output = match self.output.take() {
+                Some(output) => output,
+                None => {
+                    let (cluster, env) = (self.copier.cluster.clone(), self.chain.env.clone());
+                    let read_runs = Box::new(move || cluster.documents(&env, RUNS));
+                    call_output::Queue::start(self.chain.clone(), read_runs).await?
+                }
+            };
             self.output
-                .get_or_insert_with(start)
-                .defer(&self.chain, &mut events);
+                .insert(output)
+                .defer(&self.chain, &mut events)
+                .await?;
         }
         self.backlog.list(&self.chain).await?;
         self.store_segment(&mut head, &events).await?;

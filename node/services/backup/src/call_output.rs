@@ -3,13 +3,16 @@
 //! The large results of numbered calls are never stored. Other output stays in its segment while the line has room. Otherwise
 //! the segment gets a placeholder, and the document follows in the background. A placeholder is a valid record, of a call whose
 //! result was discarded or of an empty log batch, so a restore keeps it if the document never arrived.
+//!
+//! Results that miss the queue, or that a restart takes from it, are read from the cluster again and stored one by one. The file
+//! `pending-output` has the time from which results may be missing. It is written before the segment with their placeholders.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bson::{RawDocument, RawDocumentBuf, cstr, rawdoc};
-use futures::stream::{self, BoxStream, StreamExt as _};
+use futures::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use yunbase_base::collections::FUNCTION_LOGS;
@@ -19,17 +22,23 @@ use yunbase_protocol::proto::BackupDocument;
 use crate::chain::Chain;
 use crate::error::Result;
 use crate::format::{Event, Item, Kind, encode};
-use crate::repository::Repository;
 
 /// The collections with output, the more important first.
 pub(crate) const COLLECTIONS: [&str; 2] = [RUNS, FUNCTION_LOGS];
-/// Output that does not fit into the queue is left to the next full backup.
+/// Logs that do not fit into the queue are left to the next full backup.
 const QUEUED_BYTES_MAX: usize = 32 << 20;
 const QUEUED_OBJECTS_MAX: usize = 4096;
 /// Logs are queued only behind less than this, which leaves the queue to results.
 const LOGS_BEHIND_BYTES_MAX: usize = 512 << 10;
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 const DOWNLOADS_AT_ONCE: usize = 8;
+const PENDING: &str = "pending-output";
+/// S3 services charge for each write, so [`PENDING`] is this much too early, and moves forward at most this often.
+const PENDING_STEP: Duration = Duration::from_secs(60);
+
+/// Reads all of [`RUNS`] from the cluster.
+pub(crate) type ReadRuns =
+    Box<dyn Fn() -> BoxStream<'static, Result<Vec<BackupDocument>>> + Send + Sync>;
 
 /// Replaces the large result of a numbered call with an error.
 pub(crate) fn discard_numbered(collection: &str, one: &mut BackupDocument) {
@@ -64,13 +73,74 @@ fn path(chain: &Chain, object: i64) -> String {
     chain.path(&format!("output/{object:016x}"))
 }
 
+/// The time of a call, and the path of its result if that is stored alone. A record and its placeholder have the same.
+fn time_and_path(chain: &Chain, document: &[u8]) -> Option<(i64, String)> {
+    let record = RawDocument::from_bytes(document).ok()?;
+    let (id, at_ms) = (
+        record.get_str("_id").ok()?,
+        record.get_datetime("at").ok()?.timestamp_millis(),
+    );
+    let name = chain
+        .repository
+        .id("result", format!("{at_ms}/{id}").as_bytes());
+    Some((
+        at_ms,
+        chain.path(&format!("output/{}", blake3::Hash::from(name))),
+    ))
+}
+
+fn earlier(a: Option<i64>, b: Option<i64>) -> Option<i64> {
+    a.into_iter().chain(b).min()
+}
+
+enum Upload {
+    /// A path and its record.
+    Object(String, Vec<u8>),
+    /// The results of the calls from this time on.
+    ResultsSince(i64),
+}
+
+impl Upload {
+    async fn run(&self, chain: &Chain, read_runs: &ReadRuns) -> Result<()> {
+        let since_ms = match self {
+            Self::Object(path, record) => return chain.repository.put(path, record.clone()).await,
+            Self::ResultsSince(since_ms) => *since_ms,
+        };
+        let mut pages = read_runs();
+        while let Some(page) = pages.try_next().await? {
+            for one in page {
+                let kind = RawDocument::from_bytes(&one.document)
+                    .ok()
+                    .and_then(large_result);
+                if kind == Some(KeyKind::Explicit)
+                    && let Some((at_ms, path)) = time_and_path(chain, &one.document)
+                    && at_ms >= since_ms
+                    && !chain.repository.has(&path).await?
+                {
+                    let (document, contents) = (one.document.to_vec().into(), Vec::new());
+                    chain
+                        .repository
+                        .put(&path, encode(&vec![Item { document, contents }]))
+                        .await?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
 /// Uploads output in the background until it is dropped.
 pub(crate) struct Queue {
-    /// Each is a path, its record, and its part of `room`.
-    objects: mpsc::Sender<(String, Vec<u8>, OwnedSemaphorePermit)>,
+    /// Each comes with its part of `room`.
+    uploads: mpsc::Sender<(Upload, OwnedSemaphorePermit)>,
     /// One permit for each free byte.
     room: Arc<Semaphore>,
     task: JoinHandle<()>,
+    /// The content of [`PENDING`].
+    pending_ms: Option<i64>,
+    pending_written: Instant,
+    /// The time of the earliest result that is neither stored nor queued.
+    missed_ms: Option<i64>,
 }
 
 impl Drop for Queue {
@@ -80,26 +150,63 @@ impl Drop for Queue {
 }
 
 impl Queue {
-    pub(crate) fn new(repository: Repository) -> Self {
-        let (objects, mut queued) = mpsc::channel::<(String, Vec<u8>, _)>(QUEUED_OBJECTS_MAX);
+    pub(crate) async fn start(chain: Chain, read_runs: ReadRuns) -> Result<Self> {
+        let path = chain.path(PENDING);
+        let pending_ms = match chain.repository.has(&path).await? {
+            true => (chain.repository.get::<Option<i64>>(&path).await)
+                .or_else(|error| error.into_damage().map(|_| Some(0)))?,
+            false => None,
+        };
+        let (uploads, mut queued) = mpsc::channel::<(Upload, _)>(QUEUED_OBJECTS_MAX);
         let task = tokio::spawn(async move {
-            while let Some((path, record, _room)) = queued.recv().await {
+            while let Some((upload, _room)) = queued.recv().await {
                 // The next segment reports a repository that keeps failing.
-                while repository.put(&path, record.clone()).await.is_err() {
+                while upload.run(&chain, &read_runs).await.is_err() {
                     tokio::time::sleep(RETRY_PAUSE).await;
                 }
             }
         });
-        let room = Arc::new(Semaphore::new(QUEUED_BYTES_MAX));
-        Self {
-            objects,
-            room,
+        Ok(Self {
+            uploads,
+            room: Arc::new(Semaphore::new(QUEUED_BYTES_MAX)),
             task,
-        }
+            pending_ms,
+            pending_written: Instant::now(),
+            missed_ms: pending_ms,
+        })
+    }
+
+    /// Returns whether there was room.
+    fn push(&self, upload: Upload, bytes: usize) -> bool {
+        let room = self.room.clone().try_acquire_many_owned(bytes as u32);
+        room.is_ok_and(|room| self.uploads.try_send((upload, room)).is_ok())
     }
 
     /// Replaces the output that would delay a segment with placeholders, and queues it.
-    pub(crate) fn defer(&self, chain: &Chain, events: &mut [Event]) {
+    pub(crate) async fn defer(&mut self, chain: &Chain, events: &mut [Event]) -> Result<()> {
+        let is_idle = self.room.available_permits() == QUEUED_BYTES_MAX;
+        let missed_ms = self.missed_ms;
+        if is_idle {
+            self.missed_ms =
+                missed_ms.filter(|since_ms| !self.push(Upload::ResultsSince(*since_ms), 1));
+        }
+        let needed_ms = earlier(missed_ms, self.replace(chain, events));
+        let may_advance =
+            is_idle && self.pending_ms.is_some() && self.pending_written.elapsed() >= PENDING_STEP;
+        if may_advance || earlier(needed_ms, self.pending_ms) != self.pending_ms {
+            let pending_ms = needed_ms.map(|ms| ms - PENDING_STEP.as_millis() as i64);
+            chain
+                .repository
+                .put(&chain.path(PENDING), encode(&pending_ms))
+                .await?;
+            (self.pending_ms, self.pending_written) = (pending_ms, Instant::now());
+        }
+        Ok(())
+    }
+
+    /// Returns the time of the earliest result that it has replaced.
+    fn replace(&mut self, chain: &Chain, events: &mut [Event]) -> Option<i64> {
+        let mut first_ms = None;
         let mut spare = chain.repository.line.spare_bytes();
         let is_behind = QUEUED_BYTES_MAX - self.room.available_permits() > LOGS_BEHIND_BYTES_MAX;
         for collection in COLLECTIONS {
@@ -130,14 +237,19 @@ impl Queue {
                 continue;
             }
             let record = encode(&deferred);
-            if let Ok(room) = self
-                .room
-                .clone()
-                .try_acquire_many_owned(record.len() as u32)
-            {
-                drop(self.objects.try_send((path(chain, object), record, room)));
+            let bytes = record.len();
+            // After a miss, the queue drains, and all later results are read again.
+            let is_queued = self.missed_ms.is_none()
+                && self.push(Upload::Object(path(chain, object), record), bytes);
+            if collection == RUNS {
+                let times = deferred
+                    .iter()
+                    .filter_map(|item| time_and_path(chain, &item.document));
+                first_ms = times.map(|(at_ms, _)| at_ms).min();
+                self.missed_ms = earlier(self.missed_ms, first_ms.filter(|_| !is_queued));
             }
         }
+        first_ms
     }
 }
 
@@ -147,25 +259,34 @@ pub(crate) fn download(
     chain: &Chain,
     writes: &[(&str, Kind)],
 ) -> BoxStream<'static, Result<(usize, Vec<Item>)>> {
-    let mut wanted = BTreeMap::<(usize, i64), Vec<usize>>::new();
+    let mut wanted = BTreeMap::<(usize, i64), Vec<(usize, Option<String>)>>::new();
     for (name, kind) in writes {
         if let Some(collection) = COLLECTIONS.iter().position(|one| one == name)
             && let Kind::Put(item) = kind
             && let Some((object, index)) = reference(item)
         {
-            wanted.entry((collection, object)).or_default().push(index);
+            let alone = time_and_path(chain, &item.document).filter(|_| *name == RUNS);
+            wanted
+                .entry((collection, object))
+                .or_default()
+                .push((index, alone.map(|(_, path)| path)));
         }
     }
     let mut reads = Vec::new();
-    for ((collection, object), indexes) in wanted {
+    for ((collection, object), places) in wanted {
         let (repository, path) = (chain.repository.clone(), path(chain, object));
         reads.push(async move {
-            let read = repository.get::<Vec<Item>>(&path).await;
-            let items = read.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
-            let items = indexes
-                .into_iter()
-                .filter_map(|index| items.get(index).cloned());
-            Ok((collection, items.collect()))
+            let intact = |read: Result<Vec<Item>>| {
+                read.or_else(|error| error.into_damage().map(|_| Vec::new()))
+            };
+            let (stored, mut items) = (intact(repository.get(&path).await)?, Vec::new());
+            for (index, alone) in places {
+                match (stored.get(index), alone) {
+                    (None, Some(path)) => items.extend(intact(repository.get(&path).await)?),
+                    (item, _) => items.extend(item.cloned()),
+                }
+            }
+            Ok((collection, items))
         });
     }
     stream::iter(reads)
@@ -175,7 +296,6 @@ pub(crate) fn download(
 
 #[cfg(test)]
 mod tests {
-    use futures::TryStreamExt as _;
     use yunbase_docdb_core::Position;
 
     use super::*;
@@ -195,6 +315,38 @@ mod tests {
             at_ms: 1,
             collection: collection.to_owned(),
             kind: Kind::Put(Item { document, contents }),
+        }
+    }
+
+    /// A queue for a cluster that has the result of the call `missed`.
+    async fn start(chain: &Chain) -> Queue {
+        let read_runs = || {
+            let (document, extents) = (run("missed", 1, 12_000).into_bytes().into(), Vec::new());
+            stream::iter([Ok(vec![BackupDocument { document, extents }])]).boxed()
+        };
+        Queue::start(chain.clone(), Box::new(read_runs))
+            .await
+            .unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_result_that_missed_the_queue_is_stored_later_also_after_a_restart() {
+        for restarts in [false, true] {
+            let chain = empty_chain().await;
+            let mut queue = start(&chain).await;
+            chain.repository.set_rate_limit(RateLimit::Fixed(17_500));
+            let mut events = [put(RUNS, "missed", QUEUED_BYTES_MAX)];
+            queue.defer(&chain, &mut events).await.unwrap();
+            assert!(downloaded(&queue, &chain, &events).await.is_empty());
+            if restarts {
+                queue = start(&chain).await;
+            }
+            queue.defer(&chain, &mut []).await.unwrap();
+            assert_eq!(downloaded(&queue, &chain, &events).await, ["missed"]);
+
+            queue.pending_written -= PENDING_STEP;
+            queue.defer(&chain, &mut []).await.unwrap();
+            assert_eq!(start(&chain).await.missed_ms, None);
         }
     }
 
@@ -238,7 +390,7 @@ mod tests {
     #[tokio::test]
     async fn output_leaves_a_segment_only_on_a_slow_line_and_a_full_queue_drops_logs_first() {
         let chain = empty_chain().await;
-        let queue = Queue::new(chain.repository.clone());
+        let mut queue = start(&chain).await;
         let mut events = vec![
             put("orders", "order", 12_000),
             put(RUNS, "fits", 1000),
@@ -247,20 +399,19 @@ mod tests {
             put(FUNCTION_LOGS, "log", 12_000),
         ];
         let whole = encode(&events);
-        queue.defer(&chain, &mut events);
+        queue.replace(&chain, &mut events);
         assert!(encode(&events) == whole);
 
         chain.repository.set_rate_limit(RateLimit::Fixed(17_500));
-        queue.defer(&chain, &mut events);
+        queue.replace(&chain, &mut events);
         assert!((13_000..15_000).contains(&encode(&events).len()));
         // The uploader has not run yet.
         let mut later = [
             put(RUNS, "c", 12_000),
             put(FUNCTION_LOGS, "dropped", 12_000),
-            put(RUNS, "dropped", QUEUED_BYTES_MAX),
         ];
         for one in later.chunks_mut(1) {
-            queue.defer(&chain, one);
+            queue.replace(&chain, one);
             assert!(encode(&one[0]).len() < 400);
         }
         assert_eq!(downloaded(&queue, &chain, &events).await, ["a", "b", "log"]);

@@ -134,21 +134,24 @@ impl Retrying {
         &self,
         env: &str,
         collection: &str,
-    ) -> BoxStream<'_, Result<Vec<BackupDocument>>> {
+    ) -> BoxStream<'static, Result<Vec<BackupDocument>>> {
         let first = ReadDocumentsRequest {
             env: env.to_owned(),
             collection: collection.to_owned(),
             after: bytes::Bytes::new(),
         };
-        let pages = stream::try_unfold(Some(first), move |request| async move {
-            let Some(request) = request else {
-                return Ok(None);
-            };
-            let read = self.read_documents(request.clone()).await?;
-            let after = Some(read.next).filter(|after| !after.is_empty());
-            let next = after.map(|after| ReadDocumentsRequest { after, ..request });
-            Ok(Some((read.documents, next)))
-        });
+        let pages = stream::try_unfold(
+            (self.clone(), Some(first)),
+            |(cluster, request)| async move {
+                let Some(request) = request else {
+                    return Ok(None);
+                };
+                let read = cluster.read_documents(request.clone()).await?;
+                let after = Some(read.next).filter(|after| !after.is_empty());
+                let next = after.map(|after| ReadDocumentsRequest { after, ..request });
+                Ok(Some((read.documents, (cluster, next))))
+            },
+        );
         pages.boxed()
     }
 }

@@ -6,6 +6,7 @@
 //! | `backups/ID/log/AFTER-TO-KIND-WRITER` | a segment: the [`Event`]s between two positions; KIND is `data` or `files`, after `merged_` if it replaces others |
 //! | `backups/ID/head` | [`Head`], then [`Lineage`]; written last, and the only record that is ever replaced |
 //! | `backups/ID/pending/NAME` | from format 3: blocks that may not have been uploaded yet; see [`crate::backlog`] |
+//! | `backups/ID/pending-output` | from format 4: the time from which results of calls may still be missing |
 //! | `backups/ID/output/NAME` | from format 4: [`Item`]s that a segment has placeholders for; may be missing; see [`crate::call_output`] |
 //! | `objects/XX/ID` | a page of [`Item`]s, a patch to a page, a block of chunks, or settings; shared by all backups |
 //! | `locks/NAME` | empty |
