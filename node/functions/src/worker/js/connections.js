@@ -29,17 +29,20 @@ const frames = load('./frames');
  * @property {number} [sentAt]
  * @property {boolean} [hasReplied] Something has arrived, at any time.
  * @property {boolean} [isWriteOnly] Nothing had arrived when a second call used it.
+ * @property {boolean} [wasSilent] A message has had no reply for `REPLY_MS`.
  * @property {number} unanswered An upper bound, since several replies can arrive together.
  * @property {boolean} awaitsReply Nothing has arrived since the last message.
  * @property {number} quietAt Until then more may arrive.
  * @property {number} sharedUntil Until then a reply may be for an earlier call.
  */
 
-const { ENDED, NONE } = holds;
+const { ENDED, IN_PROGRESS, NONE } = holds;
 /** How long a server's greeting, or the next part of a reply, is waited for. */
 const QUIET_MS = 250;
 /** A peer that has sent nothing for this long may never reply, like a collector of logs. */
 const FIRST_REPLY_MS = 1000;
+/** A peer that has replied before counts as idle after this time. A message broker replies only to the first messages. */
+const REPLY_MS = 3000;
 
 /** @type {WeakMap<object, Exchange>} */
 const exchanges = new WeakMap();
@@ -65,8 +68,10 @@ const workOf = (connection, exchange) => (call, now) => {
   if (!(exchange.awaitsReply || awaitsEnd || connection.connecting || connection.secureConnecting)) {
     return exchange.quietAt > now ? Math.min(exchange.quietAt, call.until) : NONE;
   }
-  if (exchange.until <= now || (exchange.isWriteOnly && !exchange.hasReplied)) return NONE;
   const since = exchange.sentAt ?? now;
+  exchange.wasSilent ||= now >= Math.min(since + REPLY_MS, exchange.until);
+  if (exchange.until <= now || (exchange.isWriteOnly && !exchange.hasReplied)) return NONE;
+  if ((exchange.hasReplied || awaitsEnd) && !exchange.wasSilent) return IN_PROGRESS;
   return exchange.hasReplied || awaitsEnd || now - since < FIRST_REPLY_MS ? holds.expected(since, call, now) : call.until;
 };
 
