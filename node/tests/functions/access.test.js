@@ -32,6 +32,11 @@ const UNMARKED = `exports.main = async () => {
   const body = JSON.stringify({ resultCode: 'SUCCESS', outTradeNo: 'no-1' });
   return (await fetch(new URL('/v1/functions/paid?env=prod', JSON.parse(TCB_CONTEXT_CNFG).URL), { method: 'POST', headers, body })).status;
 }`;
+const passingTo = (name) => `exports.main = async (event) => {
+  const called = require('@cloudbase/node-sdk').init().callFunction({ name: '${name}', data: event.body ? JSON.parse(event.body) : event });
+  return { errcode: 0, outcome: await called.then(() => 'served', ({ code }) => code), order: event.outTradeNo };
+}`;
+const CLOSE_ORDER = "require('@cloudbase/node-sdk').init().database().collection('orders').where({ no: event.outTradeNo, state: 'open' }).update({ state: 'closed' })";
 const NOTICE = { resultCode: 'SUCCESS', outTradeNo: 'no-1', nonceStr: 'a'.repeat(32) };
 
 let wechat, ann, visitor;
@@ -85,10 +90,13 @@ before(async () => {
     checkout: { source: ORDERING },
     byNumber: { source: 'exports.main = async ({ outTradeNo }) => ({ errcode: 0 })' },
     bySource: { source: "exports.main = async () => process.env.TCB_SOURCE === 'wx_paycallback' ? 'paid' : 'listed'" },
-    byStatus: { source: "exports.main = async (event) => event.resultCode === 'SUCCESS' ? 'paid' : event.action === 'list' && 'listed'", triggers: pathsOf('byStatus') },
+    byStatus: { source: "exports.main = async (event) => event.resultCode === 'SUCCESS' ? 'paid' : event.action === 'list' ? 'listed' : " + CLOSE_ORDER, triggers: pathsOf('byStatus') },
     support: { source: "exports.main = async (event) => event.MsgType === 'text' ? 'stored' : event.action === 'list' && 'listed'" },
     lookup: { source: 'exports.main = async ({ outTradeNo }) => outTradeNo' },
     relay: { source: RELAY, triggers: pathsOf('relay') },
+    hook: { source: passingTo('paid'), triggers: pathsOf('hook') },
+    handing: { source: passingTo('settle') },
+    settle: { source: `exports.main = async (event) => event.now ? ${CLOSE_ORDER} : 'later'` },
     unmarked: { source: UNMARKED },
     orders: { source: "exports.main = async () => require('wx-server-sdk').getWXContext().OPENID" },
   });
@@ -210,7 +218,10 @@ test('code senders, and push handlers and payment callbacks that accept any even
 test('an order closes only a callback that accepts any event, and doctor and `fn list` say so', async () => {
   for (const name of ['bySource', 'byStatus', 'lookup', 'byNumber']) await placeOrder(name);
   await retry(async () => assert.equal((await call('byNumber', ann)).status, 403));
-  for (const name of ['bySource', 'byStatus', 'support']) assert.equal((await call(name, ann, { action: 'list', outTradeNo: 'no-1' })).body, 'listed');
+  for (const name of ['bySource', 'byStatus', 'support']) assert.equal((await call(name, ann, { action: 'list' })).body, 'listed');
+  // Its branch for failed payments would close that order, or all orders.
+  assert.equal((await call('byStatus', ann, { outTradeNo: 'no-1' })).status, 403);
+  assert.match((await call('byStatus', ann)).body.message, /condition on `no` is undefined.*no notice from WeChat/);
   assert.equal((await call('lookup', ann, { outTradeNo: 'no-1' })).body, 'no-1');
   assert.equal((await call('lookup', ann, { resultCode: 'SUCCESS' })).status, 200);
   assert.equal((await call('bySource', ann, { outTradeNo: 'no-1', refundStatus: 1 })).body, 'listed');
@@ -237,6 +248,30 @@ test('a forged notice or message is refused at every entry, whatever the rule', 
   trusted.push(await call('relay', ann, { to: 'byStatus', own: 'no-1', earlier: NOTICE }));
   assert.deepEqual(trusted.map(({ body }) => body.outcome), ['paid', 'paid', 'paid']);
   assert.equal((await call('page', ann, NOTICE)).status, 200);
+});
+
+test('the indirect paths to a callback are named by doctor, and closed by `strict_callbacks`', async () => {
+  await cluster.cli('policy', 'set', 'invoke.hook=true');
+  await placeOrder('handing');
+  const number = { outTradeNo: 'no-1' };
+  const outcomes = async () => [
+    (await call('hook', ann, number)).body.outcome,
+    (await post('/http/prod/hook/open', undefined, NOTICE)).body.outcome,
+    (await call('unmarked', ann)).body,
+    (await call('checkout', ann, { ...number, refundStatus: 'requested' })).status,
+    (await call('settle', ann, number)).status,
+  ];
+  const warnings = async () => JSON.parse((await cluster.attempt(['doctor', '-o', 'json'])).stdout)
+    .filter(({ check }) => ['callback_relayed', 'pay_callee_open'].includes(check)).map(({ subject }) => subject).sort();
+  await retry(async () => assert.equal((await call('settle', ann, NOTICE)).status, 403));
+  assert.deepEqual(await outcomes(), ['served', 'served', 200, 200, 200]);
+  assert.deepEqual(await warnings(), ['hook', 'relay', 'settle', 'unmarked']);
+
+  await cluster.cli('policy', 'set', 'strict_callbacks=true');
+  await retry(async () => assert.deepEqual(await outcomes(), ['PERMISSION_DENIED', 'PERMISSION_DENIED', 403, 403, 403]));
+  assert.deepEqual(await warnings(), []);
+  assert.equal((await call('relay', ann, { to: 'paid', own: 'no-1' })).body.outcome.outTradeNo, 'no-1');
+  assert.equal((await call('handing', KEY, NOTICE)).body.outcome, 'served');
 });
 
 test('deploy and doctor warn of a library that loses the caller, unless the concurrency is 1', async () => {

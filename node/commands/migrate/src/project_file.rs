@@ -3,7 +3,9 @@
 use jsonc_parser::ParseOptions;
 use jsonc_parser::cst::{CstInputValue, CstObject, CstObjectProp, CstRootNode};
 use serde_json::{Value, json};
-use yunbase_base::policy::names::{PREFIX_REDIRECTS, SHARED_WORKERS};
+use yunbase_base::policy::names::{
+    ENV_RESULT_BYTES, PREFIX_REDIRECTS, SHARED_WORKERS, STRICT_CALLBACKS,
+};
 use yunbase_cli::failure::CliError;
 
 use crate::survey::{CLOSED, Survey};
@@ -54,9 +56,11 @@ fn merge(mut text: String, existing: &Value, survey: &Survey) -> Option<String> 
     add(&["httpPaths"], json!("relative"))?;
     add(&["preset"], json!("production"))?;
     add(&["policy", SHARED_WORKERS], json!(true))?;
-    // A project with a preset may be deployed already, and its redirects must not change.
+    // A project with a preset may be deployed already, and its behaviour must not change.
     if existing.get("preset").is_none() {
         add(&["policy", PREFIX_REDIRECTS], json!(true))?;
+        add(&["policy", STRICT_CALLBACKS], json!(true))?;
+        add(&["policy", ENV_RESULT_BYTES], json!("4GiB"))?;
     }
     for (setting, chosen) in &survey.invoke_rules {
         add(&["policy", setting], chosen.rule.clone())?;

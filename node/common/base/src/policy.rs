@@ -95,6 +95,8 @@ impl Setting {
             (Preset::Open, _) if self.name == names::TRACE_PAYLOADS => self.production,
             // Nor must it put functions into one process.
             (Preset::Open, _) if self.name == names::SHARED_WORKERS => self.production,
+            // Nor must it refuse calls between functions.
+            (Preset::Open, _) if self.name == names::STRICT_CALLBACKS => self.production,
             (Preset::Open, _) if IMPLIED_SWITCHES.contains(&self.name) => self.production,
             (Preset::Open, Kind::Switch | Kind::Rule) => "true",
             (Preset::Open, Kind::Bytes | Kind::Count) => UNLIMITED,
@@ -134,6 +136,7 @@ settings! {
     SHARED_WORKERS = "shared_workers", Switch, "false";
     PREFIX_REDIRECTS = "prefix_redirects", Switch, "false";
     INFER_CSV_TYPES = "infer_csv_types", Switch, "false";
+    STRICT_CALLBACKS = "strict_callbacks", Switch, "false";
     DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "auth.loginType != 'ANONYMOUS'";
     TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "false";
     USER_FILE_BYTES = "user.file_bytes", Bytes, "104857600";
@@ -144,7 +147,7 @@ settings! {
     USER_TOKENS = "user.ai_tokens_per_day", Count, "200000";
     ENV_FILE_BYTES = "env.file_bytes", Bytes, UNLIMITED;
     ENV_BYTES = "env.stored_bytes", Bytes, UNLIMITED;
-    ENV_RESULT_BYTES = "env.result_bytes", Bytes, "4294967296";
+    ENV_RESULT_BYTES = "env.result_bytes", Bytes, UNLIMITED;
     ENV_DOCUMENTS = "env.documents", Count, UNLIMITED;
     ENV_REQUESTS = "env.requests_per_minute", Count, UNLIMITED;
     ENV_CALLS = "env.calls_per_day", Count, UNLIMITED;

@@ -214,9 +214,18 @@ impl Calls {
         let invocation = async {
             parts.packages.ready(&call.env, &runnable.version).await?;
             let identities = &parts.identities;
-            identities
+            let mut invocation = identities
                 .invocation(call, runnable, &parts.packages, deadline)
-                .await
+                .await?;
+            if parts
+                .lacks_subject(&scope_of(call), call, &runnable.version)
+                .await?
+            {
+                invocation
+                    .identity
+                    .insert(crate::identity::WITHOUT_NOTICE, "true".to_owned());
+            }
+            Ok::<_, Failure>(invocation)
         };
         let invocation = match invocation.await {
             Ok(invocation) => invocation,

@@ -3,6 +3,8 @@
 //! A client's event that imitates one is refused. If the code would act on other events too, the function has the invoke rule of a
 //! triggered function. The settings belong to `yunbase-senders` and `yunbase-wechat`; this module only reads them.
 
+mod callbacks;
+mod forgery;
 mod shape;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,19 +14,17 @@ use std::time::Duration;
 use bson::rawdoc;
 use moka::sync::Cache;
 use serde::Deserialize;
-use yunbase_base::call::{Failure, Retry};
-use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::FunctionCall;
+use yunbase_base::call::Failure;
 use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED};
 use yunbase_base::system_store::{Scope, record};
 use yunbase_docdb_core::op::FindOp;
 
-use self::shape::Shape;
+use self::callbacks::Named;
 use crate::calls::Parts;
 use crate::deploy::Live;
-use crate::identity::{Origin, is_openid_optional};
+use crate::identity::is_openid_optional;
 use crate::packages::{Mentions, Sign};
-use crate::record::{FUNCTIONS, FunctionRecord, VersionRecord};
+use crate::record::VersionRecord;
 use crate::registry::{Registry, worker_prefix};
 
 const SENDERS: &str = "_sys.code_senders";
@@ -59,19 +59,33 @@ impl Handler {
         }
     }
 
+    fn events(self) -> &'static str {
+        match self {
+            Self::CodeSender => "sign-in codes",
+            Self::Push => "pushed messages",
+            Self::Payment => "payment notices",
+        }
+    }
+
+    fn is_source_tested_by(self, code: &Mentions) -> bool {
+        match self {
+            Self::CodeSender => false,
+            Self::Push => code.has(Sign::TestsPushSource),
+            Self::Payment => code.has(Sign::TestsPaySource),
+        }
+    }
+
     /// Whether `code` tells such events from those that clients may send. The node cannot examine the requests to a server.
     fn is_recognized_by(self, code: &Mentions, is_server: bool) -> bool {
-        let (source, shape) = match self {
+        let shape = match self {
             Self::CodeSender => return false,
-            Self::Push => (Sign::TestsPushSource, Sign::TestsMessageType),
-            Self::Payment if code.has(Sign::UsesPay) => {
-                (Sign::TestsPaySource, Sign::TestsEventStatus)
-            }
-            Self::Payment => (Sign::TestsPaySource, Sign::TestsStatus),
+            Self::Push => Sign::TestsMessageType,
+            Self::Payment if code.has(Sign::UsesPay) => Sign::TestsEventStatus,
+            Self::Payment => Sign::TestsStatus,
         };
         // A function without work for users may take any other event for a failed payment.
         let serves_users = code.has(Sign::Dispatches) || code.has(Sign::PlacesOrders);
-        code.has(source)
+        self.is_source_tested_by(code)
             || (code.has(shape) && serves_users && !code.has(Sign::ToleratesNoStatus) && !is_server)
     }
 }
@@ -85,46 +99,49 @@ pub struct Exposure {
     pub handler: Option<Handler>,
     /// Whether it has the invoke rule of triggered functions.
     pub is_triggered: bool,
+    /// Whether a payment callback may leave its work to it, and it does not test for that.
+    pub serves_callback: bool,
+    /// The closed handlers that it may call for a client. Empty with `strict_callbacks`.
+    pub relays_to: Vec<String>,
     /// Whether its own code needs the caller's openid. It is `false` unless that was asked for.
     pub reads_openid: bool,
     /// A library with which its overlapping calls can run as each other's users.
     pub context_loser: Option<String>,
 }
 
-/// How the live functions of an environment name their payment callbacks.
-#[derive(Default)]
-struct Named {
-    /// The names that are in their code.
-    callbacks: BTreeSet<String>,
-    lets_caller_choose: bool,
-    /// One of them may call a handler with an event of its own making, which its worker cannot mark.
-    writes_events: bool,
-}
-
-impl Named {
-    /// Whether the owner chose `function`, which an order names.
-    fn includes(&self, function: &str, code: &Mentions) -> bool {
-        self.callbacks.contains(function)
-            || (code.has(Sign::ReadsOrderNumber) && code.has(Sign::AcceptsNotices))
-            || !self.lets_caller_choose
-    }
+/// What keeps a client's events from a handler that does not test `SOURCE`, from the weakest to the strongest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Protection {
+    /// Users need it, so only the events that imitate WeChat's are refused.
+    Open,
+    /// It tests the status and serves users. Their events must not name an order, which it might mark as failed.
+    Status,
+    /// A callback calls it. It has the invoke rule of triggered functions, but other functions may need it too.
+    ClosedCallee,
+    /// It has the invoke rule of triggered functions.
+    Closed,
 }
 
 /// Recent results.
 pub(crate) struct Recent {
-    /// Of [`Parts::closed_as`], by [`worker_prefix`].
-    closed: Cache<String, Option<Handler>>,
-    /// Of [`Parts::named_callbacks`], by environment.
+    /// Of [`Parts::protection`], by [`worker_prefix`].
+    protections: Cache<String, Option<(Handler, Protection)>>,
+    /// By environment.
     named: Cache<String, Arc<Named>>,
+    /// By environment.
+    callees: Cache<String, Arc<BTreeSet<String>>>,
 }
 
 impl Default for Recent {
     fn default() -> Self {
-        let closed = Cache::builder().max_capacity(RECENT_MAX);
-        let named = Cache::builder().max_capacity(RECENT_MAX);
+        fn cache<V: Clone + Send + Sync + 'static>(life: Duration) -> Cache<String, V> {
+            let builder = Cache::builder().max_capacity(RECENT_MAX);
+            builder.time_to_live(life).build()
+        }
         Self {
-            closed: closed.time_to_live(RECENT_LIFE).build(),
-            named: named.time_to_live(NAMED_LIFE).build(),
+            protections: cache(RECENT_LIFE),
+            named: cache(NAMED_LIFE),
+            callees: cache(NAMED_LIFE),
         }
     }
 }
@@ -164,88 +181,6 @@ async fn handlers_of(
 }
 
 impl Parts {
-    /// Refuses an event of a client that the function could take for one of WeChat's.
-    pub(crate) async fn refuse_forgery(
-        &self,
-        scope: &Scope,
-        call: &FunctionCall,
-        version: &VersionRecord,
-    ) -> Result<(), Failure> {
-        if !self.identities.is_clients_event(call) {
-            return Ok(());
-        }
-        let (shape, function) = (Shape::of(&call.event), &version.function);
-        let origin = Origin::of(call);
-        if origin == Origin::Routed && Box::pin(self.is_closed_callback(scope, version)).await? {
-            let message = format!(
-                "`{function}` takes any event for a payment notice, so a client cannot call it through another function; make it test SOURCE"
-            );
-            return Err(Failure::new(
-                ErrorCode::PermissionDenied,
-                message,
-                Retry::Never,
-            ));
-        }
-        if shape == Shape::default() {
-            return Ok(());
-        }
-        let named = Box::pin(self.named_callbacks(scope)).await?;
-        if origin == Origin::Unmarked && named.writes_events {
-            return Ok(());
-        }
-        let mut handlers = Box::pin(handlers_of(&self.registry, scope, function)).await?;
-        // The app can have unpaid orders before the node has seen one.
-        handlers.extend(
-            named
-                .callbacks
-                .contains(function)
-                .then_some(Handler::Payment),
-        );
-        for handler in handlers {
-            let (kind, member) = match (handler, shape.notice, shape.message) {
-                (Handler::Push, _, Some(member)) => ("pushed messages", member),
-                (Handler::Payment, Some(member), _)
-                    if shape.is_full_notice
-                        || Box::pin(self.relies_on_shape(scope, version)).await? =>
-                {
-                    ("payment notices", member)
-                }
-                _ => continue,
-            };
-            let message = format!(
-                "`{function}` receives {kind}, so an event from a client must not have the member `{member}`; rename or omit it"
-            );
-            return Err(Failure::new(
-                ErrorCode::PermissionDenied,
-                message,
-                Retry::Never,
-            ));
-        }
-        Ok(())
-    }
-
-    async fn is_closed_callback(
-        &self,
-        scope: &Scope,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
-        let policy = self.map.policy(&scope.env);
-        Ok(
-            policy.is_some_and(|policy| policy.invoke_rule(&version.function, true).1 == "false")
-                && self.unprotected(scope, version).await? == (Some(Handler::Payment), true),
-        )
-    }
-
-    /// Whether the callback `version` could act on a part of a notice.
-    async fn relies_on_shape(
-        &self,
-        scope: &Scope,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
-        let code = self.packages.mentions(&scope.env, version).await?;
-        Ok(!code.has(Sign::TestsPaySource) && self.is_meant_as_callback(scope, version).await?)
-    }
-
     /// The role for which `version` has the invoke rule of triggered functions instead of the default one.
     pub(crate) async fn closed_as(
         &self,
@@ -259,94 +194,112 @@ impl Parts {
         if !is_closable {
             return Ok(None);
         }
-        let key = worker_prefix(&scope.env, &version.function);
-        if let Some(handler) = self.triggered.closed.get(&key) {
-            return Ok(handler);
-        }
-        let (handler, is_closed) = Box::pin(self.unprotected(scope, version)).await?;
-        let handler = handler.filter(|_| is_closed);
-        self.triggered.closed.insert(key, handler);
-        Ok(handler)
+        let found = self.recent_protection(scope, version).await?;
+        Ok(found.and_then(|(handler, how)| (how >= Protection::ClosedCallee).then_some(handler)))
     }
 
-    /// A role in which [`Self::refuse_forgery`] does not protect `version`, and whether to close it for that.
-    async fn unprotected(
+    async fn recent_protection(
         &self,
         scope: &Scope,
         version: &VersionRecord,
-    ) -> Result<(Option<Handler>, bool), Failure> {
+    ) -> Result<Option<(Handler, Protection)>, Failure> {
+        let key = worker_prefix(&scope.env, &version.function);
+        if let Some(found) = self.triggered.protections.get(&key) {
+            return Ok(found);
+        }
+        let found = Box::pin(self.protection(scope, version)).await?;
+        self.triggered.protections.insert(key, found);
+        Ok(found)
+    }
+
+    /// The role in which `version` needs the most protection.
+    async fn protection(
+        &self,
+        scope: &Scope,
+        version: &VersionRecord,
+    ) -> Result<Option<(Handler, Protection)>, Failure> {
+        let code = || self.packages.mentions(&scope.env, version);
+        let mut roles = Vec::new();
         for handler in handlers_of(&self.registry, scope, &version.function).await? {
-            let code = self.packages.mentions(&scope.env, version).await?;
-            if handler.is_recognized_by(&code, version.config.is_server()) {
+            let (code, is_payment) = (code().await?, handler == Handler::Payment);
+            let is_recognized = handler.is_recognized_by(&code, version.config.is_server());
+            // Many apps place an order and take its notice in one function. Closing it would stop their checkout.
+            let is_checkout = is_payment && code.has(Sign::PlacesOrders);
+            if handler.is_source_tested_by(&code) || (is_checkout && is_recognized) {
                 continue;
             }
-            // Many apps place an order and take its notice in one function. Closing it would stop their checkout.
-            let is_closed = handler != Handler::Payment
-                || (!code.has(Sign::PlacesOrders)
-                    && self.is_meant_as_callback(scope, version).await?);
-            return Ok((Some(handler), is_closed));
-        }
-        Ok((None, false))
-    }
-
-    /// Whether deployed code shows that `version` is a payment callback. An order does not: a user may have chosen the name in it.
-    async fn is_meant_as_callback(
-        &self,
-        scope: &Scope,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
-        let code = self.packages.mentions(&scope.env, version).await?;
-        Ok(code.has(Sign::PlacesOrders)
-            || Handler::Payment.is_recognized_by(&code, false)
-            || (code.has(Sign::TestsEventStatus) && !code.has(Sign::UsesPay))
-            || (self.named_callbacks(scope).await?).includes(&version.function, &code))
-    }
-
-    async fn named_callbacks(&self, scope: &Scope) -> Result<Arc<Named>, Failure> {
-        if let Some(names) = self.triggered.named.get(&scope.env) {
-            return Ok(names);
-        }
-        let mut names = Named::default();
-        for function in (self.registry.documents(scope, FUNCTIONS, FindOp::default())).await? {
-            let name = record::<FunctionRecord>(&function)?.name;
-            let runnable = match self.registry.find(scope, &name, None).await {
-                Err(failure) if failure.known_code() == Some(ErrorCode::FunctionNotFound) => {
-                    continue;
-                }
-                found => found?,
+            let protection = if is_recognized {
+                Protection::Status
+            } else if is_checkout
+                || (is_payment && !self.is_meant_as_callback(scope, version).await?)
+            {
+                Protection::Open
+            } else {
+                Protection::Closed
             };
-            let code = self
-                .packages
-                .mentions(&scope.env, &runnable.version)
-                .await?;
-            let is_unmarked =
-                runnable.version.config.is_server() || code.has(Sign::HasOwnTransport);
-            names.writes_events |= is_unmarked && code.has(Sign::WritesEvents);
-            names.lets_caller_choose |= code.lets_caller_choose;
-            names.callbacks.extend(code.callbacks.iter().cloned());
+            roles.push((handler, protection));
         }
-        let names = Arc::new(names);
-        (self.triggered.named).insert(scope.env.clone(), names.clone());
-        Ok(names)
+        if self.is_strict(scope) && self.is_callee_of_callback(scope, version).await? {
+            let code = code().await?;
+            let serves_users = code.has(Sign::Dispatches) || code.has(Sign::PlacesOrders);
+            let takes_notices =
+                code.has(Sign::ReadsOrderNumber) || code.has(Sign::TestsEventStatus);
+            roles.extend(
+                (takes_notices && !serves_users)
+                    .then_some((Handler::Payment, Protection::ClosedCallee)),
+            );
+        }
+        Ok(roles.into_iter().max_by_key(|(_, protection)| *protection))
     }
 
-    pub(crate) async fn exposure(
+    pub(crate) async fn exposures(
         &self,
         scope: &Scope,
-        live: &Live,
+        functions: &[Live],
         with_openid: bool,
-    ) -> Result<Exposure, Failure> {
-        let (env, version) = (&scope.env, &live.version);
-        let (handler, is_closed) = Box::pin(self.unprotected(scope, version)).await?;
-        Ok(Exposure {
-            function: version.function.clone(),
-            handler,
-            is_triggered: is_closed || version.config.has_triggers(),
-            reads_openid: with_openid
-                && !is_openid_optional(&live.function.variables)
-                && (self.packages.mentions(env, version).await?).has(Sign::ReadsOpenid),
-            context_loser: self.packages.context_loser(env, version).await?,
-        })
+    ) -> Result<Vec<Exposure>, Failure> {
+        let (env, mut protections, mut reachable) = (&scope.env, Vec::new(), Vec::new());
+        for Live { version, .. } in functions {
+            let found = self.protection(scope, version).await?;
+            if matches!(
+                found,
+                Some((
+                    Handler::Payment | Handler::Push,
+                    Protection::Closed | Protection::Status
+                ))
+            ) && !self.is_strict(scope)
+            {
+                reachable.push(version.function.clone());
+            }
+            protections.push(found.filter(|(_, how)| *how != Protection::Status));
+        }
+        let mut exposures = Vec::new();
+        for (live, found) in functions.iter().zip(protections) {
+            let version = &live.version;
+            let code = || self.packages.mentions(env, version);
+            let mut relays_to = reachable.clone();
+            if !relays_to.is_empty() {
+                let code = code().await?;
+                let may_call_any =
+                    code.has(Sign::ComputesCallee) || code.has(Sign::HasOwnTransport);
+                relays_to.retain(|name| may_call_any || code.callees.contains(name));
+            }
+            exposures.push(Exposure {
+                function: version.function.clone(),
+                handler: found.and_then(|(handler, how)| {
+                    (how != Protection::ClosedCallee).then_some(handler)
+                }),
+                is_triggered: found.is_some_and(|(_, how)| how >= Protection::ClosedCallee)
+                    || version.config.has_triggers(),
+                serves_callback: self.is_callee_of_callback(scope, version).await?,
+                relays_to,
+                reads_openid: with_openid
+                    && !is_openid_optional(&live.function.variables)
+                    && code().await?.has(Sign::ReadsOpenid),
+                context_loser: self.packages.context_loser(env, version).await?,
+            });
+        }
+        Ok(exposures)
     }
 }
 
@@ -375,25 +328,6 @@ mod tests {
     }
 
     #[test]
-    fn a_computed_name_is_the_owners_unless_a_caller_can_choose_it() {
-        for (source, expected) in [
-            ("pay(event.outTradeNo); return { errcode: 0 }", [true, true]),
-            ("pay(event.outTradeNo)", [true, false]),
-            ("grant(OPENID); return { errcode: 0 }", [true, false]),
-            ("list()", [true, false]),
-        ] {
-            let found = [false, true].map(|lets_caller_choose| {
-                let named = Named {
-                    lets_caller_choose,
-                    ..Named::default()
-                };
-                named.includes("f", &Mentions::of(source))
-            });
-            assert_eq!(found, expected, "{source}");
-        }
-    }
-
-    #[test]
     fn only_code_that_tests_the_source_or_a_refused_member_is_protected() {
         for (handler, source, expected) in [
             (
@@ -412,6 +346,7 @@ mod tests {
                 true,
             ),
             (Payment, "if (event.resultCode) pay()", true),
+            (Payment, "if (event.resultCode === codes.OK) pay()", true),
             (
                 Payment,
                 "pay(event.outTradeNo, event.resultCode); return { returnCode: 'SUCCESS' }",

@@ -40,6 +40,8 @@ const KEY_GRACE: Duration = Duration::from_secs(60);
 
 /// Tells the worker that the caller may see the documents of all users anyway; see `openid.js`.
 const PRIVILEGED: &str = "YUNBASE_PRIVILEGED_CALL";
+/// Tells the worker that a client calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
+pub(crate) const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
 /// A second key, as `id.secret`, for callbacks that may be working for any of several overlapping calls; see `calls.js`.
 const KEY_WITHOUT_CALLER: &str = "YUNBASE_KEY_WITHOUT_CALLER";
 /// The source of calls that are made with that key.

@@ -352,11 +352,8 @@ impl NodeFunctions {
         scope: &Scope,
         with_openid: bool,
     ) -> Result<Vec<Exposure>, Failure> {
-        let (parts, mut exposures) = (self.calls.parts(), Vec::new());
-        for live in self.deployer.list(scope).await? {
-            exposures.push(parts.exposure(scope, &live, with_openid).await?);
-        }
-        Ok(exposures)
+        let functions = self.deployer.list(scope).await?;
+        Box::pin(self.calls.parts().exposures(scope, &functions, with_openid)).await
     }
 
     /// The role, such as payment callback, for which a function has the invoke rule of triggered functions.

@@ -33,12 +33,12 @@ const FOR_WEB: Text = Text::fixed(
     "这些云函数有网页或 HTTP 调用方，因此所有已登录的用户都可以调用",
 );
 const CALLBACK: Text = Text::fixed(
-    "These functions receive payment notices, which users could forge. Notices and other functions still reach them",
-    "这些云函数接收支付通知，而用户可以伪造通知。支付通知和其他云函数仍可调用它们",
+    "These functions receive payment notices, which users could forge. Notices still reach them",
+    "这些云函数接收支付通知，而用户可以伪造通知。支付通知仍可调用它们",
 );
 const PUSH_HANDLER: Text = Text::fixed(
-    "These functions receive WeChat's message push, which users could forge. Messages and other functions still reach them",
-    "这些云函数接收微信的消息推送，而用户可以伪造消息。消息推送和其他云函数仍可调用它们",
+    "These functions receive WeChat's message push, which users could forge. Messages still reach them",
+    "这些云函数接收微信的消息推送，而用户可以伪造消息。消息推送仍可调用它们",
 );
 const DECLARED: Text = Text::fixed(
     "cloudbaserc.json closes these functions",
@@ -67,6 +67,14 @@ const PUBLIC_PATH: Text = Text::fixed(
 const TRIGGERED: Text = Text::fixed(
     "These functions have a trigger, and the app calls them too",
     "这些云函数带有触发器，小程序也会调用它们",
+);
+const CALLED_BY_CALLBACK: Text = Text::fixed(
+    "A payment callback calls these functions, and the app calls them too. Mark an order as paid only if `getWXContext().SOURCE` begins with `wx_paycallback`",
+    "支付回调会调用这些云函数，小程序也会调用它们。请仅在 `getWXContext().SOURCE` 以 `wx_paycallback` 开头时把订单标记为已支付",
+);
+const CALLBACK_HAS_CALLERS: Text = Text::fixed(
+    "other functions call this payment callback; with `strict_callbacks`, they can do so for a user only with a notice that they write after checking the payment, such as `{resultCode: 'SUCCESS', outTradeNo}`",
+    "其他云函数会调用该支付回调；开启 `strict_callbacks` 后，它们代用户调用时必须在核实支付后自行构造通知，例如 `{resultCode: 'SUCCESS', outTradeNo}`",
 );
 
 /// The value of an invoke setting, and a sentence that explains it.
@@ -102,6 +110,8 @@ pub(super) struct Callers<'c> {
 struct Code {
     files: BTreeSet<FileId>,
     signs: Signs,
+    /// The files of other functions that call it.
+    called_from: BTreeSet<FileId>,
 }
 
 fn text_of(rule: &Value) -> Option<String> {
@@ -142,7 +152,11 @@ pub(super) fn choose(
     let no_code = Code::default();
     for (name, settings) in callers.settings {
         let name = name.as_str();
-        let Code { files, signs } = code.get(name).unwrap_or(&no_code);
+        let Code {
+            files,
+            signs,
+            called_from,
+        } = code.get(name).unwrap_or(&no_code);
         let orders = callbacks.get(name).map_or(&[][..], Vec::as_slice);
         let routes = signs.routes();
         let is_handler = !routes.is_empty() && !settings.serves_http;
@@ -171,6 +185,17 @@ pub(super) fn choose(
         let setting = format!("{INVOKE_PREFIX}{name}");
         let is_for_web = (is_web || (settings.serves_http && !callers.called.known.contains(name)))
             && (adds_default || is_for_web_users(&callers.policy[&setting]));
+        let serves_callback = code.iter().any(|(caller, it)| {
+            callbacks.contains_key(*caller) && !it.files.is_disjoint(called_from)
+        });
+        if is_only_callback
+            && !called_from.is_empty()
+            && !signs.reads_source
+            && let Some(folder) = sources.layout.functions.get(name)
+        {
+            let finding = Finding::new(folder, None, "access", CALLBACK_HAS_CALLERS);
+            findings.push(finding.about(name).to(Task::Check));
+        }
         let chosen: Option<(Value, Text)> = match () {
             () if settings.is_public => Some(("true".into(), PUBLIC_PATH)),
             () if settings.is_closed => Some((false.into(), DECLARED)),
@@ -182,6 +207,7 @@ pub(super) fn choose(
             () if is_for_wechat => Some((wechat_users.as_str().into(), READS_OPENID)),
             () if is_for_web => Some((SIGNED_IN_USERS.into(), FOR_WEB)),
             () if settings.is_triggered => Some((users.as_str().into(), TRIGGERED)),
+            () if serves_callback && is_called => Some((users.as_str().into(), CALLED_BY_CALLBACK)),
             () => None,
         };
         let own = text_of(&callers.policy[&setting]);
@@ -273,7 +299,14 @@ fn code_of_functions<'s>(sources: &'s Sources<'_>) -> BTreeMap<&'s str, Code> {
     for (name, folder) in &sources.layout.functions {
         let (files, mut signs) = sources.code_in(folder);
         signs.pays_out |= !files.is_disjoint(&refunding);
-        all.insert(name.as_str(), Code { files, signs });
+        all.insert(
+            name.as_str(),
+            Code {
+                files,
+                signs,
+                ..Code::default()
+            },
+        );
     }
     let calls = sources
         .calls("callFunction")
@@ -288,6 +321,11 @@ fn code_of_functions<'s>(sources: &'s Sources<'_>) -> BTreeMap<&'s str, Code> {
             .map(move |callee| (site.file(), callee))
     });
     let calls: Vec<(FileId, &str)> = calls.collect();
+    for (file, callee) in &calls {
+        if let Some(code) = all.get_mut(callee).filter(|it| !it.files.contains(file)) {
+            code.called_from.insert(*file);
+        }
+    }
     let mut has_changed = true;
     while std::mem::take(&mut has_changed) {
         for (file, callee) in &calls {

@@ -10,7 +10,9 @@ use yunbase_base::cluster::aliases::ALIASES_MAX;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::Preset;
-use yunbase_base::policy::names::{PREFIX_REDIRECTS, SHARED_WORKERS};
+use yunbase_base::policy::names::{
+    ENV_RESULT_BYTES, PREFIX_REDIRECTS, SHARED_WORKERS, STRICT_CALLBACKS,
+};
 use yunbase_client::proto::{PolicyOverride, UpdatePolicyRequest};
 use yunbase_client::{Client, Index};
 use yunbase_docdb_core::limits::INDEXES_PER_COLLECTION_MAX;
@@ -264,7 +266,12 @@ impl Schema {
         let management = Management::of(&environment.cluster).await?;
         let before = management.policy(&environment.env).await?;
         // `init` and `migrate` write these settings, and a node of an earlier release would refuse the whole deploy for them.
-        let optional = [SHARED_WORKERS, PREFIX_REDIRECTS];
+        let optional = [
+            SHARED_WORKERS,
+            PREFIX_REDIRECTS,
+            STRICT_CALLBACKS,
+            ENV_RESULT_BYTES,
+        ];
         let set = file.policy_overrides().filter(|(name, _)| {
             let is_unknown = optional.contains(&name.as_str())
                 && before.settings.iter().all(|one| one.name != *name);

@@ -20,6 +20,8 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'no_user_quota':
     case 'triggers_paused':
     case 'pay_callback_open':
+    case 'pay_callee_open':
+    case 'callback_relayed':
     case 'code_sender_open':
     case 'push_handler_open':
     case 'openid_function_open':

@@ -26,7 +26,7 @@ export function groupOf(name: string): Group {
   if (name === 'appsecret_access') return 'servers';
   if (name === 'unsigned_file_urls' || name === 'files_url') return 'files';
   if (name === 'shared_workers') return 'workers';
-  if (name === 'triggers' || name === 'outside_calls') return 'triggers';
+  if (name === 'triggers' || name === 'outside_calls' || name === 'strict_callbacks') return 'triggers';
   if (name === 'traces' || name === 'trace_payloads') return 'traces';
   if (name === 'prefix_redirects' || name === 'infer_csv_types') return 'compatibility';
   if (name.startsWith('invoke')) return 'invoke';

@@ -45,7 +45,7 @@ function markAuthored(sent, name, caller, { text, mentions }) {
   const marked = (/** @type {string} */ mark) => `${sent.slice(0, -1)}${mark}}`;
   if (kinds.length > 0 && (caller.isPrivileged || isOwn())) return marked(AUTHORED);
   if (caller.isPrivileged) return sent;
-  if (ORDER_NUMBER.test(sent) && (includes(text, name) || ENCODED.test(text)) && mentions(COMPUTED_CALL) && !mentions(ASKS_WECHAT)) return marked(ROUTED);
+  if ((ORDER_NUMBER.test(sent) || OF_WECHAT.some(({ inEvent }) => inEvent.test(sent))) && (includes(text, name) || ENCODED.test(text)) && mentions(COMPUTED_CALL) && !mentions(ASKS_WECHAT)) return marked(ROUTED);
   return kinds.length > 0 || ENCODED.test(sent) ? marked(RELAYED) : sent;
 }
 

@@ -30,6 +30,7 @@ const { endsWith, includes, startsWith } = require('./intrinsics');
  * @property {Notes} call
  * @property {string} [openid]
  * @property {string} [uid]
+ * @property {boolean} [lacksNotice] A client calls a payment callback or a push handler, which may query by an absent order number.
  * @property {boolean} [isPrivileged] An administrator or the node itself, which may see the documents of all users anyway.
  */
 
@@ -240,7 +241,7 @@ function missingId(value, caller, path, parents) {
     // Many WeChat users have no UNIONID, and many functions read it in passing, so for them the field's name must match too.
     const hasRead = caller.call.hasReadMissingId && (!caller.openid || path.some((name) => UNIONID_FIELD.test(name)));
     const isDeclared = process.env.OPENID_OPTIONAL === 'true' && !caller.call.hasHiddenId && !path.some((name) => UNIONID_FIELD.test(name));
-    const isSuspect = caller.call.hasDroppedId || (hasRead && !isDeclared);
+    const isSuspect = caller.lacksNotice || caller.call.hasDroppedId || (hasRead && !isDeclared);
     return isSuspect && !parents.some((parent) => isLimitedTo(parent, caller)) ? path : undefined;
   }
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || includes(parents, value)) return undefined;
@@ -271,14 +272,15 @@ function conditionsOf(stage, argument) {
 /** @param {unknown[]} conditions */
 function check(conditions) {
   const caller = currentCaller();
-  if (caller.openid && !caller.call.hasReadMissingId && !caller.call.hasDroppedId) return;
+  if (caller.openid && !caller.lacksNotice && !caller.call.hasReadMissingId && !caller.call.hasDroppedId) return;
   const path = missingId(conditions, caller, [], []);
   if (path === undefined) return;
   const problem = `${path.length > 0 ? `the condition on \`${path.join('.')}\`` : 'a condition'} is undefined, and would match the documents of all users`;
   if (!caller.isPrivileged) {
     let remedy = caller.openid ? 'no UNIONID, so test for that first' : 'no OPENID, so test for that first, or admit only WeChat users to the function';
     let otherwise = '';
-    if (caller.call.hasHiddenId) remedy = 'no OPENID in its event, so send objects as the event and as its `userInfo`';
+    if (caller.lacksNotice) remedy = 'no notice from WeChat, so test SOURCE first';
+    else if (caller.call.hasHiddenId) remedy = 'no OPENID in its event, so send objects as the event and as its `userInfo`';
     else if (caller.call.hasDroppedId) remedy = 'no OPENID in the result of a function that it called, so test for that first';
     else if (!path.some((name) => OPENID_FIELD.test(name) || UNIONID_FIELD.test(name))) otherwise = ', or set the variable OPENID_OPTIONAL to true';
     const message = `${problem}; this call has ${remedy}; if the condition is an optional filter, omit it when it has no value${otherwise}`;
@@ -347,8 +349,9 @@ function start(caller) {
  * @returns {Caller}
  */
 function callerOfVariables(call, identity) {
-  if (call.hasHiddenId) return { call, uid: identity.WX_OPENID };
-  return { call, openid: identity.WX_OPENID, uid: identity.TCB_UUID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) };
+  const lacksNotice = Boolean(identity.YUNBASE_CALL_WITHOUT_NOTICE);
+  if (call.hasHiddenId) return { call, lacksNotice, uid: identity.WX_OPENID };
+  return { call, lacksNotice, openid: identity.WX_OPENID, uid: identity.TCB_UUID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) };
 }
 
 /** @param {{current(): Caller['call'] & {identity?: object} | undefined, identityOf(call: object): Record<string, string>}} calls */

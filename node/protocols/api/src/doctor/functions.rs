@@ -42,6 +42,11 @@ async fn issues(
         if let Some(library) = &exposure.context_loser {
             issues.push(of_context_loser(name, library));
         }
+        let is_indirect = exposure.serves_callback || !exposure.relays_to.is_empty();
+        if is_indirect && doctor.enforcer.admits_any(scope, rule, &users).await? {
+            issues.extend(exposure.serves_callback.then(|| of_callee(env, name)));
+            issues.extend(exposure.relays_to.first().map(|to| of_relay(env, name, to)));
+        }
         let is_default = !setting.starts_with(INVOKE_PREFIX);
         if let Some(handler) = exposure.handler
             && (is_default || handler != Handler::CodeSender)
@@ -129,6 +134,24 @@ fn of_handler(env: &str, name: &str, handler: Handler) -> Issue {
     let problem = format!("users can call the {role} `{name}` with a forged event");
     let fix = format!("run `yunbase policy set invoke.{name}=false --env {env}`; {otherwise}");
     Issue::new(check, problem, fix).about(name)
+}
+
+fn of_callee(env: &str, name: &str) -> Issue {
+    let problem = format!("users can call `{name}`, to which a payment callback hands work");
+    let fix = format!(
+        "run `yunbase policy set invoke.{name}=false --env {env}`; if users need it, do that work only if SOURCE begins with `wx_paycallback`"
+    );
+    Issue::new("pay_callee_open", problem, fix).about(name)
+}
+
+fn of_relay(env: &str, name: &str, handler: &str) -> Issue {
+    let problem = format!(
+        "function `{name}` may pass a user's event to `{handler}`, which takes it for one from WeChat"
+    );
+    let fix = format!(
+        "make `{handler}` test SOURCE, or run `yunbase policy set strict_callbacks=true --env {env}`"
+    );
+    Issue::new("callback_relayed", problem, fix).about(name)
 }
 
 fn of_openid_reader(env: &str, name: &str) -> Issue {

@@ -36,6 +36,7 @@ const MESSAGE_MEMBERS: [&str; 6] = [
     "GoodsInfo",
     "WeChatPayInfo",
 ];
+const MEDIA_CHECK_ID: &str = "trace_id";
 /// Members that functions unwrap, as in `event.body ? JSON.parse(event.body) : event`.
 const WRAPPERS: [&str; 4] = ["body", "data", "queryStringParameters", "__proto__"];
 /// An event as a string, with a body as a string, which has `data`.
@@ -44,7 +45,12 @@ const DEPTH_MAX: u8 = 5;
 /// For each kind of event, a member by which a function could take this one for it.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Shape {
+    /// A status that may say that a payment or refund has ended.
     pub(super) notice: Option<&'static str>,
+    /// A status with any value, beside an order number.
+    pub(super) status: Option<&'static str>,
+    /// A member that says what a notice or a message is about.
+    pub(super) subject: Option<&'static str>,
     /// It has a result code and an order number, spelled as only `cloudPay` spells them.
     pub(super) is_full_notice: bool,
     pub(super) message: Option<&'static str>,
@@ -90,6 +96,7 @@ impl Shape {
             &STATUSES,
             &ORDER_NUMBERS,
             &MESSAGE_MEMBERS,
+            &[MEDIA_CHECK_ID],
         ]
         .concat();
         let fields = form_urlencoded::parse(text.as_bytes()).filter(|(_, value)| !value.is_empty());
@@ -105,11 +112,23 @@ impl Shape {
         let has = |name: &str| member(name).is_some();
         let first = |names: &[&'static str]| names.iter().copied().find(|name| has(name));
         let has_order = first(&ORDER_NUMBERS).is_some();
-        let code = RESULT_CODES
-            .into_iter()
-            .find(|name| member(name).is_some_and(|is_success| is_success || has_order));
-        let status = first(&STATUSES).filter(|_| has_order);
-        self.notice = self.notice.or(code).or(status);
+        let success = |names: &[&'static str]| {
+            names
+                .iter()
+                .copied()
+                .find(|name| member(name) == Some(true))
+        };
+        let status = first(&RESULT_CODES).or(first(&STATUSES));
+        let code = first(&RESULT_CODES).filter(|_| has_order);
+        let notice = success(&RESULT_CODES)
+            .or(code)
+            .or(success(&STATUSES).filter(|_| has_order));
+        self.notice = self.notice.or(notice);
+        self.status = self.status.or(status.filter(|_| has_order));
+        self.subject = self
+            .subject
+            .or(first(&ORDER_NUMBERS))
+            .or(first(&[MEDIA_CHECK_ID]));
         self.is_full_notice |= code.is_some() && has("outTradeNo");
         self.message = self.message.or(first(&MESSAGE_MEMBERS));
     }
@@ -162,13 +181,11 @@ mod tests {
             json!({ "action": "list", "refundStatus": "SUCCESS" }),
             json!({ "lastPayment": { "resultCode": "SUCCESS" }, "body": "Event" }),
             json!({ "action": "return", "returnCode": "SF123" }),
+            json!({ "outTradeNo": "1", "refundStatus": "requested" }),
             json!(null),
         ] {
-            assert_eq!(
-                Shape::of(event.to_string().as_bytes()),
-                Shape::default(),
-                "{event}"
-            );
+            let shape = Shape::of(event.to_string().as_bytes());
+            assert_eq!((shape.notice, shape.message), (None, None), "{event}");
         }
     }
 }

@@ -17,8 +17,8 @@ use crate::record::VersionRecord;
 pub(super) const PACKAGES_MAX: u64 = 10_000;
 /// Enough for a bundle that contains its dependencies.
 const FILE_BYTES_MAX: u64 = 16 << 20;
-/// Names of callbacks that are remembered for one package.
-const CALLBACKS_MAX: usize = 64;
+/// Names of callbacks, and of called functions, that are remembered for one package.
+const NAMES_MAX: usize = 64;
 const SOURCE_EXTENSIONS: [&str; 5] = ["js", "cjs", "mjs", "ts", "py"];
 const DEPENDENCY_FOLDERS: [&str; 2] = ["node_modules", "site-packages"];
 
@@ -39,6 +39,10 @@ pub(crate) enum Sign {
     WritesEvents,
     /// It calls functions through a bundled SDK, or without one.
     HasOwnTransport,
+    /// It changes documents, or calls a function that may.
+    Writes,
+    /// It calls a function whose name is not a literal.
+    ComputesCallee,
     /// It has the result that accepts a notice.
     AcceptsNotices,
     /// It tests the status of a notice in its event.
@@ -67,7 +71,7 @@ static SIGNS: LazyLock<Vec<(Sign, Regex)>> = LazyLock::new(|| {
         )
     };
     let status = "resultCode|returnCode|tradeState";
-    let (any, success) = (r"[\w.]+", r#"['"`]SUCCESS['"`]"#);
+    let (any, success) = (r"[\w.]+", r#"['"`]?[\w.]*(?:SUCCESS|OK)\b['"`]?"#);
     let (in_event, in_result) = (
         both("userInfo", "openId"),
         both("callFunction", r"\bopenid\b"),
@@ -102,6 +106,14 @@ static SIGNS: LazyLock<Vec<(Sign, Regex)>> = LazyLock::new(|| {
         (
             Sign::HasOwnTransport,
             r"functions\.invokeFunction|/v1/functions/".into(),
+        ),
+        (
+            Sign::Writes,
+            r"\.(?:update|set|add|remove)\(|callFunction".into(),
+        ),
+        (
+            Sign::ComputesCallee,
+            r#"callFunction\(\s*(?:\w|\{\s*\.\.\.|\{[^{}]*\bname\s*(?::\s*[^'"\s]|[,}]))"#.into(),
         ),
         (Sign::UsesPay, "cloudPay".into()),
         (
@@ -208,6 +220,8 @@ pub(crate) struct Mentions {
     pub(crate) callbacks: BTreeSet<String>,
     /// Whether its caller can name others.
     pub(crate) lets_caller_choose: bool,
+    /// The strings that may name a function that it calls.
+    pub(crate) callees: BTreeSet<String>,
     context_loser: Option<String>,
 }
 
@@ -272,7 +286,7 @@ fn search(package: &Path) -> io::Result<Mentions> {
         if let Some([name, _]) = groups(&CONTEXT_LOSER, &code).next() {
             found.context_loser = Some(name.to_owned());
         }
-        for [path, _] in groups(&CALLBACK_VARIABLE, &code).take(CALLBACKS_MAX) {
+        for [path, _] in groups(&CALLBACK_VARIABLE, &code).take(NAMES_MAX) {
             if !path.starts_with("event.") {
                 variables.extend(path.rsplit('.').next().map(str::to_owned));
             }
@@ -283,16 +297,37 @@ fn search(package: &Path) -> io::Result<Mentions> {
             let code = code_of(file)?;
             found.lets_caller_choose |= takes_callback_from_event(&code);
             for [variable, name] in groups(&STRING, &code) {
-                if variables.contains(variable) && found.callbacks.len() < CALLBACKS_MAX {
+                if variables.contains(variable) && found.callbacks.len() < NAMES_MAX {
                     found.callbacks.insert(name.to_owned());
                 }
             }
         }
     }
+    found.callees = callees(&files, found.has(Sign::ComputesCallee))?;
     if fs::symlink_metadata(package.join("node_modules").join(BLUEBIRD)).is_ok() {
         found.context_loser.get_or_insert_with(|| BLUEBIRD.into());
     }
     Ok(found)
+}
+
+/// A computed name usually comes from a constant, or from the first argument of a helper.
+fn callees(files: &[PathBuf], is_computed: bool) -> io::Result<BTreeSet<String>> {
+    static ARGUMENT: LazyLock<Regex> =
+        LazyLock::new(|| pattern(r#"(\w+)\(\s*['"`]([\w-]{1,60})['"`]\s*,"#));
+    let mut names = BTreeSet::new();
+    for file in files {
+        let code = code_of(file)?;
+        if is_computed || code.contains("callFunction") {
+            let strings = groups(&STRING, &code).chain(groups(&ARGUMENT, &code));
+            let strings = strings.filter(|[holder, _]| is_computed || *holder == "name");
+            names.extend(
+                strings
+                    .take(NAMES_MAX - names.len())
+                    .map(|[_, name]| name.to_owned()),
+            );
+        }
+    }
+    Ok(names)
 }
 
 /// Links are not followed.
