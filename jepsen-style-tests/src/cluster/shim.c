@@ -1,5 +1,6 @@
 /* Stands between a node and libc: makes calls on the node's own files fail or wait, and shifts its wall clock. What to
- * do stands in a page of memory that the harness shares; what was done is counted there. The layout is that of shim.rs.
+ * do stands in a page of memory that the harness shares; what was done is counted there. The layout is that of shim.rs
+ * and of deploy/benchmarks/faults/host.js.
  * Calls on sockets, logs and files outside of the data folder are never touched. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -18,6 +19,8 @@
 #include <unistd.h>
 
 #undef fread_unlocked /* a macro where the compiler optimizes */
+
+#define DELAY_STEP_NS 50000000
 
 enum kind { SYNC = 0, WRITE = 1, READ = 2, KINDS = 3 };
 
@@ -80,9 +83,13 @@ static int disturbed(enum kind kind, int fd) {
     int fails = 0;
     if (is_own_file(fd)) {
         if (delay) {
-            struct timespec wait = {delay / 1000000000, delay % 1000000000};
             count(&page->calls[kind].delayed);
-            nanosleep(&wait, NULL);
+            /* In steps, so that removing the delay also releases the calls that are waiting. */
+            while (delay && get(&page->calls[kind].delay_ns)) {
+                struct timespec step = {0, delay < DELAY_STEP_NS ? delay : DELAY_STEP_NS};
+                nanosleep(&step, NULL);
+                delay -= step.tv_nsec;
+            }
         }
         if (permille && chance() < permille) {
             count(&page->calls[kind].errors);
