@@ -2,11 +2,12 @@
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
-use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use bson::RawDocumentBuf;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot, watch};
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
@@ -39,6 +40,8 @@ const ADMISSIONS_MAX: usize = 3;
 const NOTHING: &str = r#""DataType":"init","QueueType":"init","DocID":"","Doc":"{\"_id\":\"\"}"}"#;
 const NOTHING_ENDS: &str = r#""DataType":"remove","QueueType":"dequeue","DocID":"","Doc":""}"#;
 
+type ServiceEnd = Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
+
 /// What all sockets of a node share.
 pub(crate) struct Hub {
     pub(crate) sources: Arc<dyn Sources>,
@@ -53,6 +56,8 @@ pub(crate) struct Hub {
     pub(crate) streams: Arc<Semaphore>,
     pub(crate) scan_threads: ScanThreads,
     pub(crate) stop: watch::Receiver<bool>,
+    pub(crate) service_end: OnceLock<ServiceEnd>,
+    pub(crate) slow_budget: Semaphore,
     first_results: Semaphore,
     groups: Mutex<HashMap<u32, GroupTasks>>,
 }
@@ -98,11 +103,21 @@ impl Hub {
             watches: Arc::new(Semaphore::new(limits.watches_max)),
             streams: Arc::new(Semaphore::new(limits.streams_max)),
             first_results: Semaphore::new(limits.first_results_max),
+            service_end: OnceLock::new(),
+            slow_budget: crate::writer::slow_budget(&limits),
             groups: Mutex::default(),
             limits: Arc::new(limits),
             scan_threads,
             stop,
         })
+    }
+
+    /// Resolves once the node is out of service.
+    pub(crate) fn out_of_service(&self) -> BoxFuture<'static, ()> {
+        match self.service_end.get() {
+            Some(service_end) => service_end(),
+            None => Box::pin(std::future::pending()),
+        }
     }
 
     /// Opens a watch: answers with its first result and has it follow the change log.

@@ -37,6 +37,7 @@ mod stream;
 mod tasks;
 mod ticket;
 mod window;
+mod writer;
 
 #[cfg(test)]
 mod follow_test;
@@ -48,6 +49,7 @@ pub mod testing;
 use std::sync::Arc;
 
 use axum::routing::get;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::call::{Caller, Failure, KeyDirectory};
 use yunbase_base::scan_threads::ScanThreads;
@@ -81,6 +83,15 @@ impl Realtime {
             scan_threads,
             stop,
         ))
+    }
+
+    /// Closes each watch when a future from `out_of_service` resolves, so that its client resumes on another node.
+    #[doc(hidden)]
+    pub fn close_when(
+        &self,
+        out_of_service: impl Fn() -> BoxFuture<'static, ()> + Send + Sync + 'static,
+    ) {
+        self.0.service_end.get_or_init(|| Box::new(out_of_service));
     }
 
     /// What this node has counted.

@@ -55,7 +55,7 @@ pub struct Limits {
     pub login_timeout: Duration,
     /// A socket from which nothing came for this long is closed; clients ping every 10 s.
     pub idle_timeout: Duration,
-    /// Time for a client to take one message.
+    /// Time for a client to take one message. Slower writes continue while they total at most a quarter of `queued_bytes_max`.
     pub write_timeout: Duration,
     /// Time for both sides to close a socket in order.
     pub close_timeout: Duration,

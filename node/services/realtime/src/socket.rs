@@ -1,50 +1,65 @@
-//! The WebSocket connection: reads messages within limits, writes queued messages, and closes when either side stops
-//! responding.
+//! The WebSocket connection: reads messages within limits, and closes when the client stops responding or the node
+//! leaves service.
 
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade};
-use axum::http::StatusCode;
+use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
+use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
-use futures::stream::{SplitSink, SplitStream};
-use futures::{SinkExt as _, StreamExt as _};
+use futures::stream::SplitStream;
+use futures::{FutureExt as _, StreamExt as _};
 use tokio::sync::watch;
 
 use crate::hub::Hub;
-use crate::limits::Limits;
 use crate::metrics::Counted;
-use crate::outbox::{Next, Outbox};
 use crate::session::Session;
+use crate::writer::Writer;
 
 /// The server stops; every code but 3050 makes clients connect again, to this node or another.
 const CLOSE_RESTART: (u16, &str) = (1012, "the node is shutting down");
+const CLOSE_OUT_OF_SERVICE: (u16, &str) = (1012, "the node is out of service");
 const CLOSE_IDLE: (u16, &str) = (4008, "idle timeout");
 const CLOSE_NO_LOGIN: (u16, &str) = (4001, "LOGIN timeout");
 
-/// `GET /realtime`.
-pub(super) async fn upgrade(State(hub): State<Arc<Hub>>, upgrade: WebSocketUpgrade) -> Response {
+/// `GET /realtime`. The query `?parts` asks for long messages in parts.
+pub(super) async fn upgrade(
+    State(hub): State<Arc<Hub>>,
+    uri: Uri,
+    upgrade: WebSocketUpgrade,
+) -> Response {
+    if hub.out_of_service().now_or_never().is_some() {
+        let message = "this node is out of service; connect to another one";
+        return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
+    }
     let Ok(permit) = hub.sockets.clone().try_acquire_owned() else {
         let message = "this node has reached its socket limit; retry later";
         return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
     };
+    let in_parts = uri.query() == Some("parts");
     let bytes_max = hub.limits.message_bytes_max;
     upgrade
         .max_message_size(bytes_max)
         .max_frame_size(bytes_max)
         .on_upgrade(move |socket| async move {
-            Box::pin(run(hub, socket)).await;
+            Box::pin(run(hub, socket, in_parts)).await;
             drop(permit);
         })
 }
 
-async fn run(hub: Arc<Hub>, socket: WebSocket) {
+async fn run(hub: Arc<Hub>, socket: WebSocket, in_parts: bool) {
     let _counted = Counted::new(&hub.counters, |counters| &counters.sockets);
     let session = Session::new(hub.clone());
     let (sink, mut stream) = socket.split();
-    let writer = write(sink, session.outbox.clone(), hub.limits.clone());
+    let writer = Writer {
+        sink,
+        outbox: &session.outbox,
+        limits: &hub.limits,
+        slow_budget: &hub.slow_budget,
+        in_parts,
+    };
     tokio::select! {
-        () = writer => {}
+        () = writer.run() => {}
         // The reader ends by closing the outbox, whose frame the client should see.
         () = async {
             read(&hub, &session, &mut stream).await;
@@ -63,6 +78,7 @@ async fn read(hub: &Hub, session: &Arc<Session>, stream: &mut SplitStream<WebSoc
     let began = tokio::time::Instant::now();
     // Runs beside the reads, because a check can take seconds and clients expect their pings to be answered.
     let mut signed_out = Box::pin(session.close_on_sign_out());
+    let mut out_of_service = hub.out_of_service();
     let mut heard = began;
     loop {
         let (silent_at, why) = if session.is_logged_in() {
@@ -75,6 +91,10 @@ async fn read(hub: &Hub, session: &Arc<Session>, stream: &mut SplitStream<WebSoc
             () = &mut signed_out => return,
             () = tokio::time::sleep_until(silent_at) => {
                 session.outbox.close(why.0, why.1);
+                return;
+            }
+            () = &mut out_of_service => {
+                session.outbox.close(CLOSE_OUT_OF_SERVICE.0, CLOSE_OUT_OF_SERVICE.1);
                 return;
             }
             () = stopped(&mut stop) => {
@@ -112,27 +132,4 @@ async fn read(hub: &Hub, session: &Arc<Session>, stream: &mut SplitStream<WebSoc
 async fn stopped(stop: &mut watch::Receiver<bool>) {
     // An error means that the node has gone, which comes to the same.
     let _ = stop.wait_for(|stopping| *stopping).await;
-}
-
-async fn write(mut sink: SplitSink<WebSocket, Message>, outbox: Arc<Outbox>, limits: Arc<Limits>) {
-    loop {
-        let next = outbox.next().await;
-        let (message, is_last) = match next {
-            Next::Send(text) => (Message::Text(text.into()), false),
-            Next::Close(code, reason) => {
-                let frame = CloseFrame {
-                    code,
-                    reason: reason.into(),
-                };
-                (Message::Close(Some(frame)), true)
-            }
-        };
-        match tokio::time::timeout(limits.write_timeout, sink.send(message)).await {
-            Ok(Ok(())) if !is_last => {}
-            // A client that takes nothing for so long comes back and resumes. After a close frame of the client's no other
-            // may be sent, only the answer that waits for the flush that comes with closing.
-            _ => break,
-        }
-    }
-    let _ = tokio::time::timeout(limits.close_timeout, sink.close()).await;
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bson::doc;
+use bson::{doc, rawdoc};
 use futures::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -17,7 +17,7 @@ use yunbase_base::signed_token::TokenSigner;
 
 use crate::limits::Limits;
 use crate::testing::{ENV, Fixture, SEAL, Subscriber};
-use crate::{PATH, Realtime, Tickets};
+use crate::{PATH, Realtime, StreamQuery, Tickets};
 
 /// One key and one environment.
 struct Keys;
@@ -379,6 +379,70 @@ async fn silence_and_stops_close_sockets_with_codes_that_bring_clients_back() {
     let mut client = Client::logged_in(&server).await;
     server.stop.send_replace(true);
     assert_eq!(client.close_code().await, CloseCode::from(1012));
+}
+
+#[tokio::test]
+async fn watches_close_while_the_node_is_out_of_service() {
+    let server = serve(Limits::default()).await;
+    let (set_out, is_out) = watch::channel(false);
+    server.realtime.close_when(move || {
+        let mut is_out = is_out.clone();
+        Box::pin(async move {
+            is_out.wait_for(|is_out| *is_out).await.unwrap();
+        })
+    });
+    let open_stream = || {
+        let query = StreamQuery {
+            env: ENV.into(),
+            collection: "c".into(),
+            filter: rawdoc! {},
+            sort: rawdoc! {},
+            limit: None,
+        };
+        let realtime = server.realtime.clone();
+        async move { realtime.stream(&Caller::System, query).await.unwrap().steps }
+    };
+    let mut client = Client::logged_in(&server).await;
+    let mut stream = open_stream().await;
+    set_out.send_replace(true);
+    assert_eq!(client.close_code().await, CloseCode::Restart);
+    let refused = tokio_tungstenite::connect_async(&server.url).await;
+    assert!(refused.unwrap_err().to_string().contains("503"));
+    assert!(
+        matches!(stream.recv().await, Some(Err(failure)) if failure.code == "WATCH_INTERRUPTED")
+    );
+
+    let mut stream = open_stream().await;
+    server.bed.insert(&[doc! { "_id": 1 }]);
+    assert!(matches!(stream.recv().await, Some(Ok(_))));
+
+    set_out.send_replace(false);
+    let mut client = Client::logged_in(&server).await;
+    assert_eq!(client.init("w", json!({})).await["msgType"], "INIT_EVENT");
+}
+
+#[tokio::test]
+async fn a_long_message_arrives_in_parts_only_on_request() {
+    let mut server = serve(Limits::default()).await;
+    server
+        .bed
+        .insert(&[doc! { "_id": 1, "text": "茶😀".repeat(5000) }]);
+    let whole = Client::logged_in(&server).await.init("w", json!({})).await;
+    server.url.push_str("?parts");
+    let mut client = Client::logged_in(&server).await;
+    client
+        .send(json!({"watchId": "w", "requestId": "i", "msgType": "INIT_WATCH", "msgData": {"collName": "c"}}))
+        .await;
+    let (mut marks, mut text) = (String::new(), String::new());
+    while marks.is_empty() || marks.ends_with('+') {
+        let message = client.0.next().await.unwrap().unwrap();
+        let (mark, part) = message.to_text().unwrap().split_at(1);
+        marks.push_str(mark);
+        text.push_str(part);
+    }
+    assert_eq!(marks, "++++.");
+    let joined: Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(joined["msgData"]["events"], whole["msgData"]["events"]);
 }
 
 #[tokio::test]

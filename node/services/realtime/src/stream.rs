@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bson::{RawBson, RawDocumentBuf};
+use futures::FutureExt as _;
 use tokio::sync::{Semaphore, mpsc, watch};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::now_ms;
@@ -166,8 +167,16 @@ impl Hub {
         let first = self.waiting(first.told)?;
         let (told, steps) = mpsc::channel(1);
         let threads = self.scan_threads.clone();
+        // Administrators may use a node that is already out of service.
+        let is_in_service = self.out_of_service().now_or_never().is_none();
+        let out_of_service = self.out_of_service();
         tokio::spawn(async move {
-            reader.run(&threads, &told).await;
+            tokio::select! {
+                () = reader.run(&threads, &told) => {}
+                () = out_of_service, if is_in_service => {
+                    let _ = told.send(Err(interrupted("the node is out of service"))).await;
+                }
+            }
             drop((stream, watch, counted));
         });
         Ok(ResultStream { first, steps })
