@@ -3,36 +3,17 @@
 
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
-const fs = require('node:fs');
 const http = require('node:http');
 const { createRequire } = require('node:module');
 const path = require('node:path');
 const { test } = require('node:test');
-const { scratch, start, write } = require('../internet/programs');
+const { FILES, startProxy } = require('./proxy-files');
 
 process.env.TENCENTCLOUD = 'true';
 const cloudbase = createRequire(path.resolve(process.env.YUNBASE_JS3_DIR || `${__dirname}/../js-sdk-3`, 'package.json'))('@cloudbase/js-sdk');
 
 const PORT = 24870;
 const HOST = `127.0.0.1:${PORT}`;
-
-function nginx(servers) {
-  const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${scratch}/${kind};`);
-  const config = `daemon off; master_process off; pid ${scratch}/nginx.pid; error_log stderr warn; events {}
-    http { access_log off; ${folders.join(' ')}\n${servers}\n}`;
-  return start('nginx', ['-e', 'stderr', '-c', write('nginx.conf', config)]);
-}
-
-/** Each starts its proxy on HOST, without TLS and without a pause after a failure. */
-const PROXIES = {
-  'baota.conf': (recipe) => nginx(`server { listen ${HOST};\n${recipe}\n}`),
-  'nginx.conf': (recipe) => nginx(recipe.replace(/^ *listen 443.*/m, `listen ${HOST};`).replace('7443 ssl', `127.0.0.1:${PORT + 1}`)
-    .replace(/ssl_.*/g, '').replace(/server [\d.:]+/g, '$& max_fails=0')),
-  Caddyfile(recipe) {
-    const sites = recipe.replace('api.example.com {', `http://${HOST} {`).replace('api.example.com:7443', `http://127.0.0.1:${PORT + 1}`);
-    return start('caddy', ['run', '--config', write('Caddyfile', `{\nadmin off\ndefault_bind 127.0.0.1\n}\n${sites.replace('duration 5s', 'duration 10ms').replace('fail_duration 10s', '')}`)]);
-  },
-};
 
 /** Starts the stand-in and a proxy. The stand-in drops the requests that match `drops`. */
 async function behind(t, file, drops) {
@@ -45,10 +26,7 @@ async function behind(t, file, drops) {
   Object.assign(node, { commits: 0, stop: () => node.close().closeAllConnections() });
   t.after(node.stop);
   await once(node.listen(0, '127.0.0.1'), 'listening');
-  const recipe = fs.readFileSync(path.join(__dirname, '../../../deploy/install/proxy', file), 'utf8');
-  const proxy = PROXIES[file](recipe.replace(/[\d.]+:760\d/g, `127.0.0.1:${node.address().port}`));
-  t.after(proxy.kill);
-  await proxy.ready(`http://${HOST}`);
+  await startProxy(t, file, PORT, Array(3).fill('127.0.0.1'), node.address().port);
   const app = cloudbase.init({ env: 'demo', accessKey: 'key' });
   app.registerHost(HOST, 'http');
   return { node, db: app.database() };
@@ -61,7 +39,7 @@ function remove(db) {
   return item.remove ? item.remove() : item.delete();
 }
 
-for (const file of Object.keys(PROXIES)) {
+for (const file of FILES) {
   test(`${file}: a commit throws if the node has stopped, and other responses stay`, async (t) => {
     const { node, db } = await behind(t, file);
     await db.runTransaction(update);
