@@ -1,5 +1,7 @@
 // Failures, and their translation to the `errCode` and `errMsg` of the native API.
 
+import { headerOf, type Members } from './objects';
+
 export interface Failure extends Error {
   errCode: number;
   /** The server's name for the failure. */
@@ -9,6 +11,10 @@ export interface Failure extends Error {
   transient?: boolean;
   /** Whether the node refused a function call for lack of capacity. */
   busy?: boolean;
+  /** Whether the node is out of service, and refused the request before it had any effect. */
+  refused?: boolean;
+  /** Whether the client abandoned the request because a node is silent. */
+  silent?: boolean;
 }
 
 /** The texts that the native API has for its codes. Apps search `errMsg` for some of them. */
@@ -72,6 +78,7 @@ const TRANSIENT_CODES = [
   'RESOURCE_UNAVAILABLE',
   'ACCESS_CHANGED',
   'WATCH_INTERRUPTED',
+  'SIGN_EXPIRED_ERROR',
   'EXCEED_CONCURRENT_REQUEST_LIMIT',
   'FUNCTION_EXCEED_RESOURCE_LIMIT',
   'FUNCTION_STATUS_ABNORMAL',
@@ -89,6 +96,12 @@ export const unsupported = (name: string): Failure => failure(-1, `${name} is no
 export function serverFailure(code: string, message = code, requestID?: string): Failure {
   const errCode = NUMBERS[code] ?? SERVICE_NUMBERS[code.replace(/_.*/, '')] ?? -501001;
   return failure(errCode, message, { code, requestID, transient: TRANSIENT_CODES.includes(code) });
+}
+
+/** The failure that a response with these headers stands for, if its node is out of service. */
+export function refusalOf(header: Members): Failure | undefined {
+  const why = headerOf(header, 'x-yunbase-refused');
+  return why ? failure(-501002, `the node is out of service (${why}); retry later`, { transient: true, refused: true }) : undefined;
 }
 
 export function asFailure(error: unknown): Failure {

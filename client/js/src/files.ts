@@ -113,8 +113,10 @@ function download(session: Session, fileID: string, task: Task) {
   return session.run(READ_ROUNDS, async (attempt) => {
     const [link] = await sign(attempt, [fileID]);
     if (link?.failure) throw link.failure;
-    const { statusCode, tempFilePath } = await task.transfer<WechatMiniprogram.DownloadFileSuccessCallbackResult>((options) =>
-      wx.downloadFile({ ...options, url: String(link?.url) }),
+    const url = String(link?.url);
+    const atNode = url.indexOf(`${attempt.base}/`) === 0 ? attempt : undefined;
+    const { statusCode, tempFilePath } = await task.transfer<WechatMiniprogram.DownloadFileSuccessCallbackResult>(atNode, (options) =>
+      wx.downloadFile({ ...options, url }),
     );
     checkTransfer(statusCode, '');
     return { tempFilePath, statusCode };
@@ -134,9 +136,9 @@ function upload(session: Session, cloudPath: string, sendFile: SendFile): Promis
 }
 
 export function uploadPath(session: Session, cloudPath: string, filePath: string, task = new Task()): Promise<string> {
-  return upload(session, cloudPath, ({ base }, path, header) => {
-    const sent = task.transfer<WechatMiniprogram.UploadFileSuccessCallbackResult>((options) =>
-      wx.uploadFile({ ...options, url: base + path, header, filePath, name: 'file' }),
+  return upload(session, cloudPath, (attempt, path, header) => {
+    const sent = task.transfer<WechatMiniprogram.UploadFileSuccessCallbackResult>(attempt, (options) =>
+      wx.uploadFile({ ...options, url: attempt.base + path, header, filePath, name: 'file' }),
     );
     return sent.then(({ statusCode, data }) => ({ status: statusCode, text: data }));
   });

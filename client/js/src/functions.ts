@@ -2,7 +2,7 @@
 
 import { api } from './api';
 import type { SessionOf } from './client';
-import { invalid, requireText, wrongType } from './errors';
+import { asFailure, invalid, requireText, wrongType } from './errors';
 import { deleteFiles, signFiles, uploadContent, uploadPath } from './files';
 import { bytesOf, isList, isObject, type Members, randomId } from './objects';
 import type { Attempt, Session } from './session';
@@ -93,22 +93,29 @@ function uploadTarget(session: Session, cloudPath: string, target: unknown): Pro
 }
 
 function invoke(session: Session, path: string, event: Event) {
-  const header: Record<string, string> = {};
+  const header: Record<string, string> = { 'Idempotency-Key': randomId() };
   if (event.cloudIds.length > 0) header['X-Yunbase-Cloud-Ids'] = encodeURIComponent(JSON.stringify(event.cloudIds));
   let attempts = 0;
   const settle = (response: Response) => {
     if (response.status === 200) return resultOf(response);
     const failed = failureOf(response);
     // No attempt has run, so the call starts anew. A later attempt of the same key would cost the busy node a read and two writes.
-    if (failed.code === NO_WORKER && attempts === 1) attempts = 0;
+    if (failed.code === NO_WORKER && attempts === 1) {
+      attempts = 0;
+      header['Idempotency-Key'] = randomId();
+    }
     failed.busy = failed.code === NO_WORKER || failed.code === 'EXCEED_CONCURRENT_REQUEST_LIMIT';
     throw failed;
   };
+  const fail = (error: unknown) => {
+    // A refused attempt has not used the key, so the next one can still be the first.
+    if (asFailure(error).refused) attempts--;
+    throw error;
+  };
   const call = (attempt: Attempt) => {
-    if (attempts === 0) header['Idempotency-Key'] = randomId();
     header['X-Yunbase-Attempt'] = String(++attempts);
     const authorization = `Bearer ${attempt.credentials.accessToken}`;
-    return attempt.send({ path, body: event.text, header: { ...header, authorization }, timeoutMs: CALL_TIMEOUT_MS }).then(settle);
+    return attempt.send({ path, body: event.text, header: { ...header, authorization }, timeoutMs: CALL_TIMEOUT_MS }).then(settle, fail);
   };
   return session.run(READ_ROUNDS, call, KEY_LIFE_MS);
 }

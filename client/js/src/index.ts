@@ -13,7 +13,7 @@ import { Views } from './views/state';
 export interface InstallOptions {
   /** The address of the cluster, such as `https://api.example.com`. */
   url?: string;
-  /** The addresses of several nodes. A request that fails at one is repeated at the next. */
+  /** The addresses of several nodes. Each phone uses them in a random order of its own, and moves on when one fails. */
   urls?: readonly string[];
   /** The environment to use instead of the one given to `wx.cloud.init`. */
   env?: string;

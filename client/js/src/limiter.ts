@@ -27,4 +27,6 @@ class Limiter {
 export const requests = new Limiter(6);
 /** Function calls take one of these places as well, which leaves one request for the database. */
 export const slowRequests = new Limiter(5);
-export const transfers = new Limiter(4);
+export const transfers = new Limiter(3);
+/** Stays free when a silent node holds all other places. */
+export const probes = new Limiter(1);

@@ -42,3 +42,8 @@ export function randomId(): string {
   while (id.length < 32) id += Math.random().toString(36).slice(2);
   return id.slice(0, 32);
 }
+
+export function headerOf(headers: Members | undefined, wanted: string): string | undefined {
+  const name = Object.keys(headers ?? {}).find((one) => one.toLowerCase() === wanted);
+  return name && String(headers?.[name]);
+}

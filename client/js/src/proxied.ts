@@ -1,9 +1,10 @@
 // Requests that the cluster passes on to a server: an HTTP function, a service or an AI provider. Unlike other calls, one is
 // repeated only if it cannot have reached that server.
 
-import { failure, type Failure, unreachable } from './errors';
+import { asFailure, failure, refusalOf, unreachable } from './errors';
 import { requests, slowRequests } from './limiter';
-import { bytesOf, type Members } from './objects';
+import type { Start } from './liveness';
+import { bytesOf, headerOf, type Members } from './objects';
 import type { Attempt, Session } from './session';
 import { failureOf, READ_ROUNDS } from './transport';
 
@@ -29,11 +30,6 @@ export interface Proxied {
 
 export type Result = ICloud.CallContainerResult & { cookies?: string[] };
 
-export function headerOf(headers: Members | undefined, wanted: string): string | undefined {
-  const name = Object.keys(headers ?? {}).find((one) => one.toLowerCase() === wanted);
-  return name && String(headers?.[name]);
-}
-
 /** `header` with the user's token beside any `Authorization` of the app's own. */
 export function withToken(header: Members | undefined, { credentials }: Attempt): Members {
   return { ...header, 'X-Yunbase-Authorization': `Bearer ${credentials.accessToken}` };
@@ -46,8 +42,14 @@ export function percentEncoded(data: unknown): string {
   return text;
 }
 
+const isNodeError = (header: Members) => !!(headerOf(header, 'x-yunbase-error') ?? refusalOf(header));
+
 export function proxied(session: Session, request: Proxied): Promise<Result> {
-  const start = (attempt: Attempt) => (resolve: (result: Result) => void, reject: (error: Failure) => void) => {
+  const lost = ({ base }: Attempt, why: string) => {
+    session.transport.avoid(base);
+    return failure(-1, `the request to ${base} failed, and may have taken effect: ${why}`);
+  };
+  const start = (attempt: Attempt): Start<Result> => (resolve, reject, progress) => {
     const { path, method, header, onHeaders, onChunk, onTask, ...others } = request;
     let isRefused = false;
     let refusal = '';
@@ -59,29 +61,38 @@ export function proxied(session: Session, request: Proxied): Promise<Result> {
       enableChunked: !!onChunk,
       success: (result) => {
         const callID = headerOf(result.header, 'x-request-id') ?? '';
-        if (!headerOf(result.header, 'x-yunbase-error')) {
+        if (!isNodeError(result.header)) {
           resolve({ ...result, callID });
           return;
         }
         const { data } = result;
         const text = decodeURIComponent(refusal + percentEncoded(data)) || (typeof data === 'string' ? data : JSON.stringify(data));
-        reject(failureOf({ status: result.statusCode, text, requestID: callID }));
+        reject(refusalOf(result.header) ?? failureOf({ status: result.statusCode, text, requestID: callID }));
       },
       fail: ({ errMsg }) => {
         if (/abort/.test(errMsg)) reject(failure(-1, 'abort'));
         else if (NOT_CONNECTED.test(errMsg)) reject(unreachable(`cannot reach ${attempt.base}: ${errMsg}`));
-        else {
-          session.transport.avoid(attempt.base);
-          reject(failure(-1, `the request to ${attempt.base} failed, and may have taken effect: ${errMsg}`));
-        }
+        else reject(lost(attempt, errMsg));
       },
     });
     task.onHeadersReceived((event) => {
-      isRefused = !!headerOf(event.header, 'x-yunbase-error');
+      isRefused = isNodeError(event.header);
       if (!isRefused) onHeaders?.(event);
     });
-    if (onChunk) task.onChunkReceived((event) => (isRefused ? (refusal += percentEncoded(event.data)) : onChunk(event)));
+    if (onChunk) {
+      task.onChunkReceived((event) => {
+        progress();
+        if (isRefused) refusal += percentEncoded(event.data);
+        else onChunk(event);
+      });
+    }
     onTask?.(task);
+    return task;
   };
-  return session.run(READ_ROUNDS, (attempt) => slowRequests.run(() => requests.run(() => new Promise(start(attempt)))));
+  // It cannot be repeated, so it is abandoned only if its own node is known to be silent.
+  const send = (attempt: Attempt) =>
+    attempt.guard(start(attempt), Infinity).catch((error: unknown) => {
+      throw asFailure(error).silent ? lost(attempt, 'the node does not respond') : error;
+    });
+  return session.run(READ_ROUNDS, (attempt) => slowRequests.run(() => requests.run(() => send(attempt))));
 }

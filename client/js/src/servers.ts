@@ -3,7 +3,8 @@
 import { api, callApp, held } from './api';
 import type { SessionOf } from './client';
 import { requireText } from './errors';
-import { headerOf, proxied, type Proxied, withToken } from './proxied';
+import { headerOf } from './objects';
+import { proxied, type Proxied, withToken } from './proxied';
 
 /** The typings lack `callHTTPFunction`, whose options are these. */
 interface CallOptions extends ICloud.CallContainerParam {

@@ -2,10 +2,11 @@
 
 import { fromBase64 } from './base64';
 import { asFailure, failure } from './errors';
+import type { Start } from './liveness';
 import { isObject, type Members, randomId } from './objects';
 import { isSinglePage, trackHiding } from './phone';
 import { load, save } from './store';
-import { bodyOf, Budget, READ_ROUNDS, type Request, type Response, send, type Transport } from './transport';
+import { bodyOf, Budget, READ_ROUNDS, type Request, type Response, type Transport } from './transport';
 
 /** The part of an access token's life after which it is refreshed. */
 const REFRESH_AFTER = 0.9;
@@ -25,13 +26,19 @@ export interface Credentials {
 /** One attempt of a call: an address, and the credentials to present there. */
 export class Attempt {
   constructor(
+    private readonly transport: Transport,
     readonly base: string,
     readonly credentials: Credentials,
     private readonly budget: Budget,
   ) {}
 
   send(request: Request): Promise<Response> {
-    return send(this.base, this.budget, request);
+    return this.transport.send(this.base, this.budget, request);
+  }
+
+  /** Runs another kind of request to this address; see `Liveness.guard`. */
+  guard<T>(start: Start<T>, abandoned = this.budget.abandoned): Promise<T> {
+    return this.transport.liveness.guard(this.base, abandoned, start);
   }
 
   /** Runs an action of `POST /web` and returns its `data`. */
@@ -59,7 +66,7 @@ export class Session {
   /** Runs `work` as the user, trying each address up to `rounds` times, and never later than `keyLifeMs` after the first. */
   run<T>(rounds: number, work: (attempt: Attempt) => Promise<T>, keyLifeMs?: number): Promise<T> {
     const budget = new Budget(rounds, keyLifeMs);
-    const runAs = (credentials: Credentials) => this.transport.retry(budget, (base) => work(new Attempt(base, credentials, budget)));
+    const runAs = (credentials: Credentials) => this.transport.retry(budget, (base) => work(new Attempt(this.transport, base, credentials, budget)));
     return this.validCredentials().then((credentials) =>
       runAs(credentials).catch((error: unknown) => {
         if (!TOKEN_REJECTED.includes(asFailure(error).code ?? '')) throw error;
@@ -140,7 +147,7 @@ export class Session {
 
   private post(base: string, budget: Budget, route: string, members: Members): Promise<Members> {
     const body = JSON.stringify({ client_id: this.env, ...members });
-    return send(base, budget, { path: `/auth/v1/${route}`, body, header: { 'x-device-id': this.deviceId } }).then(bodyOf);
+    return this.transport.send(base, budget, { path: `/auth/v1/${route}`, body, header: { 'x-device-id': this.deviceId } }).then(bodyOf);
   }
 }
 

@@ -2,8 +2,11 @@
 // a transfer is repeated.
 
 import { callApp } from './api';
-import { failure, type Failure, unreachable } from './errors';
+import { failure, type Failure, refusalOf, unreachable } from './errors';
 import { transfers } from './limiter';
+import type { Start } from './liveness';
+import type { Members } from './objects';
+import type { Attempt } from './session';
 
 /** WeChat's default of one minute is too short for a video on a mobile network. */
 const TRANSFER_TIMEOUT_MS = 600_000;
@@ -13,7 +16,7 @@ type Listener = (event: never) => void;
 interface NativeTask {
   abort(): void;
   onProgressUpdate(listener: (event: unknown) => void): void;
-  onHeadersReceived?(listener: (event: unknown) => void): void;
+  onHeadersReceived?(listener: (event: { header: Members }) => void): void;
 }
 
 interface NativeOptions<T> {
@@ -61,18 +64,30 @@ export class Task implements WechatMiniprogram.UploadTask, WechatMiniprogram.Dow
     });
   }
 
-  /** Runs one transfer, which `start` begins with the given options. */
-  transfer<T>(start: (options: NativeOptions<T>) => NativeTask): Promise<T> {
-    const run = (resolve: (result: T) => void, reject: (error: Failure) => void) => {
+  /** Runs one transfer, which `start` begins with the given options. There is no `attempt` if it goes to a host for files. */
+  transfer<T>(attempt: Attempt | undefined, start: (options: NativeOptions<T>) => NativeTask): Promise<T> {
+    const run: Start<T> = (resolve, reject, progress) => {
       if (this.aborted) throw failure(-1, 'abort');
       const fail = ({ errMsg }: IAPIError) => {
         const local = this.aborted || /no such file|not (found|exist)|permission/i.test(errMsg);
         reject(local ? failure(-1, errMsg) : unreachable(errMsg));
       };
       const native = (this.native = start({ timeout: TRANSFER_TIMEOUT_MS, success: resolve, fail }));
-      native.onProgressUpdate((event) => this.progressListeners.forEach((listener) => callApp(listener, event as never)));
-      native.onHeadersReceived?.((event) => this.headerListeners.forEach((listener) => callApp(listener, event as never)));
+      native.onProgressUpdate((event) => {
+        progress();
+        this.progressListeners.forEach((listener) => callApp(listener, event as never));
+      });
+      native.onHeadersReceived?.((event) => {
+        const refusal = refusalOf(event.header);
+        if (refusal) {
+          reject(refusal);
+          native.abort();
+        } else {
+          this.headerListeners.forEach((listener) => callApp(listener, event as never));
+        }
+      });
+      return native;
     };
-    return transfers.run(() => new Promise(run));
+    return transfers.run(() => attempt?.guard(run) ?? new Promise<T>((resolve, reject) => run(resolve, reject, () => undefined)));
   }
 }

@@ -1,8 +1,9 @@
 // HTTP requests to the cluster, and their repetition across its addresses.
 
-import { asFailure, failure, type Failure, serverFailure, unreachable } from './errors';
+import { asFailure, failure, type Failure, refusalOf, serverFailure, unreachable } from './errors';
 import { requests, slowRequests } from './limiter';
-import { isObject, type Members } from './objects';
+import { Liveness, probe, type Start } from './liveness';
+import { headerOf, isList, isObject, type Members } from './objects';
 import { isCutOff, noteInterruption, pause, trackHiding, untilShown } from './phone';
 import { load, save } from './store';
 
@@ -15,6 +16,12 @@ const FIRST_PAUSE_MS = 200;
 const FIRST_BUSY_PAUSE_MS = 2000;
 /** About 6 seconds of pauses, which outlasts a burst. In a lasting overload, each retry takes time from the calls that are served. */
 const BUSY_RETRIES_MAX = 2;
+/** The pause after a refusal by a node that is out of service. It grows by this much each time. */
+const REFUSAL_PAUSE_MS = 50;
+/** About 10 seconds of pauses, in which a balancer's health check drops the node. */
+const REFUSALS_MAX = 20;
+/** A single address may be a balancer, so a round tries it this often if no node answers. */
+const BALANCED_NODES = 3;
 
 export const READ_ROUNDS = 3;
 /** About six seconds of pauses, which covers an election or the restart of a node. */
@@ -41,6 +48,8 @@ export class Budget {
   private wasHidden = trackHiding();
   private firstSentAt?: number;
   lastFailure?: Failure;
+  /** How many attempts were abandoned because a node was silent. */
+  abandoned = 0;
 
   /** `rounds` is how often each address may be tried. `keyLifeMs` is how long the server recognizes a repetition. */
   constructor(
@@ -57,6 +66,12 @@ export class Budget {
     return this.deadline - Date.now();
   }
 
+  /** Starts the clock again, because a long upload or function may have used up the time before its node fell silent. */
+  noteAbandoned(): void {
+    this.abandoned++;
+    this.deadline = undefined;
+  }
+
   /** Throws if no more requests may be sent. Otherwise returns the remaining time. */
   admit(): number {
     this.firstSentAt ??= Date.now();
@@ -71,25 +86,43 @@ export class Budget {
 
 const isInterruption = (message: string) => message.includes('interrupted');
 
+/** The addresses in this phone's order. It is random, so the phones of a failed node spread too, and stored, so URLs of files stay cached. */
+function orderOf(urls: string[], key: string): string[] {
+  const order: string[] = [];
+  new Set(urls).forEach((url) => order.splice(Math.floor(Math.random() * (order.length + 1)), 0, url));
+  if (order.length === 1) return order;
+  const stored = load(key);
+  if (isList(stored) && stored.length === order.length && order.every((url) => stored.includes(url))) return stored as string[];
+  save(key, order);
+  return order;
+}
+
 export class Transport {
   /** The address that answered last. */
   working: string;
   onWorkingChange?: () => void;
   /** Distinguishes the stored values of this cluster from those of others that the app has used. */
   readonly name: string;
+  readonly liveness: Liveness;
+  private readonly order: string[];
   private next: string;
 
   constructor(readonly urls: string[]) {
     this.name = urls.join(' ');
-    const stored = load(`url:${this.name}`);
-    this.working = this.next = urls.find((url) => url === stored) ?? String(urls[0]);
+    this.order = orderOf(urls, `order:${this.name}`);
+    this.liveness = new Liveness(this.order);
+    const [first, key] = [String(this.order[0]), `url:${this.name}`];
+    const stored = load(key);
+    this.working = this.next = urls.find((url) => url === stored) ?? first;
+    // The next launch returns to a node that has recovered. Otherwise, each restart would leave a node without phones.
+    if (this.next !== first) void probe(`${first}/readyz`).then(({ statusCode }) => statusCode === 200 && save(key, first));
   }
 
   /** Runs `attempt` until it succeeds, fails for a lasting reason, or has used up the budget while the app was shown. */
   async retry<T>(budget: Budget, attempt: (base: string) => Promise<T>): Promise<T> {
-    const count = this.urls.length;
+    const count = this.order.length;
     let base = this.next;
-    for (let tried = 0, triedHidden = 0, refused = 0; ; ) {
+    for (let tried = 0, triedHidden = 0, busy = 0, refused = 0, unanswered = 0; ; ) {
       const wasHidden = trackHiding();
       try {
         const result = await attempt(base);
@@ -106,14 +139,21 @@ export class Transport {
           continue;
         }
         base = this.avoid(base);
+        if (failed.silent) budget.noteAbandoned();
+        if (failed.refused) {
+          if (refused === REFUSALS_MAX) throw failed;
+          await pause(REFUSAL_PAUSE_MS * refused++);
+          continue;
+        }
+        if (count === 1 && !failed.code && ++unanswered % BALANCED_NODES !== 0) continue;
         if (wasHidden()) {
           if (++triedHidden % count === 0) await untilShown();
           continue;
         }
         if (failed.busy) {
           // Random, so that the phones that were refused together do not return together.
-          const pauseMs = (0.5 + Math.random()) * FIRST_BUSY_PAUSE_MS * 2 ** refused;
-          if (++refused > BUSY_RETRIES_MAX || pauseMs >= budget.remainingMs()) throw failed;
+          const pauseMs = (0.5 + Math.random()) * FIRST_BUSY_PAUSE_MS * 2 ** busy;
+          if (++busy > BUSY_RETRIES_MAX || pauseMs >= budget.remainingMs()) throw failed;
           await pause(pauseMs);
           continue;
         }
@@ -123,9 +163,39 @@ export class Transport {
     }
   }
 
+  send(base: string, budget: Budget, request: Request): Promise<Response> {
+    const start: Start<Response> = (resolve, reject, progress) => {
+      // A write that is held back here has not been sent, so it can wait for any length of time.
+      if (isCutOff()) throw unreachable('interrupted');
+      const remainingMs = budget.admit();
+      const task = wx.request({
+        url: base + request.path,
+        method: request.method ?? 'POST',
+        header: { 'content-type': 'application/json', ...request.header },
+        data: request.body,
+        dataType: '其他',
+        timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS, remainingMs),
+        success: ({ statusCode, data, header }) => {
+          const refusal = refusalOf(header);
+          if (refusal) reject(refusal);
+          else resolve({ status: statusCode, text: data as string, requestID: headerOf(header, 'x-request-id') });
+        },
+        fail: ({ errMsg }) => {
+          if (isInterruption(errMsg)) noteInterruption();
+          reject(unreachable(`cannot reach ${base}: ${errMsg}`));
+        },
+      }) as Partial<WechatMiniprogram.RequestTask> | undefined;
+      // An app may have replaced `wx.request` with a wrapper that returns no task.
+      task?.onHeadersReceived?.(() => progress(true));
+      return task;
+    };
+    const run = () => requests.run(() => this.liveness.guard(base, budget.abandoned, start));
+    return request.timeoutMs ? slowRequests.run(run) : run();
+  }
+
   /** Makes later calls begin with the address after `base`, and returns that. */
   avoid(base: string): string {
-    const following = this.urls[(this.urls.indexOf(base) + 1) % this.urls.length] ?? base;
+    const following = this.order[(this.order.indexOf(base) + 1) % this.order.length] ?? base;
     if (this.next === base) this.next = following;
     return following;
   }
@@ -137,32 +207,6 @@ export class Transport {
     save(`url:${this.name}`, base);
     this.onWorkingChange?.();
   }
-}
-
-export function send(base: string, budget: Budget, request: Request): Promise<Response> {
-  const start = (resolve: (response: Response) => void, reject: (error: Failure) => void) => {
-    // A write that is held back here has not been sent, so it can wait for any length of time.
-    if (isCutOff()) throw unreachable('interrupted');
-    const remainingMs = budget.admit();
-    wx.request({
-      url: base + request.path,
-      method: request.method ?? 'POST',
-      header: { 'content-type': 'application/json', ...request.header },
-      data: request.body,
-      dataType: '其他',
-      timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS, remainingMs),
-      success: ({ statusCode, data, header }) => {
-        const name = Object.keys(header).find((one) => one.toLowerCase() === 'x-request-id');
-        resolve({ status: statusCode, text: data as string, requestID: name && String(header[name]) });
-      },
-      fail: ({ errMsg }) => {
-        if (isInterruption(errMsg)) noteInterruption();
-        reject(unreachable(`cannot reach ${base}: ${errMsg}`));
-      },
-    });
-  };
-  const run = () => requests.run(() => new Promise(start));
-  return request.timeoutMs ? slowRequests.run(run) : run();
 }
 
 /** The JSON object of a successful response. Throws the failure that any other response describes. */

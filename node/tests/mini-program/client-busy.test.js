@@ -31,7 +31,7 @@ async function start(count = 1) {
     return Number(setTimeout(callback));
   };
   const call = (name = 'one') => app.cloud.callFunction({ name });
-  const sent = () => app.wx.phone.requests.slice(earlier);
+  const sent = () => app.wx.phone.requests.slice(earlier).filter(({ url }) => !url.endsWith('/healthz'));
   /** Each request as the number of its key and of its attempt. */
   const attempts = () => {
     const keys = [...new Set(sent().map(({ header }) => header['idempotency-key']))];

@@ -65,11 +65,12 @@ async function deploy(sources, config = {}) {
 let turn = 0;
 
 /**
- * Starts an app as a new user, on the next node in turn.
- * @param {Parameters<typeof createPhone>[0] & {install?: object, init?: object}} [options]
+ * Starts an app as a new user, on the next node in turn. It uses `urls` in the given order.
+ * @param {Parameters<typeof createPhone>[0] & {install?: Record<string, any>, init?: object}} [options]
  */
 function launch({ install, init = { env }, ...options } = {}) {
   const phone = createPhone(options);
+  if (install?.urls) phone.wx.setStorageSync(`yunbase:order:${install.urls.join(' ')}`, JSON.stringify(install.urls));
   phone.client.install({ url: urls[turn++ % urls.length], ...install });
   phone.wx.cloud.init(init);
   const db = phone.wx.cloud.database();

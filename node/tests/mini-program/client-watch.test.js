@@ -52,6 +52,15 @@ test('documents are in the order of the same query, within the limit', async () 
   for (const [query, watch] of watches) await watch.shows(...(await query.get()).data.map((doc) => doc._id));
 });
 
+test('a long result arrives whole', async () => {
+  const { items } = await start();
+  const text = '茶😀'.repeat(20000);
+  await items.add({ data: { _id: 'a', text } });
+  const watch = watching(items);
+  await watch.shows('a');
+  assert.equal(watch.snapshots[0].docs[0].text, text);
+});
+
 test('watches share a socket, which closes with the last of them', async () => {
   const { wx, items } = await start();
   const watches = Array.from({ length: 7 }, () => watching(items.doc('a')));

@@ -313,7 +313,7 @@ function createWx({
       const WebSocket = createRequire(path.resolve(process.env.YUNBASE_MINI_PROGRAM_DIR || __dirname, 'package.json'))('ws');
       if (obstacle()) phone.refused++;
       const refusal = unlisted('socket', options.url) ?? obstacle() ?? (phone.sockets.size < SOCKETS_MAX ? undefined : 'exceed max task count');
-      const socket = refusal ? undefined : new WebSocket(options.url, options.protocols, { headers: options.header });
+      const socket = refusal ? undefined : new WebSocket(options.url, options.protocols, { headers: options.header, handshakeTimeout: options.timeout ?? TIMEOUT_MS });
       settle('connectSocket', { complete() {}, ...options }, () => (socket ? {} : Promise.reject(new Error(refusal))));
       if (socket) phone.sockets.add(socket.on('error', () => {}).on('close', () => phone.sockets.delete(socket)));
       const on = (/** @type {string} */ event, /** @type {(...args: any[]) => Members} */ describe) => (/** @type {Function} */ listener) =>

@@ -2,7 +2,7 @@
 // is replaced, on any node, when it fails.
 
 import { asFailure, type Failure } from '../errors';
-import { onWake, pause } from '../phone';
+import { onWake, pause, trackHiding } from '../phone';
 import type { Session } from '../session';
 import { READ_ROUNDS } from '../transport';
 import { type Message, Socket } from './socket';
@@ -19,6 +19,10 @@ export interface Subscriber {
   readonly id: string;
   connected(socket: Socket): void;
   receive(message: Message): void;
+  /** Whether the response to its request is due. */
+  isWaiting(): boolean;
+  /** The socket closed while that response was due. */
+  interrupted(reason: Failure, timedOut: boolean): void;
   /** No socket could be opened. Unless `final` is set, the channel tries again. */
   disconnected(reason: Failure, final: boolean): void;
 }
@@ -29,6 +33,8 @@ export class Channel {
   private readonly subscribers = new Map<string, Subscriber>();
   private socket?: Socket;
   private running = false;
+  /** How many sockets in a row were lost before their results arrived. */
+  private losses = 0;
 
   private constructor(private readonly session: Session) {
     // A socket may have died unnoticed while the app was suspended, or with the previous network.
@@ -55,6 +61,7 @@ export class Channel {
 
   private async run(): Promise<void> {
     this.running = true;
+    this.losses = 0;
     for (let failures = 0; this.subscribers.size > 0; ) {
       try {
         await this.serve(await this.session.run(READ_ROUNDS, (attempt) => Socket.open(attempt)));
@@ -64,7 +71,7 @@ export class Channel {
         const final = ++failures >= FAILURES_MAX || !reason.transient;
         for (const subscriber of Array.from(this.subscribers.values())) subscriber.disconnected(reason, final);
       }
-      if (this.subscribers.size > 0) await pause(backoffMs(failures));
+      if (this.subscribers.size > 0) await pause(backoffMs(failures + this.losses));
     }
     this.running = false;
   }
@@ -75,8 +82,19 @@ export class Channel {
       if (this.subscribers.size === 0) socket.close();
       if (!socket.isOpen()) resolve(undefined);
       this.socket = socket;
-      socket.onClose = resolve;
-      socket.onMessage = (message) => this.subscribers.get(message.watchId ?? '')?.receive(message);
+      socket.losses = this.losses;
+      const waiting = () => Array.from(this.subscribers.values()).filter((subscriber) => subscriber.isWaiting());
+      const wasHidden = trackHiding();
+      socket.onClose = (reason) => {
+        const interrupted = wasHidden() ? [] : waiting();
+        if (interrupted.length > 0) this.losses++;
+        for (const subscriber of interrupted) subscriber.interrupted(reason, socket.timedOut);
+        resolve(undefined);
+      };
+      socket.onMessage = (message) => {
+        this.subscribers.get(message.watchId ?? '')?.receive(message);
+        if (this.losses > 0 && waiting().length === 0) socket.losses = this.losses = 0;
+      };
       this.subscribers.forEach((subscriber) => subscriber.connected(socket));
     });
   }

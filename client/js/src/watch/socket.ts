@@ -1,11 +1,18 @@
 // One signed-in WebSocket to one node.
 
-import { type Failure, serverFailure, unreachable } from '../errors';
+import { asFailure, type Failure, serverFailure, unreachable } from '../errors';
 import type { Members } from '../objects';
 import type { Attempt } from '../session';
 
-/** A socket that has not signed in, or has not answered a ping, after this long is dead. */
-const HEARTBEAT_MS = 10_000;
+/** Short enough to replace the socket of a silent node within 10 seconds. */
+const HEARTBEAT_MS = 3000;
+/** A socket from which nothing arrives for this long is dead, even if its node answers probes. */
+const SILENCE_MS_MAX = 15_000;
+/** That time doubles with each socket that was lost before its results arrived, because older nodes send a result in one message. */
+const DOUBLINGS_MAX = 3;
+/** Each part of a long message begins with one of these. */
+const MORE_PARTS = '+';
+const LAST_PART = '.';
 
 export interface Message {
   watchId?: string;
@@ -19,34 +26,54 @@ export const failureOfMessage = ({ msgData }: Message): Failure => serverFailure
 export class Socket {
   onMessage?: (message: Message) => void;
   onClose?: (reason: Failure) => void;
+  /** The real name, because sockets do not accept aliases. */
+  readonly env: string;
+  /** How many sockets in a row were lost before their results arrived. */
+  losses?: number;
+  /** Whether it was closed because nothing arrived. */
+  timedOut = false;
   private readonly task: WechatMiniprogram.SocketTask;
   private readonly heartbeat: number;
-  private heard = false;
+  /** Set while a message is due. */
+  private endWait?: () => void;
   private closed = false;
 
-  /** `env` is the real name, because sockets do not accept aliases. */
-  private constructor(
-    url: string,
-    readonly env: string,
-  ) {
+  private constructor(private readonly attempt: Attempt) {
+    this.env = attempt.credentials.env;
+    const url = `${attempt.base.replace(/^http/, 'ws')}/realtime`;
     const lost = (why: string) => this.close(unreachable(`the connection to ${url} failed: ${why}`));
-    this.task = wx.connectSocket({ url, fail: ({ errMsg }) => setTimeout(() => lost(errMsg), 0) });
+    let [silenceMs, parts, hasAnswered] = [0, '', false];
+    this.task = wx.connectSocket({ url: `${url}?parts`, timeout: SILENCE_MS_MAX, fail: ({ errMsg }) => setTimeout(() => lost(errMsg), 0) });
     this.task.onError(({ errMsg }) => lost(errMsg));
     this.task.onClose(({ code, reason }) => lost(`closed with code ${code} ${reason}`));
     this.task.onMessage(({ data }) => {
-      this.heard = true;
-      if (!this.closed) this.onMessage?.(JSON.parse(data as string) as Message);
+      if (this.closed) return;
+      silenceMs = 0;
+      hasAnswered = true;
+      this.endWait?.();
+      const text = data as string;
+      const mark = text.charAt(0);
+      if (mark === MORE_PARTS) {
+        parts += text.slice(1);
+        return;
+      }
+      const whole = mark === LAST_PART ? parts + text.slice(1) : text;
+      parts = '';
+      this.onMessage?.(JSON.parse(whole) as Message);
     });
     this.heartbeat = setInterval(() => {
-      if (this.heard) this.send({ requestId: 'ping', msgType: 'PING', msgData: null });
-      else lost('no response');
-      this.heard = false;
+      silenceMs += HEARTBEAT_MS;
+      this.timedOut = silenceMs >= SILENCE_MS_MAX * 2 ** Math.min(this.losses ?? 0, DOUBLINGS_MAX);
+      if (this.timedOut) lost('no response');
+      else if (hasAnswered) this.send({ requestId: 'ping', msgType: 'PING', msgData: null });
+      this.expectMessage();
     }, HEARTBEAT_MS);
+    this.expectMessage();
   }
 
   static async open(attempt: Attempt): Promise<Socket> {
     const { signStr, secretVersion } = await attempt.action<Members>('auth.wsWebSign', {});
-    const socket = new Socket(`${attempt.base.replace(/^http/, 'ws')}/realtime`, attempt.credentials.env);
+    const socket = new Socket(attempt);
     return new Promise((resolve, reject) => {
       socket.onClose = reject;
       socket.onMessage = (message) => {
@@ -54,7 +81,8 @@ export class Socket {
         else resolve(socket);
       };
       const login = { requestId: 'login', msgType: 'LOGIN', msgData: { envId: socket.env }, exMsgData: { signStr, secretVersion } };
-      socket.task.onOpen(() => socket.send(login));
+      // WeChat cannot close a socket that is still connecting.
+      socket.task.onOpen(() => (socket.closed ? socket.release() : socket.send(login)));
     });
   }
 
@@ -70,8 +98,27 @@ export class Socket {
     if (this.closed) return;
     this.closed = true;
     clearInterval(this.heartbeat);
+    this.endWait?.();
+    this.release();
+    this.onClose?.(reason);
+  }
+
+  private release(): void {
     // This fails if the socket is closed already, which WeChat would otherwise log.
     this.task.close({ code: 1000, fail: () => undefined });
-    this.onClose?.(reason);
+  }
+
+  /** Closes the socket if its node falls silent before the next message. */
+  private expectMessage(): void {
+    if (this.closed || this.endWait) return;
+    const arrival = this.attempt.guard((resolve, reject) => {
+      this.endWait = () => {
+        this.endWait = undefined;
+        if (this.closed) reject(unreachable('closed'));
+        else resolve(undefined);
+      };
+      return undefined;
+    }, this.losses);
+    arrival.catch((error: unknown) => this.close(asFailure(error)));
   }
 }

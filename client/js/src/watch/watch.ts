@@ -16,6 +16,8 @@ const SERVER_ERROR = -402006;
 
 /** A watch that has not started yet reports its failure early, as other calls do. */
 const START_FAILURES_MAX = 3;
+/** How many sockets may be lost before the first result, or time out before any response. They take about four minutes to time out. */
+const LOSSES_MAX = 4;
 
 export interface WatchQuery {
   filter: Members;
@@ -50,6 +52,8 @@ class Watch implements Subscriber {
   private awaited?: string;
   private started = false;
   private failures = 0;
+  /** The used part of the allowance for sockets that are lost before a response. */
+  private lost = 0;
   private timer?: number;
 
   constructor(
@@ -76,10 +80,20 @@ class Watch implements Subscriber {
     if (final || !this.started) this.fail(RECONNECT_FAILED, reason);
   }
 
+  isWaiting(): boolean {
+    return !!this.awaited;
+  }
+
+  interrupted(reason: Failure, timedOut: boolean): void {
+    this.lost += 1 / (timedOut || !this.started ? LOSSES_MAX : FAILURES_MAX);
+    if (this.lost >= 1) this.fail(RECONNECT_FAILED, reason);
+  }
+
   receive(message: Message): void {
     const isResponse = message.requestId === this.awaited;
     if (this.awaited && !isResponse) return;
     this.awaited = undefined;
+    this.lost = 0;
     if (message.msgType === 'ERROR') {
       this.recover(failureOfMessage(message), isResponse);
       return;
