@@ -74,6 +74,8 @@ test('the RPM package and the archive have the files of the Debian package', (t)
   shell('dpkg-deb --extract *.deb deb && mkdir rpm && rpm2archive - <*.rpm | tar -xz -C rpm && mkdir archive && tar -xf *.tar.gz --strip-components=1 -C archive');
   shell(`for top in rpm/usr archive; do diff -r deb/usr/bin $top/bin && diff -r deb/usr/lib/yunbase $top/lib/yunbase || exit; done
     diff -r deb/etc rpm/etc
+    cmp archive/needrestart.conf deb/etc/needrestart/conf.d/yunbase.conf
+    dpkg-deb --info *.deb conffiles | grep needrestart
     diff -r deb/lib/systemd rpm/usr/lib/systemd
     cmp archive/container/compose.single.yaml "${here('container/compose.single.yaml')}"`);
 
@@ -147,7 +149,7 @@ test('the unit uses only settings of systemd 239', () => {
     StateDirectoryMode UMask LimitNOFILE Restart RestartSec RestartPreventExitStatus KillMode Delegate RestrictNamespaces
     RestrictAddressFamilies SystemCallArchitectures SystemCallFilter SystemCallErrorNumber AmbientCapabilities
     CapabilityBoundingSet LockPersonality NoNewPrivileges PrivateDevices PrivateTmp ProtectHome ProtectKernelModules
-    ProtectSystem RestrictRealtime RestrictSUIDSGID`.split(/\s+/);
+    ProtectSystem RestrictRealtime RestrictSUIDSGID TimeoutStopSec`.split(/\s+/);
   assert.deepEqual(settings.filter(({ name }) => !known.includes(name)), []);
 });
 
@@ -157,6 +159,21 @@ test('the unit and the seccomp profile name the system calls of the sandbox', ()
   const needed = `pidfd_open pidfd_send_signal close_range mount umount2 pivot_root sethostname seccomp landlock_create_ruleset
     landlock_add_rule landlock_restrict_self`.split(/\s+/);
   for (const allowed of [inUnit, inProfile]) assert.deepEqual(needed.filter((call) => !allowed.includes(call)), []);
+});
+
+test('every supervisor allows for the longest planned stop', () => {
+  const [, grace] = /const GRACE: .*from_secs\((\d+)\)/.exec(read('../../node/src/node/draining.rs'));
+  for (const name of ['yunbase.service', 'container/compose.yaml', 'container/compose.single.yaml', 'container/kubernetes.yaml']) {
+    const [, seconds] = /(?:TimeoutStopSec=|stop_grace_period: |terminationGracePeriodSeconds: )(\d+)/.exec(read(name));
+    assert.ok(Number(seconds) >= 2 * grace + 30, name);
+  }
+});
+
+test('needrestart skips the service, and keeps its other exceptions', () => {
+  const script = `our %nrconf = (override_rc => { qr(^dbus) => 0 }); eval join '', <STDIN>; die $@ if $@;
+    for my $unit (@ARGV) { print "$unit " if grep { $unit =~ $_ && !$nrconf{override_rc}{$_} } keys %{$nrconf{override_rc}} }`;
+  const { stdout, stderr } = run('perl', ['-e', script, 'dbus.service', 'nginx.service', 'yunbase.service'], { input: read('needrestart.conf') });
+  assert.equal(stdout, 'dbus.service yunbase.service ', stderr);
 });
 
 test('both Compose files have the options that the sandbox needs', () => {

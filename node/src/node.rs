@@ -11,6 +11,7 @@ mod certificate;
 mod change_logs;
 mod chunks;
 pub(crate) mod disk;
+mod draining;
 pub(crate) mod functions;
 mod groups;
 pub(crate) mod membership;
@@ -39,6 +40,7 @@ use yunbase_base::data_format;
 use yunbase_base::identity::DataDir;
 use yunbase_cluster::standing::WasRemoved;
 
+use self::draining::Draining;
 use self::groups::Groups;
 use self::opened::Opened;
 use self::ports::Ports;
@@ -55,7 +57,7 @@ pub struct Node {
     data_dir: PathBuf,
     failure: Failed,
     http: JoinHandle<()>,
-    drain_timeout: Duration,
+    draining: Draining,
 }
 
 /// Receives the reason if the node cannot continue.
@@ -74,12 +76,12 @@ impl Node {
             () = cancelled => Ok(None),
         };
         match (outcome, opened) {
-            (Ok(Some((failure, http, drain_timeout))), Some(opened)) => Ok(Some(Self {
+            (Ok(Some((failure, http, draining))), Some(opened)) => Ok(Some(Self {
                 opened,
                 data_dir,
                 failure,
                 http,
-                drain_timeout,
+                draining,
             })),
             (outcome, opened) => {
                 if let Some(opened) = opened {
@@ -94,7 +96,7 @@ impl Node {
     async fn try_start(
         config: NodeConfig,
         opened: &mut Option<Opened>,
-    ) -> anyhow::Result<(Failed, JoinHandle<()>, Duration)> {
+    ) -> anyhow::Result<(Failed, JoinHandle<()>, Draining)> {
         let began = Instant::now();
         let data = DataDir::open(&config.data_dir)?;
         let lock = data.lock().await?;
@@ -108,6 +110,7 @@ impl Node {
         let files = certificate::open_files(&config).await?;
         // Bound first: a port in use must be known before anything is written.
         let (ports, peer_port) = Ports::bind(&config).await?;
+        Box::pin(membership::check_links(&config, &data, &peer_port)).await?;
         let (node, resources) = Replication::open(config, data, lock).await?;
         let opened = opened.insert(resources);
         let disks = chunks::disks_of(&opened.chunks).await;
@@ -117,6 +120,7 @@ impl Node {
             files,
             (checked.connections_max, checked.streams_max),
         )?);
+        services.functions.fence(&services.inside);
         // Before the groups open: they may need their peers to elect a leader.
         tasks::serve_peers(&node, &services, peer_port, opened)?;
         let groups = Groups::open(&node, opened).await?;
@@ -144,7 +148,13 @@ impl Node {
             took_ms = began.elapsed().as_millis() as u64,
             "started"
         );
-        Ok((failure, http, config.drain_timeout))
+        let draining = Draining {
+            map: node.map.clone(),
+            requests: services.connections.drain().clone(),
+            functions: services.functions.clone(),
+            timeout: config.drain_timeout,
+        };
+        Ok((failure, http, draining))
     }
 
     /// Returns the reason if the node cannot continue.
@@ -163,12 +173,30 @@ impl Node {
         matches!(removed, Ok(Some(_)))
     }
 
-    /// Takes no new requests, lets those in progress finish, hands leadership over, and flushes.
+    /// Lets calls and requests in progress finish, closes the ports, hands leadership over, and flushes.
     pub async fn stop(self) {
+        self.drain().await;
+        self.stop_quickly().await;
+    }
+
+    /// Gives each call and request a minute to finish, unless the node fails meanwhile.
+    pub(crate) async fn drain(&self) {
+        tokio::select! {
+            () = self.draining.run() => {}
+            _ = self.failed() => {}
+        }
+    }
+
+    /// Like [`Self::stop`], but work in progress has only `drain_timeout_ms`.
+    pub(crate) async fn stop_quickly(self) {
+        self.draining.map.fitness().begin_stop();
+        let drain_timeout = self.draining.timeout;
+        // It holds the databases.
+        drop(self.draining);
         let opened = self.opened;
         opened.stop.send_replace(true);
         let mut http = self.http;
-        if tokio::time::timeout(self.drain_timeout, &mut http)
+        if tokio::time::timeout(drain_timeout, &mut http)
             .await
             .is_err()
         {
@@ -176,7 +204,7 @@ impl Node {
             tracing::info!("drain timeout expired; remaining requests were aborted");
         }
         if let Some(functions) = &opened.functions {
-            functions.stop(Instant::now() + self.drain_timeout).await;
+            functions.stop(Instant::now() + drain_timeout).await;
         }
         opened.scan_threads.stop();
         if let Err(error) = opened.host.shutdown().await {

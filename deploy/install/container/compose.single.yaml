@@ -6,7 +6,7 @@ services:
     image: yunbase:local
     pull_policy: never
     restart: unless-stopped
-    stop_grace_period: 30s
+    stop_grace_period: 150s
     read_only: true
     tmpfs: [/tmp]
     cap_drop: [ALL]

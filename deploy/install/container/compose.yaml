@@ -18,7 +18,7 @@ x-node: &node
   image: yunbase:local
   pull_policy: never
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 150s
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]

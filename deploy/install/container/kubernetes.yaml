@@ -47,6 +47,8 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: yunbase }
     spec:
+      # A stopping node finishes its calls.
+      terminationGracePeriodSeconds: 150
       automountServiceAccountToken: false
       # Service links would add variables that begin with YUNBASE_.
       enableServiceLinks: false

@@ -61,6 +61,9 @@ fi
 %doc /usr/share/doc/yunbase/install*.md
 %dir /usr/share/licenses/yunbase
 %license /usr/share/licenses/yunbase/LICENSE
+%dir /etc/needrestart
+%dir /etc/needrestart/conf.d
+%config(noreplace) /etc/needrestart/conf.d/yunbase.conf
 # The configuration and the files beside it contain secrets.
 %dir %attr(750, root, yunbase) /etc/yunbase
 %config(noreplace) /etc/yunbase/yunbase.toml

@@ -315,6 +315,12 @@ impl Runner {
         self.shared.count(self.pool.facts())
     }
 
+    /// Whether an answered call has work in progress, or a timer that is due before `deadline`.
+    #[doc(hidden)]
+    pub fn has_unawaited_work(&self, deadline: Instant) -> bool {
+        self.pool.has_unawaited_work(deadline) || self.shared.has_unawaited_work(deadline)
+    }
+
     /// Takes no more calls, waits for those that run until `deadline`, and ends all workers.
     pub async fn stop(&self, deadline: Instant) {
         for mut tasks in [self.shared.close(), self.pool.close()] {

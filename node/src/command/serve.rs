@@ -27,7 +27,7 @@ use yunbase_net::tls::TlsError;
 use self::raft_log::OrderlyStopFilter;
 use self::repeated_lines::RepeatedLines;
 use crate::command::config;
-use crate::command::stop::StopRequests;
+use crate::command::stop::{PLANNED, StopRequests};
 use crate::config::{LogFormat, NodeConfig};
 use crate::node::Node;
 use crate::node::disk::is_out_of_space;
@@ -141,7 +141,7 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
 
 #[cfg(target_os = "linux")]
 fn exit_with_parent() -> nix::Result<()> {
-    nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGTERM)
+    nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGINT)
 }
 
 #[cfg(not(target_os = "linux"))]
@@ -224,7 +224,14 @@ async fn serve(
         }
     };
     tracing::info!(reason, "stopping");
-    node.stop().await;
+    if reason == PLANNED {
+        let interrupted = async { while stop.next().await == PLANNED {} };
+        tokio::select! {
+            () = node.drain() => {}
+            () = interrupted => {}
+        }
+    }
+    node.stop_quickly().await;
     tracing::info!("stopped");
     Ok(())
 }

@@ -5,6 +5,9 @@ use std::path::PathBuf;
 
 use tokio::sync::mpsc;
 
+/// The reason of a supervisor's request. With any other, a person is waiting.
+pub(super) const PLANNED: &str = "terminate";
+
 /// Listens from its creation on, so that a request during a long start is not lost.
 pub(super) struct StopRequests(mpsc::Receiver<&'static str>);
 
@@ -15,7 +18,7 @@ impl StopRequests {
         let (sender, receiver) = mpsc::channel(1);
         // A listener lives as long as the runtime: Windows ends a process at once for an event that nobody listens for.
         macro_rules! forward {
-            ($listener:expr, $reason:literal) => {
+            ($listener:expr, $reason:expr) => {
                 let (mut listener, sender) = ($listener?, sender.clone());
                 tokio::spawn(async move {
                     while listener.recv().await.is_some() {
@@ -29,7 +32,7 @@ impl StopRequests {
         {
             use tokio::signal::unix::{SignalKind, signal};
             forward!(signal(SignalKind::interrupt()), "interrupt");
-            forward!(signal(SignalKind::terminate()), "terminate");
+            forward!(signal(SignalKind::terminate()), PLANNED);
         }
         #[cfg(windows)]
         {

@@ -364,7 +364,7 @@ pub const KEYS: &[Key] = &[
     key(
         "drain_timeout_ms",
         "5000",
-        "time allowed at shutdown to finish requests and transfer leadership",
+        "time allowed at shutdown for load balancers to notice, and for the last requests",
     ),
     // A leader's death must be over within 3 s. A follower doubts its leader after election_max of silence, its
     // lease, and stands for election a random election_min to election_max later: at most 1.8 s, then a vote.

@@ -1,6 +1,8 @@
 //! The interface between the protocol handlers and the function tier.
 
 pub mod call;
+#[doc(hidden)]
+pub mod fence;
 pub mod keys;
 pub mod limits;
 pub mod paths;

@@ -3,6 +3,8 @@
 //! The total protects storage: RocksDB stops the node when it cannot open a file, so clients must never hold all file
 //! descriptors. A connection counts until its socket is closed, also after it has become a WebSocket.
 
+#[doc(hidden)]
+pub mod drain;
 pub mod traffic;
 
 use std::collections::HashMap;
@@ -18,6 +20,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use self::drain::Drain;
 use self::traffic::Meter;
 
 /// The connections of all public ports.
@@ -26,6 +29,7 @@ pub struct Connections {
     free: Arc<Semaphore>,
     per_address_max: usize,
     by_address: Mutex<HashMap<IpAddr, usize>>,
+    drain: Arc<Drain>,
 }
 
 impl Connections {
@@ -37,7 +41,14 @@ impl Connections {
             free: Arc::new(Semaphore::new(total_max)),
             per_address_max,
             by_address: Mutex::default(),
+            drain: Arc::default(),
         })
+    }
+
+    /// The requests in progress on these connections.
+    #[doc(hidden)]
+    pub fn drain(&self) -> &Arc<Drain> {
+        &self.drain
     }
 
     /// The limit for all connections.

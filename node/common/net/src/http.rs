@@ -6,6 +6,7 @@
 mod connection;
 
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,13 +18,14 @@ use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::JoinSet;
 use tower::ServiceExt as _;
 
 use self::connection::Server;
 use crate::client_address::TrustedProxies;
 use crate::connections::Connections;
+use crate::connections::drain::Phase;
 use crate::inside::PublicHost;
 use crate::port_metrics::{PortCounters, PortMetrics};
 
@@ -62,6 +64,8 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(20);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause after a failed accept (out of file descriptors): trying at once would only burn the processor.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The length of a listener's queue in the kernel.
+const BACKLOG_MAX: usize = 1024;
 
 /// A client connection, with or without TLS.
 pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -121,48 +125,79 @@ pub fn serve_port(
         let Port { connections, .. } = &server.port;
         // They end with this future, whichever way it ends: what they hold must be free before the process ends.
         let mut serving = JoinSet::new();
+        let reserve = || async {
+            let slot = slots.clone().acquire_owned().await.ok()?;
+            Some([slot, connections.reserve().await?])
+        };
+        let mut closed = std::pin::pin!(connections.drain().reached(Phase::Closed));
         loop {
-            let next = async {
-                let slot = slots.clone().acquire_owned().await.ok()?;
-                let reserved = connections.reserve().await?;
-                Some((slot, reserved, listener.accept().await))
-            };
+            let next = async { Some((reserve().await?, listener.accept().await)) };
             let next = tokio::select! {
                 next = next => next,
                 Some(_) = serving.join_next() => continue,
+                () = &mut closed => None,
                 () = stopped(&mut stop) => None,
             };
-            let Some((slot, reserved, accepted)) = next else {
-                break;
-            };
-            let (stream, peer) = match accepted {
-                Ok((stream, peer)) => (stream, peer.ip().to_canonical()),
-                Err(error) => {
+            match next {
+                Some((permits, Ok(client))) => spawn(&mut serving, &server, client, permits, &stop),
+                Some((_, Err(error))) => {
                     tracing::warn!(%error, "failed to accept a client connection");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
-                    continue;
                 }
-            };
-            let limited = Some(peer).filter(|peer| !server.port.proxies.trusts(*peer));
-            let Some(socket) = connections.admit(stream, limited, reserved) else {
-                tracing::debug!(%peer, "too many connections from one address");
-                server.port.counters.refused.inc();
-                continue;
-            };
-            let (server, stop) = (server.clone(), stop.clone());
-            serving.spawn(async move {
-                if let Err(error) = server.serve(socket, peer, stop).await {
-                    tracing::debug!(%error, "client connection ended");
-                }
-                drop(slot);
-            });
+                None => break,
+            }
         }
-        drop(listener);
+        let room = connections.total_max() - connections.open();
+        for client in close(listener, room.min(BACKLOG_MAX)) {
+            let permits = tokio::select! {
+                Some(permits) = reserve() => permits,
+                () = stopped(&mut stop) => break,
+            };
+            spawn(&mut serving, &server, client, permits, &stop);
+        }
+        stopped(&mut stop).await;
         let drained = async { while serving.join_next().await.is_some() {} };
         if (tokio::time::timeout(limits.drain_timeout, drained).await).is_err() {
             tracing::info!("some clients kept their connections open past the drain time");
         }
     })
+}
+
+/// Serves a connection in a task of `serving`, unless its address has too many.
+fn spawn(
+    serving: &mut JoinSet<()>,
+    server: &Arc<Server>,
+    (stream, peer): (TcpStream, SocketAddr),
+    [slot, reserved]: [OwnedSemaphorePermit; 2],
+    stop: &watch::Receiver<bool>,
+) {
+    let peer = peer.ip().to_canonical();
+    let limited = Some(peer).filter(|peer| !server.port.proxies.trusts(*peer));
+    let Some(socket) = server.port.connections.admit(stream, limited, reserved) else {
+        tracing::debug!(%peer, "too many connections from one address");
+        server.port.counters.refused.inc();
+        return;
+    };
+    let (server, stop) = (server.clone(), stop.clone());
+    serving.spawn(async move {
+        if let Err(error) = server.serve(socket, peer, stop).await {
+            tracing::debug!(%error, "client connection ended");
+        }
+        drop(slot);
+    });
+}
+
+/// Closes `listener`, and returns the connections in its queue. The kernel would reset them, perhaps after a request was sent.
+fn close(listener: TcpListener, count_max: usize) -> Vec<(TcpStream, SocketAddr)> {
+    let Ok(listener) = listener.into_std() else {
+        return Vec::new();
+    };
+    let next = || {
+        let (stream, peer) = listener.accept().ok()?;
+        stream.set_nonblocking(true).ok()?;
+        Some((TcpStream::from_std(stream).ok()?, peer))
+    };
+    std::iter::from_fn(next).take(count_max).collect()
 }
 
 /// Serves one connection of a function until it ends. `host`: what clients call this node.

@@ -1,12 +1,15 @@
 //! Connections from this node's functions to their cluster. Their traffic never leaves the machine. They are served
 //! by the endpoints of the HTTP port, except for the console and the operator endpoints.
 
+mod fenced;
+
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, header};
+use axum::middleware::from_fn_with_state;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
@@ -15,6 +18,7 @@ use tower::ServiceExt as _;
 use yunbase_base::shared_barrier;
 use yunbase_functions_types::{Action, Gateway, Reply};
 
+use self::fenced::FenceOfKey;
 use crate::http;
 
 /// What clients outside call this node: a function hands addresses of files on to them, and cannot know it itself.
@@ -27,6 +31,7 @@ pub struct Inside {
     public_url: Option<String>,
     /// `None` before the node has them, and when it stops.
     doors: RwLock<Option<Router>>,
+    fence_of: OnceLock<FenceOfKey>,
 }
 
 impl Inside {
@@ -41,11 +46,22 @@ impl Inside {
             public_url,
             host: PublicHost(host.into()),
             doors: RwLock::default(),
+            fence_of: OnceLock::new(),
         })
+    }
+
+    /// Puts requests behind the fences of their keys. Call it before [`Self::open`].
+    #[doc(hidden)]
+    pub fn fence_with(&self, fence_of: FenceOfKey) {
+        self.fence_of.get_or_init(|| fence_of);
     }
 
     /// Starts serving the given routes.
     pub fn open(&self, doors: Router) {
+        let doors = match self.fence_of.get().cloned() {
+            Some(fence_of) => doors.layer(from_fn_with_state(fence_of, fenced::serve)),
+            None => doors,
+        };
         *self.doors.write() = Some(doors);
     }
 

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 
 use yunbase_base::call::{Call, Failure, ReadLevel, Retry, SessionSequence};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::fitness::Fitness;
+use yunbase_base::functions::fence;
 use yunbase_consensus::GroupId;
 use yunbase_docdb_core::limits::SESSION_WINDOW;
 use yunbase_docdb_core::op::OpReply;
@@ -48,6 +50,7 @@ impl Router {
                     biased;
                     attempt = read => attempt,
                     () = self.until_removed(&local), if !is_cursor => Attempt::NotLeader(None),
+                    () = self.map.fitness().until(Fitness::has_hung_disk), if !is_cursor && call.read_level != ReadLevel::Stale => Attempt::NotLeader(None),
                 }
             } else {
                 let body = ForwardBody::Read {
@@ -76,6 +79,12 @@ impl Router {
         let mut pause = Pause::new(self, call.deadline);
         let mut doubtful = false;
         loop {
+            if let Some(fence) = fence::current() {
+                fence
+                    .check()
+                    .await
+                    .map_err(|failure| doubt(failure, doubtful))?;
+            }
             let attempt = if let Some(local) = self.leading(group) {
                 let request = WriteRequest {
                     env: call.env.clone(),
@@ -83,7 +92,11 @@ impl Router {
                     session,
                     deadline: call.deadline,
                 };
-                Box::pin(local.write(request, &call.request_id)).await
+                tokio::select! {
+                    biased;
+                    attempt = Box::pin(local.write(request, &call.request_id)) => attempt,
+                    () = self.map.fitness().until(Fitness::has_hung_disk) => Attempt::Unknown("the disk hangs".to_owned()),
+                }
             } else {
                 let body = ForwardBody::Write(call.op.clone());
                 let request = self.request(group, &call.env, body, Some(session), &call.request_id);
@@ -103,9 +116,10 @@ impl Router {
         }
     }
 
-    /// The replica of `group` on this node, if it leads.
+    /// The replica of `group` on this node, if it leads. On a hung disk, it cannot record that it has handed over.
     fn leading(&self, group: GroupId) -> Option<Arc<GroupRuntime>> {
-        self.group(group).filter(|local| local.is_leader())
+        self.group(group)
+            .filter(|local| local.is_leader() && !self.map.fitness().has_hung_disk())
     }
 
     /// Returns when the map takes a replica off this node. It may then never receive what a read is waiting for.

@@ -13,7 +13,7 @@ use crate::sandbox::NODE_OPTIONS;
 
 const NODE_MAJOR_MIN: u32 = 20;
 const NODE_FIX: &str = "run `yunbase fn setup` as the node's user, or set functions_node to a Node.js binary, version 20 or later; then restart the node";
-const SHARED_PACKAGES: [&str; 2] = ["wx-server-sdk", "@cloudbase/node-sdk"];
+pub(super) const SHARED_PACKAGES: [&str; 2] = ["wx-server-sdk", "@cloudbase/node-sdk"];
 
 /// What is wrong with the Node.js at `node`. With an error, no worker can start.
 pub(super) async fn check_node(node: &Path) -> Result<Option<Lack>, Lack> {

@@ -336,6 +336,12 @@ impl Pool {
         }
     }
 
+    pub(super) fn has_unawaited_work(&self, deadline: Instant) -> bool {
+        let state = self.state.lock();
+        let mut slots = state.groups.values().flat_map(|group| &group.slots);
+        slots.any(|slot| slot.is_held && slot.timer.is_none_or(|due| due < deadline))
+    }
+
     /// Takes no more calls, and lets all workers end after those they have. Gives the tasks of the workers.
     pub(super) fn close(&self) -> JoinSet<()> {
         let mut state = self.state.lock();

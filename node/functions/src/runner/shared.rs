@@ -78,6 +78,8 @@ struct Occupant {
     retired: Vec<String>,
     packages: Vec<String>,
     running: usize,
+    /// When the next work of its answered calls is due.
+    work_due: Option<Instant>,
 }
 
 #[derive(Debug, Default)]
@@ -316,6 +318,7 @@ impl Shared {
             retired: Vec::new(),
             packages: Vec::new(),
             running: 0,
+            work_due: None,
         };
         state.workers.insert(number, occupant);
         let (shared, id, version) = (self.clone(), id.clone(), first.version.clone());
@@ -410,6 +413,11 @@ impl Shared {
             .map(|one| one.waiting.len())
             .sum::<usize>();
         facts
+    }
+
+    pub(super) fn has_unawaited_work(&self, deadline: Instant) -> bool {
+        let state = self.state.lock();
+        (state.workers.values()).any(|one| one.work_due.is_some_and(|due| due < deadline))
     }
 
     /// Takes no more calls, and lets all workers end after those they have. Returns the tasks of the workers.

@@ -50,7 +50,8 @@ impl Worker {
         let mut drained = pin!(sleep(Duration::ZERO));
         let (mut leases, mut is_open, mut permit) = (0_usize, true, None);
         let has_exited = loop {
-            if leases == 0 && !is_open {
+            // A node stops its runner after its ports, when only WebSockets still have leases.
+            if !is_open && (leases == 0 || place.is_runner_stopping()) {
                 break false;
             }
             let next = tokio::select! {

@@ -360,7 +360,10 @@ impl Session<'_> {
             Message::Shared(SharedMessage::OutOfMemory) => {
                 (Err(Reason::OutOfMemory(self.memory_mib)), false)
             }
-            Message::Hold(message) => return self.hear_of_hold(id, message),
+            Message::Hold(message) => {
+                self.hear_of_hold(id, message);
+                return self.seat.report_work(self.holds.next_due());
+            }
             Message::Shared(message) => return self.hear_of_instances(id, message),
             Message::Spoiled(why) if why.is_empty() => return self.close(),
             Message::Spoiled(why) => return self.blame(&why, true),

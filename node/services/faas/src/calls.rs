@@ -2,6 +2,7 @@
 
 mod http;
 mod masked;
+mod once;
 mod refusals;
 mod span;
 
@@ -16,20 +17,23 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{Arrival, CallFunctions, FunctionAnswer, FunctionCall, Source};
+use yunbase_base::functions::fence::Fence as _;
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::system_store::Scope;
 use yunbase_functions::call::Observed;
 use yunbase_functions::{CallError, Completion, Ended, LateOutput, Level, LogLine, Reason};
 use yunbase_insight::{EndedCall, Recorder};
 use yunbase_load::Work;
+use yunbase_net::connections::drain::{Drain, Phase};
 
 use self::masked::Code;
 pub(crate) use self::refusals::Refusals;
 use crate::engine::Engine;
-use crate::first_attempts::{FEATURE_LEVEL, FirstAttempts};
+use crate::fences::{Attempt, CallFence, Fences};
+use crate::first_attempts::FirstAttempts;
 use crate::handlers;
 use crate::hosts::Hosts;
-use crate::identity::Identities;
+use crate::identity::{Identities, key_ids};
 use crate::in_use::InUse;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
@@ -37,7 +41,7 @@ use crate::packages::Packages;
 use crate::peer_client::{PeerClient, Ran};
 use crate::record::LogRecord;
 use crate::registry::{Registry, Runnable, named_version, worker_prefix};
-use crate::runs::{self, Runs};
+use crate::runs::Runs;
 use crate::sharing::Sharing;
 
 /// Longest that a call waits for a worker before it begins.
@@ -58,6 +62,8 @@ pub(crate) struct Parts {
     pub(crate) hosts: Hosts,
     pub(crate) runs: Runs,
     pub(crate) first_attempts: FirstAttempts,
+    pub(crate) fences: Arc<Fences>,
+    pub(crate) drain: Arc<Drain>,
     pub(crate) map: SharedMap,
     pub(crate) log: CallLog,
     pub(crate) refusals: Refusals,
@@ -111,44 +117,23 @@ impl Calls {
         Ok(runnable)
     }
 
+    /// `parent` is the fence of the function that makes the call.
     async fn answer(
         &self,
         call: &FunctionCall,
         arrival: &Arrival,
+        parent: Option<Arc<CallFence>>,
     ) -> Result<FunctionAnswer, Failure> {
         let scope = scope_of(call);
         let runnable = self.admit(&scope, call).await?;
-        let run = || self.run(call, &runnable, arrival.at);
-        if !call.once {
-            return run().await.0;
-        }
-        if let Some(attempt) = arrival.attempt {
-            let key = format!("{}/{}", call.env, runs::id_of(call));
-            let is_first = attempt.get() == 1 && self.0.map.lifecycle().level() >= FEATURE_LEVEL;
-            if is_first && let Some(first) = self.0.first_attempts.begin(&key) {
-                let environment = Incarnation::of(&self.0.map, &call.env);
-                let (outcome, observed) = run().await;
-                if !observed.is_repeatable && environment.is_current() {
-                    // The caller still gets the outcome, and repeats the call only if it loses the response too.
-                    if let Err(failure) = Box::pin(self.0.runs.keep(&scope, call, &outcome)).await {
-                        tracing::warn!(request_id = call.request_id, %failure, "failed to store the outcome of a call");
-                    }
-                    first.recorded();
-                }
-                return outcome;
+        match call.once {
+            true => self.run_once(&scope, call, &runnable, arrival).await,
+            false => {
+                self.run(call, &runnable, arrival.at, parent.as_ref())
+                    .await
+                    .0
             }
-            if let Some(outcome) = Box::pin(self.0.runs.outcome(&scope, call)).await? {
-                return outcome;
-            }
-            let (here, elsewhere) = (
-                self.0.first_attempts.close(&key),
-                self.0.others.await_first_attempt(&key),
-            );
-            Box::pin(futures::future::join(here, elsewhere)).await;
         }
-        // The rare paths are boxed, so that each call allocates and copies a smaller task.
-        let (kind, run) = (runs::key_kind(arrival), || async { run().await.0 });
-        Box::pin(self.0.runs.once(&scope, call, kind, run)).await
     }
 
     /// Runs a call in its environment's turn.
@@ -157,11 +142,19 @@ impl Calls {
         call: &FunctionCall,
         runnable: &Runnable,
         arrived: Instant,
+        fence: Option<&Arc<CallFence>>,
     ) -> (Result<FunctionAnswer, Failure>, Observed) {
+        let attempt = fence.map(|fence| &fence.attempt);
+        // If no peer takes the call, it runs here: the function may not need the runtime's packages.
+        if self.0.engine.missing_runtime().is_some()
+            && let Some(outcome) = Box::pin(self.0.others.run_with_runtime(call, attempt)).await
+        {
+            return (outcome, Observed::default());
+        }
         let admission = self.0.admission.get();
         let share = admission.map(|admission| admission.share(&call.env, Work::Call));
         let (share, mut observed) = (share.unwrap_or_default(), Observed::default());
-        let here = Box::pin(self.run_here(call, runnable, arrived, &mut observed));
+        let here = Box::pin(self.run_here(call, runnable, arrived, fence, &mut observed));
         // A nested call has its parent's turn.
         let ran = match call.depth {
             0 => share.run(Instant::now() + START_MAX, here).await,
@@ -169,7 +162,7 @@ impl Calls {
         };
         let outcome = match ran {
             Ok(Ran::Answered(outcome)) => outcome,
-            Ok(Ran::Unable(why)) => Box::pin(self.0.others.run(call, &why)).await,
+            Ok(Ran::Unable(why)) => Box::pin(self.0.others.run(call, attempt, &why)).await,
             Err(late) => Err(late.into()),
         };
         share.charge(observed.computed);
@@ -177,17 +170,50 @@ impl Calls {
     }
 
     /// Runs a call forwarded by another node.
-    pub(crate) async fn run_forwarded(&self, call: &FunctionCall) -> Ran {
+    pub(crate) async fn run_forwarded(&self, call: &FunctionCall, attempt: Option<Attempt>) -> Ran {
+        let _work = self.0.drain.start();
+        if self.0.drain.phase() >= Phase::Closed {
+            return Ran::Unable("this node is shutting down".to_owned());
+        }
         let scope = scope_of(call);
         let qualifier = call.qualifier.as_deref();
-        let found = self.0.registry.find(&scope, &call.function, qualifier);
-        match found.await {
-            Ok(runnable) => {
-                self.run_here(call, &runnable, Instant::now(), &mut Observed::default())
-                    .await
-            }
-            Err(failure) => Ran::Answered(Err(failure)),
+        let runnable = match self
+            .0
+            .registry
+            .find(&scope, &call.function, qualifier)
+            .await
+        {
+            Ok(runnable) => runnable,
+            Err(failure) => return Ran::Answered(Err(failure)),
+        };
+        let (arrived, mut observed) = (Instant::now(), Observed::default());
+        let Some(attempt) = attempt else {
+            return Box::pin(self.run_here(call, &runnable, arrived, None, &mut observed)).await;
+        };
+        let (fence, mut unable) = (self.0.fences.open(scope, attempt), None);
+        if let Err(failure) = fence.check().await {
+            return Ran::Answered(Err(failure));
         }
+        let running = Box::pin(async {
+            let here = self.run_here(call, &runnable, arrived, Some(&fence), &mut observed);
+            let outcome = match here.await {
+                Ran::Answered(outcome) => outcome,
+                Ran::Unable(why) => {
+                    unable = Some(why.clone());
+                    Err(failure_of(&Reason::Unavailable(why)))
+                }
+            };
+            (outcome, observed)
+        });
+        let (outcome, _) = self.0.fences.run(&fence, running).await;
+        unable.map_or(Ran::Answered(outcome), Ran::Unable)
+    }
+
+    /// Like [`failure_of`], but names a missing runtime if that is the cause.
+    fn explained(&self, reason: &Reason) -> Failure {
+        let mut failure = failure_of(reason);
+        self.0.engine.explain(&mut failure.message);
+        failure
     }
 
     async fn run_here(
@@ -195,6 +221,7 @@ impl Calls {
         call: &FunctionCall,
         runnable: &Runnable,
         arrived: Instant,
+        fence: Option<&Arc<CallFence>>,
         observed: &mut Observed,
     ) -> Ran {
         let parts = &self.0;
@@ -231,6 +258,9 @@ impl Calls {
             Ok(invocation) => invocation,
             Err(failure) => return Ran::Answered(Err(failure)),
         };
+        if let Some(fence) = fence {
+            key_ids(&invocation).for_each(|id| parts.fences.cover(fence, id));
+        }
         parts.in_use.count(&call.env, &runnable.worker);
         let runner = parts.sharing.runner(&runner, &call.env, runnable).await;
         let started_at_ms = parts.clock.now_unix_ms();
@@ -271,7 +301,7 @@ impl Calls {
                         text: stack.clone(),
                     });
                 }
-                (ended, Err(failure_of(&error.reason)))
+                (ended, Err(self.explained(&error.reason)))
             }
         };
         let mut record = match &outcome {
@@ -405,15 +435,31 @@ impl CallFunctions for Calls {
         arrival: Arrival,
     ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
         call.event = well_formed_bytes(call.event);
+        let work = self.0.drain.start();
+        if call.once && call.caller == Caller::System && self.0.drain.phase() >= Phase::Closed {
+            // The next leader makes the call of this timer, trigger or notice. A failure would count as one of its attempts.
+            return Box::pin(std::future::pending());
+        }
+        // Only a client that numbers its attempts is known to retry.
+        let retried_in = (call.once && arrival.attempt.is_some()).then(|| scope_of(&call));
         // Spawned, so that a started function finishes and is logged even if its caller disconnects.
-        let calls = self.clone();
+        let (calls, parent) = (self.clone(), CallFence::current());
         let running = tokio::spawn(async move {
-            let outcome = calls.answer(&call, &arrival).await;
+            let outcome = calls.answer(&call, &arrival, parent).await;
             span::record(calls.parts(), &call, arrival, &outcome);
+            drop(work);
             outcome
         });
         Box::pin(async move {
-            running.await.unwrap_or_else(|error| {
+            let ended = match retried_in {
+                None => running.await,
+                Some(scope) => tokio::select! {
+                    biased;
+                    ended = running => ended,
+                    failure = self.0.fences.until_cut_off(&scope) => return Err(failure),
+                },
+            };
+            ended.unwrap_or_else(|error| {
                 let message = format!("the call was aborted: {error}");
                 Err(Failure::new(
                     ErrorCode::SysErr,

@@ -2,6 +2,7 @@
 //! process for them after the probe at its start.
 
 mod probe;
+mod runtime;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -117,6 +118,7 @@ struct Inner {
     /// Of the node and its workers together.
     memory_mib: std::sync::OnceLock<u64>,
     report: parking_lot::Mutex<FunctionsReport>,
+    missing_runtime: parking_lot::Mutex<Option<String>>,
     #[cfg(target_os = "linux")]
     attacks: SandboxSelfTest,
 }
@@ -132,7 +134,7 @@ struct State {
 
 impl Engine {
     pub(crate) fn new(options: EngineOptions, map: SharedMap, gateway: Arc<dyn Gateway>) -> Self {
-        Self(Arc::new(Inner {
+        let engine = Self(Arc::new(Inner {
             options,
             map,
             gateway,
@@ -141,9 +143,12 @@ impl Engine {
             python: std::sync::OnceLock::new(),
             memory_mib: std::sync::OnceLock::new(),
             report: parking_lot::Mutex::default(),
+            missing_runtime: parking_lot::Mutex::default(),
             #[cfg(target_os = "linux")]
             attacks: SandboxSelfTest::default(),
-        }))
+        }));
+        engine.check_runtime();
+        engine
     }
 
     /// The Node.js binary that a runner would use now.
@@ -184,6 +189,7 @@ impl Engine {
             Err(why) => {
                 tracing::warn!(why, "functions cannot run on this node");
                 self.0.report.lock().problem.clone_from(&why);
+                self.publish();
                 state.failed = Some((Instant::now(), why.clone()));
                 Err(why)
             }

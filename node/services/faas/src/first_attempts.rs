@@ -1,6 +1,6 @@
 //! The first attempts of idempotent calls that run on this node without a claim in the database.
 //!
-//! Nearly every call is attempted once, and a claim would cost each of them a read and two writes. So a client numbers its attempts.
+//! Nearly every call is attempted once, and a claim would cost each of them two writes. So a client numbers its attempts.
 //! The first runs at once, and is noted only here. A later one waits on every node until the first has ended or can no longer start,
 //! and then takes the usual way of [`Runs::once`](crate::runs::Runs::once). There it finds the outcome, unless the first attempt
 //! changed nothing or its node has failed.
@@ -67,6 +67,14 @@ impl FirstAttempts {
 }
 
 impl FirstAttempt<'_> {
+    /// Whether a later attempt waits for its outcome.
+    pub(crate) fn is_awaited(&self) -> bool {
+        let running = self.all.running.lock();
+        running
+            .get(self.key)
+            .is_some_and(|ended| !ended.is_closed())
+    }
+
     /// Ends an attempt whose outcome has been stored.
     pub(crate) fn recorded(self) {
         self.all.closed.insert(self.key.to_owned(), ());
@@ -90,8 +98,10 @@ mod tests {
         let attempts = FirstAttempts::default();
         let first = attempts.begin("a").unwrap();
         assert!(attempts.begin("a").is_none());
+        assert!(!first.is_awaited());
         let mut later = Box::pin(attempts.close("a"));
         assert_eq!((&mut later).now_or_never(), None);
+        assert!(first.is_awaited());
         drop(first);
         later.await;
 

@@ -54,6 +54,12 @@ pub(crate) fn is_openid_optional(variables: &BTreeMap<String, String>) -> bool {
         .is_some_and(|value| value == "true")
 }
 
+/// The ids of the keys that a call has.
+pub(crate) fn key_ids(invocation: &Invocation) -> impl Iterator<Item = &str> {
+    let names = ["TENCENTCLOUD_SECRETID", KEY_WITHOUT_CALLER].into_iter();
+    names.filter_map(|name| invocation.identity.get(name)?.split('.').next())
+}
+
 /// Builds function calls from the requests that endpoints receive.
 #[derive(Clone)]
 pub(crate) struct Identities {

@@ -7,6 +7,7 @@
 //! # Guarantees
 //! * Functions that are deployed together go live together, on every node, without dropping running calls.
 //! * A call with a client request id runs once while its node is alive; a repeated call returns the first outcome.
+//! * Once another node has taken over such a call, the cluster refuses the requests of its earlier attempt.
 //! * A function acts for its caller with a key that expires one minute after the call's time limit. The key of an
 //!   HTTP function has no user, and lasts as long as its process may.
 
@@ -18,6 +19,7 @@ mod cluster_clock;
 mod config;
 mod deploy;
 mod engine;
+mod fences;
 mod first_attempts;
 mod handlers;
 mod hosts;

@@ -170,7 +170,7 @@ impl CallLog {
     }
 
     /// Flushes the queue; `false` if some entries must be retried.
-    async fn write(&self) -> bool {
+    pub(crate) async fn write(&self) -> bool {
         let (calls, dropped) = {
             let mut waiting = self.0.waiting.lock();
             waiting.bytes = 0;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
+use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use yunbase_base::call::{Caller, Failure, Retry};
@@ -30,6 +31,7 @@ use yunbase_net::peers::{EndpointFactory, PeerChannels};
 use crate::calls::Calls;
 use crate::cluster_clock::PeerClocks;
 use crate::deploy::Deployer;
+use crate::fences::Attempt;
 use crate::record::{FunctionRecord, VersionRecord};
 
 /// Longest that a node may take to connect.
@@ -42,6 +44,11 @@ const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 const PREPARE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a node may take to learn what is live: less than a deploy's caller waits.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(3);
+/// How often a node that waits for a peer checks whether that is silent, and how long a silent one has to show that it is not.
+const SILENCE_POLL: Duration = Duration::from_millis(100);
+const LAST_PING_TIMEOUT: Duration = Duration::from_millis(500);
+/// The metadata of a forwarded call that holds its [`Context`] as JSON.
+const CONTEXT: &str = "yunbase-call-bin";
 /// Largest message: an event or result plus overhead.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 16 << 20;
 
@@ -52,6 +59,14 @@ pub(crate) enum Ran {
     Answered(Result<FunctionAnswer, Failure>),
     /// The node runs no functions, for this reason; nothing has happened.
     Unable(String),
+}
+
+/// What the released message of a forwarded call lacks. Earlier releases neither send nor read it.
+#[derive(Default, Serialize, Deserialize)]
+struct Context {
+    attempt: Option<Attempt>,
+    /// Of the calling function, if that has no user. It tells whether a stranger began the chain of calls.
+    key_id: Option<String>,
 }
 
 const NO_NODE: &str = "no node can run functions";
@@ -116,24 +131,102 @@ impl PeerClient {
             .max_encoding_message_size(MESSAGE_BYTES_MAX))
     }
 
-    /// Forwards a call to another node; `why` is the reason it cannot run here.
+    /// The peers that may take a call, best first.
+    fn candidates(&self) -> Vec<u64> {
+        let (mut nodes, fitness) = (self.nodes(), self.map.fitness());
+        nodes.retain(|node| !fitness.is_silent(*node));
+        nodes.sort_by_cached_key(|node| (!fitness.runs_functions(*node), !fitness.is_fit(*node)));
+        nodes
+    }
+
+    fn with_runtime(&self) -> Vec<u64> {
+        let mut nodes = self.candidates();
+        nodes.retain(|node| self.map.fitness().runs_functions(*node));
+        nodes
+    }
+
+    /// Whether a peer can run every function.
+    pub(crate) fn has_runtime(&self) -> bool {
+        !self.with_runtime().is_empty()
+    }
+
+    /// Forwards a call to such a peer; `None` if none has taken it.
+    pub(crate) async fn run_with_runtime(
+        &self,
+        call: &FunctionCall,
+        attempt: Option<&Attempt>,
+    ) -> Option<Result<FunctionAnswer, Failure>> {
+        self.run_on(self.with_runtime(), call, attempt, &mut Vec::new())
+            .await
+    }
+
+    /// Forwards a call to any peer; `why` is the reason it cannot run here.
     pub(crate) async fn run(
         &self,
         call: &FunctionCall,
+        attempt: Option<&Attempt>,
         why: &str,
     ) -> Result<FunctionAnswer, Failure> {
-        let mut reasons = vec![format!("node {}: {why}", self.node)];
-        for node in self.nodes() {
+        self.map.fitness().need_runtime();
+        let (nodes, mut reasons) = (
+            self.candidates(),
+            vec![format!("node {}: {why}", self.node)],
+        );
+        for node in self.nodes().iter().filter(|node| !nodes.contains(node)) {
+            reasons.push(format!("node {node} is unreachable"));
+        }
+        let outcome = self.run_on(nodes, call, attempt, &mut reasons).await;
+        outcome.unwrap_or_else(|| {
+            let message = format!("{NO_NODE} ({})", reasons.join("; "));
+            Err(Failure::new(
+                ErrorCode::FunctionStatusAbnormal,
+                message,
+                Retry::Safe,
+            ))
+        })
+    }
+
+    /// Returns once a peer is silent. It is asked once more, because a mistake would run a call twice, and a node that was itself
+    /// paused has not heard from anyone.
+    async fn until_silent(&self, node: u64) {
+        loop {
+            if self.map.fitness().is_silent(node) {
+                let ping = tokio::time::timeout(LAST_PING_TIMEOUT, self.time_of(node)).await;
+                if !matches!(ping, Ok(Some(_))) && self.map.fitness().is_silent(node) {
+                    return;
+                }
+            }
+            tokio::time::sleep(SILENCE_POLL).await;
+        }
+    }
+
+    /// The outcome from the first of `nodes` that takes the call. Adds to `reasons` why the others have not.
+    async fn run_on(
+        &self,
+        nodes: Vec<u64>,
+        call: &FunctionCall,
+        attempt: Option<&Attempt>,
+        reasons: &mut Vec<String>,
+    ) -> Option<Result<FunctionAnswer, Failure>> {
+        // Other callers cannot retry safely, or are in no hurry.
+        let is_urgent = call.once && call.caller != Caller::System;
+        for node in nodes {
             let Ok(mut client) = self.client(node) else {
                 continue;
             };
             // A started function runs to completion even if its caller stops waiting.
             let until = call.deadline.max(Instant::now() + BACKGROUND_CALL_TIME);
-            let answer = tokio::time::timeout_at(until.into(), client.run(wire_of(call)));
+            let answer =
+                tokio::time::timeout_at(until.into(), client.run(request_of(call, attempt)));
             let timed_out = |_| Err(Status::deadline_exceeded("request timed out"));
-            match answer.await.unwrap_or_else(timed_out) {
+            let answer = tokio::select! {
+                biased;
+                answer = answer => answer.unwrap_or_else(timed_out),
+                () = self.until_silent(node), if is_urgent => Err(Status::unavailable("it has stopped responding")),
+            };
+            match answer {
                 Ok(response) => match ran(response.into_inner()) {
-                    Ran::Answered(outcome) => return outcome,
+                    Ran::Answered(outcome) => return Some(outcome),
                     Ran::Unable(why) => reasons.push(format!("node {node}: {why}")),
                 },
                 // Nothing has been sent where no connection could be made.
@@ -147,20 +240,15 @@ impl PeerClient {
                         "node {node} failed while running the function: {}",
                         status.message()
                     );
-                    return Err(Failure::new(
+                    return Some(Err(Failure::new(
                         ErrorCode::SysErr,
                         message,
                         Retry::SameSequence,
-                    ));
+                    )));
                 }
             }
         }
-        let message = format!("{NO_NODE} ({})", reasons.join("; "));
-        Err(Failure::new(
-            ErrorCode::FunctionStatusAbnormal,
-            message,
-            Retry::Safe,
-        ))
+        None
     }
 
     /// Prepares the other nodes; returns their responses.
@@ -195,28 +283,37 @@ impl PeerClient {
         futures::future::join_all(requests).await
     }
 
-    /// Waits until no reachable peer runs the first attempt of a call. An unreachable one counts as failed.
-    pub(crate) async fn await_first_attempt(&self, key: &str) {
+    /// Waits until no reachable peer runs the first attempt of a call. Returns whether all peers were reached.
+    pub(crate) async fn await_first_attempt(&self, key: &str) -> bool {
         let requests = self.nodes().into_iter().map(|node| async move {
-            // The second try has a new connection, in case the old one broke long ago.
-            for _ in 0..2 {
-                let began = Instant::now();
-                let Ok(mut client) = self.channels.get(node).map(FirstAttemptsClient::new) else {
-                    return;
-                };
-                let request = AwaitFirstAttemptRequest {
-                    key: key.to_owned(),
-                };
-                let Err(status) = client.await_first_attempt(request).await else {
-                    return;
-                };
-                self.channels.forget(node);
-                if is_unsent(&status) || began.elapsed() >= KEEPALIVE_TIMEOUT {
-                    return;
-                }
+            tokio::select! {
+                biased;
+                has_answered = self.await_first_attempt_on(node, key) => has_answered,
+                () = self.until_silent(node) => false,
             }
         });
-        futures::future::join_all(requests).await;
+        !futures::future::join_all(requests).await.contains(&false)
+    }
+
+    async fn await_first_attempt_on(&self, node: u64, key: &str) -> bool {
+        // The second try has a new connection, in case the old one broke long ago.
+        for _ in 0..2 {
+            let began = Instant::now();
+            let Ok(mut client) = self.channels.get(node).map(FirstAttemptsClient::new) else {
+                break;
+            };
+            let request = AwaitFirstAttemptRequest {
+                key: key.to_owned(),
+            };
+            let Err(status) = client.await_first_attempt(request).await else {
+                return true;
+            };
+            self.channels.forget(node);
+            if is_unsent(&status) || began.elapsed() >= KEEPALIVE_TIMEOUT {
+                break;
+            }
+        }
+        false
     }
 
     /// Waits until all reachable peers serve the live versions.
@@ -282,6 +379,32 @@ fn is_unsent(status: &Status) -> bool {
         source = error.source();
     }
     false
+}
+
+fn request_of(call: &FunctionCall, attempt: Option<&Attempt>) -> Request<RunFunctionRequest> {
+    let key_id = match &call.caller {
+        Caller::Administrator { key_id } if call.depth > 0 => Some(key_id.clone()),
+        _ => None,
+    };
+    let attempt = attempt.cloned();
+    let context = serde_json::to_vec(&Context { attempt, key_id }).unwrap_or_default();
+    let mut request = Request::new(wire_of(call));
+    (request.metadata_mut()).insert_bin(CONTEXT, MetadataValue::from_bytes(&context));
+    request
+}
+
+fn forwarded(
+    request: Request<RunFunctionRequest>,
+) -> Result<(FunctionCall, Option<Attempt>), String> {
+    let context = request.metadata().get_bin(CONTEXT);
+    let context =
+        context.and_then(|value| serde_json::from_slice::<Context>(&value.to_bytes().ok()?).ok());
+    let Context { attempt, key_id } = context.unwrap_or_default();
+    let mut call = call_of(request.into_inner())?;
+    if let Some(key_id) = key_id {
+        call.caller = Caller::Administrator { key_id };
+    }
+    Ok((call, attempt))
 }
 
 fn wire_of(call: &FunctionCall) -> RunFunctionRequest {
@@ -406,9 +529,9 @@ impl Functions for PeerFunctions {
         &self,
         request: Request<RunFunctionRequest>,
     ) -> Result<Response<RunFunctionResponse>, Status> {
-        let call = call_of(request.into_inner()).map_err(Status::invalid_argument)?;
+        let (call, attempt) = forwarded(request).map_err(Status::invalid_argument)?;
         Ok(Response::new(to_response(
-            self.calls.run_forwarded(&call).await,
+            self.calls.run_forwarded(&call, attempt).await,
         )))
     }
 
@@ -463,119 +586,4 @@ impl FirstAttempts for PeerFunctions {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-    use std::net::SocketAddr;
-
-    use serde_json::json;
-    use tokio::net::{TcpListener, TcpSocket, TcpStream};
-    use tokio::time::timeout;
-    use tonic::transport::Endpoint;
-    use yunbase_base::call::{EndUser, LoginType};
-    use yunbase_base::cluster::map::ClusterMap;
-
-    use super::*;
-
-    fn call() -> FunctionCall {
-        FunctionCall {
-            env: "demo".into(),
-            function: "f".into(),
-            qualifier: Some("3".into()),
-            event: Bytes::from_static(b"{}"),
-            source: Source::Timer,
-            caller: Caller::User(Arc::new(EndUser {
-                uid: "u".into(),
-                openid: "o".into(),
-                login_type: LoginType::Wechat,
-                session: "s".into(),
-            })),
-            depth: 2,
-            address: "::1".parse().ok(),
-            request_id: "r".into(),
-            once: false,
-            deadline: Instant::now() + Duration::from_secs(5),
-        }
-    }
-
-    /// What comes of a call that only the node at `address` could run.
-    async fn outcome(address: SocketAddr) -> Failure {
-        let node = json!({
-            "_id": 2, "disk_id": "", "peer_address": "", "http_address": "", "zone": "", "joined_at_ms": 0,
-        });
-        let map = SharedMap::default();
-        map.set(ClusterMap {
-            nodes: BTreeMap::from([(2, serde_json::from_value(node).unwrap())]),
-            ..ClusterMap::default()
-        });
-        let endpoint = move |_: u64| {
-            let endpoint = Endpoint::from_shared(format!("http://{address}"));
-            endpoint.map_err(|error| error.to_string())
-        };
-        let others = PeerClient::new(1, map, Arc::new(endpoint));
-        let call = call();
-        let ran = timeout(Duration::from_secs(20), others.run(&call, "no Node.js"));
-        ran.await.expect("no call hangs").unwrap_err()
-    }
-
-    #[tokio::test]
-    async fn a_node_that_does_not_take_a_connection_has_not_run_the_call() {
-        let socket = TcpSocket::new_v4().unwrap();
-        socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-        let listener = socket.listen(1).unwrap();
-        let address = listener.local_addr().unwrap();
-        // Simulates a machine that has vanished: later connection attempts get no response.
-        let mut waiting = Vec::new();
-        while let Ok(taken) = timeout(Duration::from_millis(300), TcpStream::connect(address)).await
-        {
-            waiting.push(taken.unwrap());
-            assert!(waiting.len() < 100, "the queue has no end");
-        }
-        let failure = outcome(address).await;
-        assert_eq!(failure.retry, Retry::Safe, "{failure}");
-        drop(listener);
-        let failure = outcome(address).await;
-        assert_eq!(failure.retry, Retry::Safe, "{failure}");
-    }
-
-    #[tokio::test]
-    async fn a_node_that_falls_silent_does_not_hold_a_call() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let silent = tokio::spawn(async move {
-            let mut taken = Vec::new();
-            while let Ok(connection) = listener.accept().await {
-                taken.push(connection);
-            }
-        });
-        let failure = outcome(address).await;
-        assert_eq!(failure.retry, Retry::SameSequence, "{failure}");
-        silent.abort();
-    }
-
-    #[test]
-    fn calls_and_their_outcomes_survive_the_journey() {
-        let call = call();
-        let arrived = call_of(wire_of(&call)).expect("understood");
-        assert_eq!(arrived.caller, call.caller);
-        assert_eq!((arrived.depth, arrived.address), (2, call.address));
-        assert_eq!(
-            (arrived.source, arrived.qualifier),
-            (Source::Timer, call.qualifier)
-        );
-        for outcome in [
-            Ok(FunctionAnswer {
-                result: Bytes::from_static(b"1"),
-                version: 7,
-            }),
-            Err(Failure::new("FULL", "no worker", Retry::Safe)),
-            Err(Failure::new("BAD", "threw", Retry::Never)),
-        ] {
-            let Ran::Answered(arrived) = ran(to_response(Ran::Answered(outcome.clone()))) else {
-                panic!("it was answered");
-            };
-            assert_eq!(arrived, outcome);
-        }
-        let unable = ran(to_response(Ran::Unable("no Node.js".into())));
-        assert!(matches!(unable, Ran::Unable(why) if why == "no Node.js"));
-    }
-}
+mod tests;

@@ -8,7 +8,8 @@
 //!
 //! The waiting node measures that period itself, so clock differences do not matter. The period starts at the first read
 //! and restarts with each later renewal. A call whose node died is taken over about 10 to 14 seconds after it is retried,
-//! long before the due time of a timer counts as missed.
+//! long before the due time of a timer counts as missed. A user is waiting for a numbered call, so its claim is renewed more often,
+//! and taken over after 2 seconds if its node is also silent.
 
 use std::future::Future;
 use std::sync::{Arc, OnceLock};
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use bson::doc;
 use serde::Serialize;
+use tokio::time::timeout;
 use yunbase_base::admission::Admission;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
@@ -36,12 +38,24 @@ const WAIT_MAX: Duration = Duration::from_millis(500);
 /// The lease of a call that nobody runs, and of a numbered call that has ended.
 const FREE: i64 = 0;
 
+/// The number of a first attempt that runs without a claim. The claims of numbered calls begin after it.
+pub(crate) const UNCLAIMED: i64 = 1;
+
+/// The claim under which a call runs.
+#[derive(Clone, Copy)]
+pub(crate) struct Claimed {
+    pub(crate) attempt: i64,
+    /// Whether it replaces the claim of an attempt that may still be running.
+    pub(crate) is_takeover: bool,
+}
+
 /// Claims calls.
 pub(crate) struct Runs {
     store: SystemStore,
     clock: Arc<dyn Clock>,
     node: i64,
     lease: Duration,
+    is_silent: Box<dyn Fn(u64) -> bool + Send + Sync>,
     admission: OnceLock<Arc<dyn Admission>>,
 }
 
@@ -102,7 +116,26 @@ impl Runs {
             clock,
             node: i64::try_from(node).unwrap_or(i64::MAX),
             lease: LEASE,
+            is_silent: Box::new(|_| false),
             admission: OnceLock::new(),
+        }
+    }
+
+    /// Takes over numbered calls sooner from nodes for which `is_silent` holds.
+    pub(crate) fn with_silence(
+        self,
+        is_silent: impl Fn(u64) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            is_silent: Box::new(is_silent),
+            ..self
+        }
+    }
+
+    fn renewal_interval(&self, kind: KeyKind) -> Duration {
+        match kind {
+            KeyKind::Numbered => self.lease / 10,
+            KeyKind::Explicit => self.lease / 3,
         }
     }
 
@@ -117,7 +150,7 @@ impl Runs {
         scope: &Scope,
         call: &FunctionCall,
         kind: KeyKind,
-        run: impl FnOnce() -> F + Send,
+        run: impl FnOnce(Claimed) -> F + Send,
     ) -> Result<FunctionAnswer, Failure>
     where
         F: Future<Output = Result<FunctionAnswer, Failure>> + Send,
@@ -125,7 +158,13 @@ impl Runs {
         let (mut seen, mut wait) = (None, WAIT_MIN);
         loop {
             match self.claim(scope, call, kind, &mut seen).await? {
-                Claim::Own(claimed) => return self.run(scope, call, kind, claimed, run()).await,
+                Claim::Own(record) => {
+                    let running = run(Claimed {
+                        attempt: record.attempt,
+                        is_takeover: seen.is_some(),
+                    });
+                    return self.run(scope, call, kind, record, running).await;
+                }
                 Claim::Ended(outcome) => return to_result(outcome),
                 Claim::Elsewhere if Instant::now() + wait < call.deadline => {
                     tokio::time::sleep(wait).await;
@@ -160,7 +199,9 @@ impl Runs {
         call: &FunctionCall,
         outcome: &Result<FunctionAnswer, Failure>,
     ) -> Result<(), Failure> {
-        let ended = self.ended(call, KeyKind::Numbered, 1, outcome).await;
+        let ended = self
+            .ended(call, KeyKind::Numbered, UNCLAIMED, outcome)
+            .await;
         if ended.record.outcome.is_some() {
             self.store.insert(scope, RUNS, &ended).await?;
         }
@@ -226,7 +267,10 @@ impl Runs {
             admission.admit_key(call).await?;
         }
         let Some(found) = found else {
-            let own = self.record(id, 1);
+            let own = match kind {
+                KeyKind::Numbered => self.record(id, UNCLAIMED + 1),
+                KeyKind::Explicit => self.record(id, 1),
+            };
             return Ok(match self.store.insert(scope, RUNS, &own).await? {
                 true => Claim::Own(own),
                 false => Claim::Elsewhere,
@@ -235,7 +279,7 @@ impl Runs {
         if let Some(outcome) = found.outcome {
             return Ok(Claim::Ended(outcome));
         }
-        if found.lease_ms != FREE && !self.is_abandoned(&found, seen) {
+        if found.lease_ms != FREE && !self.is_abandoned(&found, kind, seen) {
             return Ok(Claim::Elsewhere);
         }
         let own = self.record(id, found.attempt + 1);
@@ -249,10 +293,15 @@ impl Runs {
     }
 
     /// Whether a claim has gone unrenewed for a lease period, measured locally.
-    fn is_abandoned(&self, found: &RunRecord, seen: &mut Option<Seen>) -> bool {
+    fn is_abandoned(&self, found: &RunRecord, kind: KeyKind, seen: &mut Option<Seen>) -> bool {
         match seen {
             Some(seen) if (seen.attempt, seen.lease_ms) == (found.attempt, found.lease_ms) => {
-                seen.since.elapsed() >= self.lease
+                let is_urgent = kind == KeyKind::Numbered && (self.is_silent)(found.node as u64);
+                let period = match is_urgent {
+                    true => 2 * self.renewal_interval(kind),
+                    false => self.lease,
+                };
+                seen.since.elapsed() >= period
             }
             _ => {
                 *seen = Some(Seen {
@@ -286,21 +335,31 @@ impl Runs {
         claimed: RunRecord,
         running: impl Future<Output = Result<FunctionAnswer, Failure>> + Send,
     ) -> Result<FunctionAnswer, Failure> {
-        tokio::pin!(running);
-        let outcome = loop {
-            tokio::select! {
-                outcome = &mut running => break outcome,
-                () = tokio::time::sleep(self.lease / 3) => {
-                    let renewed = self.record(&claimed.id, claimed.attempt);
-                    match self.put(scope, &claimed, &renewed).await {
-                        Ok(true) => {}
-                        Ok(false) => return Err(taken_over()),
-                        // The lease remains valid for a while; the next renewal may succeed.
-                        Err(failure) => tracing::debug!(%failure, "failed to renew the lease of a call"),
+        // The call goes on during a renewal, but its outcome is stored only afterwards, or the renewal could replace it.
+        let (finished, mut has_finished) = tokio::sync::oneshot::channel::<()>();
+        let running = async {
+            let outcome = running.await;
+            drop(finished);
+            Ok(outcome)
+        };
+        let renewals = async {
+            while timeout(self.renewal_interval(kind), &mut has_finished)
+                .await
+                .is_err()
+            {
+                let renewed = self.record(&claimed.id, claimed.attempt);
+                match self.put(scope, &claimed, &renewed).await {
+                    Ok(true) => {}
+                    Ok(false) => return Err(taken_over()),
+                    // The lease remains valid for a while; the next renewal may succeed.
+                    Err(failure) => {
+                        tracing::debug!(%failure, "failed to renew the lease of a call");
                     }
                 }
             }
+            Ok(())
         };
+        let (outcome, ()) = tokio::try_join!(Box::pin(running), renewals)?;
         let outcome = match outcome {
             // First attempt only, so the call runs twice, not forever.
             Ok(_) if mutant::has("forget-outcome") && claimed.attempt == 1 => Err(taken_over()),
@@ -362,7 +421,7 @@ fn to_result(outcome: RunOutcome) -> Result<FunctionAnswer, Failure> {
     }
 }
 
-fn taken_over() -> Failure {
+pub(crate) fn taken_over() -> Failure {
     let message = "another node has taken over the call; retry with the same request id";
     Failure::new(
         ErrorCode::FunctionStatusAbnormal,
@@ -451,7 +510,7 @@ pub(crate) mod tests {
         let request = (1..=6).map(|node| {
             let (runs, count) = (runs(&bed, node, LEASE), &count);
             async move {
-                let run = || async {
+                let run = |_| async {
                     tokio::time::sleep(Duration::from_millis(30)).await;
                     let number = count.fetch_add(1, Ordering::SeqCst);
                     Ok(answer(&number.to_string()))
@@ -462,8 +521,8 @@ pub(crate) mod tests {
         for outcome in futures::future::join_all(request).await {
             assert_eq!(outcome, Ok(answer("0")));
         }
-        let failed = || async { Err(Failure::new("FAILED", "no", Retry::Never)) };
-        let never = || async { panic!("it has ended") };
+        let failed = |_| async { Err(Failure::new("FAILED", "no", Retry::Never)) };
+        let never = |_| async { panic!("it has ended") };
         let runs = runs(&bed, 1, LEASE);
         for _ in 0..2 {
             let outcome = runs.once(&scope(), &call("r2"), Explicit, failed).await;
@@ -506,13 +565,13 @@ pub(crate) mod tests {
         };
         for (number, (caller, request_id)) in callers.iter().enumerate() {
             let own = answer(&number.to_string());
-            let run = || std::future::ready(Ok(own.clone()));
+            let run = |_| std::future::ready(Ok(own.clone()));
             let request = request(caller, request_id);
             let outcome = runs.once(&scope(), &request, Explicit, run).await;
             assert_eq!(outcome, Ok(own), "{caller:?}");
         }
         // A retrying function has a new key.
-        let never = || async { panic!("it has ended") };
+        let never = |_| async { panic!("it has ended") };
         let again = request(&administrator("k2"), "r");
         let outcome = runs.once(&scope(), &again, Explicit, never).await;
         assert_eq!(outcome, Ok(answer("5")));
@@ -532,7 +591,7 @@ pub(crate) mod tests {
             panic!("nobody else asks");
         };
         let next = runs(&bed, 2, lease);
-        let run = || async { Ok(answer("second")) };
+        let run = |_| async { Ok(answer("second")) };
         let outcome = next.once(&scope(), &call("r1"), Explicit, run).await;
         assert_eq!(outcome, Ok(answer("second")));
         // The node was only slow; its late result is discarded.
@@ -543,13 +602,35 @@ pub(crate) mod tests {
             Err(Retry::SameSequence)
         );
 
-        let full = || async { Err(Failure::new("FULL", "no worker", Retry::Safe)) };
+        let full = |_| async { Err(Failure::new("FULL", "no worker", Retry::Safe)) };
         let refused = next.once(&scope(), &call("r2"), Explicit, full).await;
         assert!(refused.is_err());
         let began = Instant::now();
         let outcome = dead.once(&scope(), &call("r2"), Explicit, run).await;
         assert_eq!(outcome, Ok(answer("second")));
         assert!(began.elapsed() < lease, "without waiting for the lease");
+    }
+
+    #[test]
+    fn only_a_numbered_call_of_a_silent_node_is_taken_over_before_its_lease_ends() {
+        let runs = runs(&Fixture::new(), 1, LEASE).with_silence(|node| node == 2);
+        for (node, kind, unrenewed_s, expected) in [
+            (2, KeyKind::Numbered, 2, true),
+            (2, KeyKind::Numbered, 0, false),
+            (3, KeyKind::Numbered, 7, false),
+            (2, Explicit, 7, false),
+        ] {
+            let found = RunRecord {
+                node,
+                ..runs.record("r", 2)
+            };
+            let mut seen = Some(Seen {
+                attempt: found.attempt,
+                lease_ms: found.lease_ms,
+                since: Instant::now() - Duration::from_secs(unrenewed_s),
+            });
+            assert_eq!(runs.is_abandoned(&found, kind, &mut seen), expected);
+        }
     }
 
     #[tokio::test(flavor = "multi_thread")]
@@ -565,11 +646,11 @@ pub(crate) mod tests {
             clock: Arc::new(Ahead),
             ..second
         };
-        let long = || async {
+        let long = |_| async {
             tokio::time::sleep(Duration::from_millis(900)).await;
             Ok(answer("long"))
         };
-        let never = || async { panic!("somebody runs it") };
+        let never = |_| async { panic!("somebody runs it") };
         let later = async {
             tokio::time::sleep(Duration::from_millis(50)).await;
             second.once(&scope(), &call("r1"), Explicit, never).await

@@ -23,6 +23,8 @@ use yunbase_base::system_store::Scope;
 use yunbase_files::Files;
 use yunbase_functions::Gateway;
 use yunbase_insight::Recorder;
+use yunbase_net::connections::drain::Drain;
+use yunbase_net::inside::Inside;
 use yunbase_net::peer_proto::FunctionsReport;
 use yunbase_net::peers::EndpointFactory;
 use yunbase_proxy::HttpFunctions;
@@ -33,6 +35,7 @@ use crate::clock_steps::{ClockSteps, Earliest, Latest};
 use crate::cluster_clock::ClusterClock;
 use crate::deploy::{self, Deployer, Live, WarmUp};
 use crate::engine::{Engine, EngineOptions};
+use crate::fences::{Fences, isolation_of};
 use crate::first_attempts::FirstAttempts;
 use crate::handlers::{self, Exposure};
 use crate::hosts::{self, Hosts};
@@ -173,6 +176,10 @@ impl NodeFunctions {
             clock: clock.clone(),
             node,
         }));
+        let is_silent = {
+            let map = map.clone();
+            move |peer| peer != node && map.fitness().is_silent(peer)
+        };
         let calls = Calls::new(calls::Parts {
             hosts: hosts.clone(),
             registry: registry.clone(),
@@ -186,7 +193,9 @@ impl NodeFunctions {
                 Some(auth),
                 Arc::new(Latest(steps.clone())),
             ),
-            runs: Runs::new(store.clone(), clock.clone(), node),
+            runs: Runs::new(store.clone(), clock.clone(), node).with_silence(is_silent),
+            fences: Fences::new(store.clone(), isolation_of(node, map.clone())),
+            drain: Arc::default(),
             first_attempts: FirstAttempts::default(),
             map: map.clone(),
             log: log.clone(),
@@ -270,6 +279,7 @@ impl NodeFunctions {
         let work = async {
             self.warm_up.run(&self.deployer).await;
             self.probe_host().await;
+            self.engine.watch_for_repair().await;
         };
         let loading = async {
             tokio::select! {
@@ -407,6 +417,31 @@ impl NodeFunctions {
     pub fn register_metrics(&self, page: &mut MetricsRegistry) {
         let metrics = &self.calls.parts().metrics;
         metrics.register(page, &self.engine.facts());
+    }
+
+    /// Makes `inside` refuse the requests of calls that another node has taken over.
+    #[doc(hidden)]
+    pub fn fence(&self, inside: &Inside) {
+        let fences = self.calls.parts().fences.clone();
+        inside.fence_with(Arc::new(move |key_id: &str| fences.of_key(key_id)));
+    }
+
+    /// The calls in progress. Once it is closed, no calls of peers, timers, triggers or notices start.
+    #[doc(hidden)]
+    pub fn drain(&self) -> &Drain {
+        &self.calls.parts().drain
+    }
+
+    /// Whether an answered call has work in progress, or a timer that is due before `deadline`.
+    #[doc(hidden)]
+    pub fn has_unawaited_work(&self, deadline: Instant) -> bool {
+        (self.engine.started()).is_some_and(|runner| runner.has_unawaited_work(deadline))
+    }
+
+    /// Writes the log entries of the calls that have ended. Returns whether all were written.
+    #[doc(hidden)]
+    pub fn flush_log(&self) -> BoxFuture<'_, bool> {
+        Box::pin(self.log.write())
     }
 
     /// Stops all workers; running calls have until `deadline`.

@@ -114,6 +114,8 @@ impl Kit {
             engine: engine.clone(),
             identities: Identities::new(keys, permissions, None, documents.clone()),
             runs: Runs::new(store.clone(), documents.clone(), 1),
+            fences: crate::fences::Fences::new(store.clone(), Arc::new(|| false)),
+            drain: Arc::default(),
             first_attempts: crate::first_attempts::FirstAttempts::default(),
             map: SharedMap::default(),
             log,

@@ -21,6 +21,7 @@ use yunbase_base::traffic::Kind;
 
 use super::{HttpLimits, Port, Socket, builder, stopped};
 use crate::connections::Counted;
+use crate::connections::drain::Phase;
 use crate::connections::traffic::{Meter, kind_of_path};
 use crate::head::{FromTrustedProxy, Secure};
 
@@ -32,6 +33,8 @@ const TLS_HANDSHAKE: u8 = 0x16;
 const PROXY_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 /// Probes of load balancers often cannot use TLS.
 const PLAIN_PATHS: [&str; 2] = ["/healthz", "/readyz"];
+/// How long a new connection may take to send its request after the listener has closed.
+const FIRST_REQUEST_WAIT: Duration = Duration::from_secs(1);
 const KEEP_ALIVE: HeaderName = HeaderName::from_static("keep-alive");
 
 /// What all connections of a port share.
@@ -63,6 +66,7 @@ impl Server {
         let meter = socket.meter.clone();
         let opened = tokio::select! {
             opened = timeout_at(deadline, self.open(socket)) => opened??,
+            () = self.closed(|| true) => None,
             () = stopped(&mut stop) => None,
         };
         let Some((socket, is_secure)) = opened else {
@@ -70,6 +74,16 @@ impl Server {
         };
         // Boxed, so that a connection that has sent nothing yet takes little memory.
         Box::pin(self.serve_requests(socket, meter, peer, is_secure, deadline, stop)).await
+    }
+
+    /// Returns when a planned stop closes a connection. The request of a new one is probably on its way.
+    async fn closed(&self, is_new: impl FnOnce() -> bool) {
+        let drain = self.port.connections.drain();
+        drain.reached(Phase::Closed).await;
+        if is_new() {
+            let _work = drain.start();
+            tokio::time::sleep(FIRST_REQUEST_WAIT).await;
+        }
     }
 
     /// Waits for the first byte, and performs the TLS handshake if that is what it begins.
@@ -130,6 +144,7 @@ impl Server {
             biased;
             ended = &mut connection => return ended,
             () = silent => return Err("no request arrived in time".into()),
+            () = client.server.closed(|| !client.has_sent_request.load(Ordering::Relaxed)) => {}
             () = stopped(&mut stop) => {}
         }
         connection.as_mut().graceful_shutdown();
@@ -155,6 +170,8 @@ impl Client {
         }
         let is_http1 = request.version() <= Version::HTTP_11;
         let kind = (port.counters.traffic).unwrap_or_else(|| kind_of_path(request.uri().path()));
+        let drain = port.connections.drain();
+        let work = delays_stop(request.uri().path(), kind).then(|| drain.start());
         let needs_tls = port.tls.is_some() && !self.is_secure && !self.is_proxy;
         let mut response = if needs_tls && !PLAIN_PATHS.contains(&request.uri().path()) {
             let message = "this port requires HTTPS; use an https:// URL\n";
@@ -164,7 +181,14 @@ impl Client {
         };
         if is_http1 && !response.headers().contains_key(header::CONNECTION) {
             let headers = response.headers_mut();
-            headers.insert(KEEP_ALIVE, self.keep_alive.clone());
+            match drain.phase() {
+                Phase::Serving => headers.insert(KEEP_ALIVE, self.keep_alive.clone()),
+                // Otherwise a request could be sent just as the node closes the idle connection.
+                _ => headers.insert(header::CONNECTION, HeaderValue::from_static("close")),
+            };
+        }
+        if let Some(work) = work {
+            response = response.map(|body| work.until_sent(body));
         }
         port.counters.responded(response.status(), began.elapsed());
         let kind = response.extensions().get::<Kind>().copied().unwrap_or(kind);
@@ -173,6 +197,14 @@ impl Client {
             response = response.map(|body| self.meter.clone().interleaved(body, kind));
         }
         Ok(response)
+    }
+}
+
+/// Whether a planned stop waits for a request. The native API has streams and polls that last until the node ends them.
+fn delays_stop(path: &str, kind: Kind) -> bool {
+    match path.starts_with("/yunbase.v1.") {
+        true => matches!(kind, Kind::Files),
+        false => !PLAIN_PATHS.contains(&path) && path != "/metrics",
     }
 }
 
@@ -232,6 +264,35 @@ mod tests {
         let mut response = String::new();
         stream.read_to_string(&mut response).await.unwrap();
         response
+    }
+
+    #[tokio::test]
+    async fn a_closing_port_serves_the_connections_that_the_kernel_has_accepted() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let port = Port {
+            limits: HttpLimits::default(),
+            proxies: TrustedProxies::parse(&[] as &[String]).unwrap(),
+            connections: Connections::new(16, 0),
+            tls: None,
+            counters: PortMetrics::default().port("http"),
+        };
+        let queued = futures::future::try_join_all([address; 8].map(TcpStream::connect));
+        let queued = queued.await.unwrap();
+        port.connections.drain().advance(Phase::Closed);
+        let (_stop, stopping) = watch::channel(false);
+        let router = Router::new().fallback(async || "served");
+        tokio::spawn(serve_port(listener, router, port, stopping));
+        for mut stream in queued {
+            stream
+                .write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n")
+                .await
+                .unwrap();
+            let mut response = String::new();
+            stream.read_to_string(&mut response).await.unwrap();
+            assert!(response.contains("connection: close") && response.ends_with("served"));
+        }
+        TcpStream::connect(address).await.unwrap_err();
     }
 
     #[tokio::test]

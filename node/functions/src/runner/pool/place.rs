@@ -243,6 +243,10 @@ impl Place {
         self.pool.schedule(&mut state);
     }
 
+    pub(crate) fn is_runner_stopping(&self) -> bool {
+        self.pool.state.lock().is_closed
+    }
+
     /// Whether the node has room for a worker that stays after it has left the pool.
     pub(crate) fn permit_to_drain(&self) -> Option<SemaphorePermit<'_>> {
         self.pool.draining.try_acquire().ok()

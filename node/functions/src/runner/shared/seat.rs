@@ -124,6 +124,13 @@ impl Seat {
         is_open.then(|| std::mem::take(&mut worker.retired))
     }
 
+    /// Notes when the next work of the worker's answered calls is due.
+    pub(crate) fn report_work(&self, due: Option<Instant>) {
+        if let Some(worker) = self.shared.state.lock().workers.get_mut(&self.number) {
+            worker.work_due = due;
+        }
+    }
+
     /// Whether the worker should end, having had no call for `idle`.
     pub(crate) fn is_unneeded(&self, idle: Duration) -> bool {
         let pool = &self.shared.pool;

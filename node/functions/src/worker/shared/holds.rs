@@ -29,6 +29,19 @@ impl Holds {
         self.version_of.len() - self.timer_count
     }
 
+    /// When the next work is due, which is now if any is in progress.
+    pub(super) fn next_due(&self) -> Option<Instant> {
+        match self.working() {
+            0 => self
+                .timers
+                .values()
+                .flat_map(HashMap::values)
+                .min()
+                .copied(),
+            _ => Some(Instant::now()),
+        }
+    }
+
     pub(super) fn has_many_timers(&self) -> bool {
         self.timer_count >= TIMERS_MAX
     }

@@ -18,7 +18,7 @@ use yunbase_proxy::{
     Forwarded, HttpFunctions, Route, ServerAddress, Upstream, headers, visitor_refused,
 };
 
-use super::{Calls, completed, ended_call, failure_of, scope_of};
+use super::{Calls, completed, ended_call, scope_of};
 use crate::logs::OK;
 use crate::record::LogRecord;
 use crate::registry::Runnable;
@@ -57,7 +57,7 @@ impl Calls {
             let lease = runner.lease(&runnable.worker, host, began + START_MAX);
             let lease = lease.await.map_err(|error| {
                 ended = error.ended.map(|ended| *ended).unwrap_or_default();
-                failure_of(&error.reason)
+                self.explained(&error.reason)
             })?;
             ended.is_cold = lease.is_cold();
             let lease = std::sync::Arc::new(lease);

@@ -97,7 +97,7 @@ impl Deployer {
 
     /// The warnings of any deploy to a cluster in which no node can run functions; otherwise none.
     pub(super) async fn unable_to_run(&self, scope: &Scope) -> Result<Vec<String>, Failure> {
-        if self.0.engine.runner().await.is_ok() {
+        if self.runner().await.is_ok() {
             return Ok(Vec::new());
         }
         let mut warnings = self.prepare(scope, &[], Requirement::NotRefused).await?;
@@ -107,6 +107,14 @@ impl Deployer {
         Ok(warnings)
     }
 
+    /// The runner, unless this node forwards its calls. What it lacks must not count against a version.
+    async fn runner(&self) -> Result<Runner, String> {
+        match self.0.engine.missing_runtime() {
+            Some(why) if self.0.others.has_runtime() => Err(why),
+            _ => self.0.engine.runner().await,
+        }
+    }
+
     /// Fetches and loads versions on this node.
     pub(crate) async fn prepare_here(
         &self,
@@ -114,7 +122,7 @@ impl Deployer {
         functions: &[Prepared],
     ) -> PrepareFunctionsResponse {
         let mut report = PrepareFunctionsResponse::default();
-        let runner = match self.0.engine.runner().await {
+        let runner = match self.runner().await {
             Ok(runner) => runner,
             Err(why) => {
                 report.warnings.push(format!("{NO_RUNNER}: {why}"));
@@ -139,6 +147,8 @@ impl Deployer {
             match loaded.map_err(|error| error.reason) {
                 Ok(()) => {}
                 Err(reason @ (Reason::NotLoaded(_) | Reason::OutOfMemory(_))) => {
+                    let mut reason = reason.to_string();
+                    self.0.engine.explain(&mut reason);
                     report.refusals.push(format!("function `{name}`: {reason}"));
                 }
                 Err(reason) => {

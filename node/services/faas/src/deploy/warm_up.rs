@@ -82,6 +82,10 @@ impl WarmUp {
         while deployer.0.map.get().settings.is_none() {
             sleep(PAUSE).await;
         }
+        // Calls will probably be forwarded, and a runner that starts now would not see a repair.
+        if deployer.0.engine.missing_runtime().is_some() && deployer.0.map.get().nodes.len() > 1 {
+            return;
+        }
         let Ok(runner) = deployer.0.engine.runner().await else {
             return;
         };

@@ -88,6 +88,7 @@ impl Engine {
             report.problem.clone_from(why);
         }
         *self.0.report.lock() = report;
+        self.check_runtime();
         outcome
     }
 }

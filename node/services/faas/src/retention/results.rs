@@ -188,12 +188,12 @@ mod tests {
             (change, Explicit),
         ];
         for (call, kind) in &calls {
-            runs.once(&scope, call, *kind, || async { large.clone() })
+            runs.once(&scope, call, *kind, |_| async { large.clone() })
                 .await
                 .unwrap();
         }
 
-        let (mut progress, never) = (Progress::default(), || async {
+        let (mut progress, never) = (Progress::default(), |_| async {
             panic!("it has already run")
         });
         for (age_ms, limit, expected, explicit_bytes) in [

@@ -13,9 +13,9 @@ use yunbase_cli::dev_layout::Layout;
 const LAUNCHER_VARIABLE: &str = "YUNBASE_LAUNCHER_PID";
 const LAUNCHER_POLL: Duration = Duration::from_millis(200);
 
-/// Asks node `k`, which is the process `pid`, to stop.
+/// Asks node `k`, which is the process `pid`, to stop. After SIGTERM, it would wait a minute for running calls.
 pub(in crate::dev) fn request_stop(_layout: &Layout, _k: u16, pid: u32) {
-    send(pid, Signal::SIGTERM);
+    send(pid, Signal::SIGINT);
 }
 
 pub(in crate::dev) fn kill(pid: u32) {
