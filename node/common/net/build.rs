@@ -2,7 +2,8 @@
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=proto");
-    let descriptors = protox::compile(["proto/yunbase/peer/v1/node.proto"], ["proto"])?;
+    let files = ["node", "joining"].map(|name| format!("proto/yunbase/peer/v1/{name}.proto"));
+    let descriptors = protox::compile(files, ["proto"])?;
     tonic_prost_build::configure()
         .bytes(".")
         .compile_fds(descriptors)?;

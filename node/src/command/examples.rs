@@ -76,6 +76,7 @@ const EXAMPLES: &[&str] = &[
     "setup",
     "setup --url https://api.example.com --proxy --repo /mnt/backups --passphrase-file passphrase.txt",
     "setup --url http://192.0.2.1:7600 --no-backup",
+    "setup --grow 10.0.0.1",
     "site deploy dist",
     "status --check",
     "storage cp -r photos :photos/",

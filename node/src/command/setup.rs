@@ -1,7 +1,7 @@
 //! `yunbase setup`: makes an empty server a production node, from a few answers or flags.
 //!
 //! Everything is checked before the first change. Each step creates only what is missing, so a run can be repeated. It never
-//! replaces a key or a line of the configuration, and never writes to the backups of another cluster.
+//! replaces a key, and never writes to the backups of another cluster. Only `--grow` replaces lines of the configuration.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -11,6 +11,8 @@
 //! | `plan` | the checks, and the files to write |
 //! | `disk` | the checks for lost data and free space |
 //! | `steps` | creates the cluster, its backups and its alerts, and runs `doctor` |
+//! | `grow`, `join` | add servers to the cluster |
+//! | `token`, `inherited` | what passes between those two |
 //! | `client` | runs the other commands against the node |
 //! | `service` | systemd |
 
@@ -24,13 +26,18 @@ macro_rules! say {
 mod answers;
 mod client;
 mod disk;
+mod grow;
 mod host;
+mod inherited;
+mod join;
 mod plan;
 pub(super) mod service;
 mod settings;
 mod steps;
 mod terminal;
+mod token;
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, Command};
@@ -45,6 +52,24 @@ use super::recovery::{parsed, with_keys};
 
 /// The file with the variables for commands on the server. It is written only once the cluster exists.
 pub(super) const SHELL_VARIABLES: &str = "admin.env";
+
+/// The flags that describe a new cluster.
+const FOR_NEW_CLUSTER: [&str; 14] = [
+    "url",
+    "proxy",
+    "env",
+    "operator",
+    "operator_password_file",
+    "repo",
+    "no_backup",
+    "s3_key_id",
+    "s3_secret_file",
+    "recovery_file",
+    "passphrase_file",
+    "alert_url_file",
+    "alert_format",
+    "alert_secret_file",
+];
 
 #[derive(Args)]
 struct SetupArgs {
@@ -90,6 +115,9 @@ struct SetupArgs {
     /// File with the signing secret of a DingTalk or Feishu bot
     #[arg(long, value_name = "FILE", requires = "alert_url_file")]
     alert_secret_file: Option<PathBuf>,
+    /// Let other servers reach this one at that IP address, and print the command for each new server [default: its present or private address]
+    #[arg(long, value_name = "ADDRESS", conflicts_with = "join", conflicts_with_all = FOR_NEW_CLUSTER)]
+    grow: Option<Option<IpAddr>>,
     #[command(flatten)]
     change: ChangeArgs,
     #[command(flatten)]
@@ -101,6 +129,10 @@ pub(super) fn command() -> Command {
         SetupArgs::augment_args(Command::new("setup")),
         "The node's configuration; its folder gets the keys, and a flag of `serve`, such as --acme-email, adds a key to it [default: /etc/yunbase/yunbase.toml]",
     )
+    .mut_arg("join", |flag| {
+        let help = "Join the cluster of the server that ran --grow, with its token in YUNBASE_JOIN_TOKEN or --join-token-file";
+        flag.hide(false).value_name("HOST:PORT").help(help).conflicts_with_all(FOR_NEW_CLUSTER)
+    })
     .about("Set up this server: keys, configuration, HTTPS, backups, alerts and the service")
 }
 
@@ -117,6 +149,13 @@ async fn set_up(matches: &ArgMatches) -> Result<(), CliError> {
     let args: SetupArgs = parsed(matches)?;
     let ca_file = matches.try_get_one::<PathBuf>("ca-file").ok().flatten();
     let ca_file = ca_file.map(PathBuf::as_path);
+    if let Some(address) = args.grow {
+        let host = Host::inspect(matches).await?;
+        return Box::pin(grow::run(&args, host, address, ca_file)).await;
+    }
+    if let Some(member) = matches.get_one::<String>("join") {
+        return Box::pin(join::run(&args, matches, member, ca_file)).await;
+    }
     let planned = async {
         let host = Host::inspect(matches).await?;
         let answers = Answers::collect(&args, &host)?;
@@ -139,13 +178,15 @@ async fn set_up(matches: &ArgMatches) -> Result<(), CliError> {
         return Err(CliError::failed(unchanged()));
     }
     let outcome = Box::pin(steps::run(&mut plan, ca_file)).await;
-    let outcome = outcome.inspect_err(|_| {
-        terminal::tell(&say!(
-            "the setup has not finished; correct the error, and run the command again to continue",
-            "配置尚未完成；请排除错误后再次运行本命令，它会从中断处继续",
-        ));
-    })?;
+    let outcome = outcome.inspect_err(|_| terminal::tell(&unfinished()))?;
     outcome.report(&plan, args.output)
+}
+
+fn unfinished() -> String {
+    say!(
+        "the setup has not finished; correct the error, and run the command again to continue",
+        "配置尚未完成；请排除错误后再次运行本命令，它会从中断处继续",
+    )
 }
 
 fn unchanged() -> String {

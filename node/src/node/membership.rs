@@ -1,8 +1,9 @@
 //! How this node becomes a member: it writes the first records of a new cluster, or joins an existing one.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
-use tonic::transport::Endpoint;
+use tokio::net::TcpListener;
 use tonic::{Request, Status};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
@@ -12,7 +13,7 @@ use yunbase_base::cluster::records::{
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::{DataDir, Identity, LogLost, random_id};
-use yunbase_cluster::join::{JoinRefused, add_master_key, add_protocol, check_protocol};
+use yunbase_cluster::join::{JoinRefused, add_master_key, add_protocol, check_protocol, links};
 use yunbase_net::peer_proto::membership_client::MembershipClient;
 use yunbase_net::peer_proto::{JoinRequest, JoinResponse};
 use yunbase_net::tls::{Authority, JoinToken, NewKey, NodeCertificates};
@@ -24,9 +25,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 const JOIN_PAUSE: Duration = Duration::from_millis(200);
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+const DISK_FILE: &str = "disk";
 
 /// Writes the initial records when this node bootstraps a cluster.
 pub(crate) async fn found(
@@ -87,55 +86,79 @@ pub fn node_record(
     })
 }
 
+/// If this node is about to join, waits until it and the members reach each other.
+pub(super) async fn check_links(
+    config: &NodeConfig,
+    data: &DataDir,
+    peer_port: &TcpListener,
+) -> anyhow::Result<()> {
+    if config.join.is_empty() || data.identity()?.is_some() {
+        return Ok(());
+    }
+    let token = JoinToken::decode(config.join_token.as_deref().unwrap_or_default())?;
+    try_members(config, |member| {
+        links::check(member, &token, &config.peer_advertise, peer_port)
+    })
+    .await
+}
+
 /// Joins the cluster that `config` names: on return the identity and the certificates are on disk.
 pub(crate) async fn join(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Identity> {
     let token = JoinToken::decode(config.join_token.as_deref().unwrap_or_default())?;
     let disk_id = disk_id(data)?;
     let key = NewKey::generate()?;
-    let request = JoinRequest {
-        secret: token.secret.clone(),
-        disk_id: disk_id.clone(),
-        certificate_request: key.request.clone().into(),
-        peer_address: config.peer_advertise.clone(),
-        http_address: config.http_advertise.clone(),
-        zone: config.zone.clone(),
-    };
+    let response =
+        try_members(config, |member| ask(member, &token, &disk_id, &key, config)).await?;
+    settle(data, &token, key, response, disk_id)
+}
+
+/// Repeats `attempt` with each member of the configuration, until one accepts or refuses.
+async fn try_members<'a, T, F: Future<Output = Result<T, Status>>>(
+    config: &'a NodeConfig,
+    attempt: impl Fn(&'a str) -> F,
+) -> anyhow::Result<T> {
     let given_up = Instant::now() + JOIN_TIMEOUT;
-    let mut last = String::new();
+    let mut reasons = vec![String::new(); config.join.len()];
     while Instant::now() < given_up {
-        for address in &config.join {
-            match ask(address, &token, request.clone(), config).await {
-                Ok(response) => return settle(data, &token, key, response, disk_id),
+        for (member, reason) in config.join.iter().zip(&mut reasons) {
+            match attempt(member).await {
+                Ok(value) => return Ok(value),
                 Err(status) if status.code() == tonic::Code::PermissionDenied => {
-                    return Err(JoinRefused(format!("{address}: {}", status.message())).into());
+                    return Err(JoinRefused(format!("{member}: {}", status.message())).into());
                 }
-                Err(status) => last = format!("{address}: {}", status.message()),
+                Err(status) if status.message() == reason => {}
+                Err(status) => {
+                    tracing::info!(member, reason = status.message(), "cannot join yet");
+                    status.message().clone_into(reason);
+                }
             }
         }
         tokio::time::sleep(JOIN_PAUSE).await;
     }
     anyhow::bail!(
-        "no member admitted this node within {} s; last response: {last}",
-        JOIN_TIMEOUT.as_secs()
+        "no member admitted this node within {} s; last response: {}",
+        JOIN_TIMEOUT.as_secs(),
+        reasons.join("; ")
     )
 }
 
-async fn ask(
+/// Asks one member to admit this disk and to certify `key`.
+pub(crate) async fn ask(
     address: &str,
     token: &JoinToken,
-    request: JoinRequest,
+    disk_id: &str,
+    key: &NewKey,
     config: &NodeConfig,
 ) -> Result<JoinResponse, Status> {
-    let endpoint = Endpoint::from_shared(format!("https://{address}"))
-        .and_then(|endpoint| endpoint.tls_config(token.client()))
-        .map_err(|error| Status::invalid_argument(error.to_string()))?
-        .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(ANSWER_TIMEOUT);
-    let channel = endpoint
-        .connect()
-        .await
-        .map_err(|error| Status::unavailable(format!("{error:?}")))?;
-    let mut request = Request::new(request);
+    let channel = links::connect(address, token.client()).await?;
+    let mut request = Request::new(JoinRequest {
+        secret: token.secret.clone(),
+        disk_id: disk_id.to_owned(),
+        certificate_request: key.request.clone().into(),
+        peer_address: config.peer_advertise.clone(),
+        http_address: config.http_advertise.clone(),
+        zone: config.zone.clone(),
+    });
     add_protocol(request.metadata_mut());
     add_master_key(request.metadata_mut(), config.security.master_key.as_ref());
     let response = MembershipClient::new(channel).join(request).await?;
@@ -143,7 +166,8 @@ async fn ask(
     Ok(response.into_inner())
 }
 
-fn settle(
+/// Stores the certificates and the identity of an admitted node.
+pub(crate) fn settle(
     data: &DataDir,
     token: &JoinToken,
     key: NewKey,
@@ -173,12 +197,16 @@ fn settle(
 
 /// The marker of this disk, drawn at its first use, so that asking twice is recognised as one node: one that still has its
 /// log, which the marker is left in first.
-fn disk_id(data: &DataDir) -> Result<String, LogLost> {
-    let path = data.path().join("disk");
-    let known: Option<String> = yunbase_base::durable_file::read(&path, "disk", 1)?;
+pub(crate) fn disk_id(data: &DataDir) -> Result<String, LogLost> {
+    let known = known_disk_id(data.path())?;
     let id = data.claim_log(known.as_deref())?;
     if known.is_none() {
-        yunbase_base::durable_file::write(&path, "disk", 1, &id)?;
+        yunbase_base::durable_file::write(&data.path().join(DISK_FILE), DISK_FILE, 1, &id)?;
     }
     Ok(id)
+}
+
+/// The marker, if an earlier attempt to join has drawn one.
+pub(crate) fn known_disk_id(data_dir: &Path) -> std::io::Result<Option<String>> {
+    yunbase_base::durable_file::read(&data_dir.join(DISK_FILE), DISK_FILE, 1)
 }

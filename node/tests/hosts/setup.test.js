@@ -70,6 +70,9 @@ test('bad answers change nothing', SLOW, async () => {
     [[...trial, '--operator-password-file', write('short.txt', 'short')], 2, /at least 10/],
     [[...trial, '--metrics-token', 'in-the-open'], 2, /--metrics-token-file/],
     [[...trial, '--bootstrap'], 2, /does not apply/],
+    [[...trial, '--grow'], 2, /cannot be used with/],
+    [[`--join=127.0.0.1:${PORT + 9}`], 2, /needs a token/],
+    [[`--join=127.0.0.1:${PORT + 9}`, '--join-token=in-the-open'], 2, /--join-token-file/],
     [[...trial, '--total-memory-mib', '7'], 2, /total_memory_mib/],
     [[...trial, '--alert-url-file', write('ftp.txt', 'ftp://127.0.0.1/in-the-open')], 2, /webhook/],
     [['--url', shop.url, '--repo', REPO], 2, /needs a passphrase/],
@@ -160,6 +163,20 @@ test('the owner can sign in, and a second run keeps the keys and all changes', S
   assert.deepEqual(kept(), earlier);
   assert.match(await cli('policy', 'show'), /"shared_workers","value":"false"/);
   assert.match(await cli('alert', 'list'), /"language":"zh"/);
+
+  await t.test('growing warns of the backup folder, and revokes its earlier lines', async () => {
+    const grow = () => run(BINARY, ['setup', '--config', shop.config, '--grow=127.0.0.1']);
+    const runs = [await grow(), await grow()];
+    assert.match(runs[0].stderr, /warning: backups go to the folder/);
+    const [revoked, valid] = runs.map((one) => ({ YUNBASE_JOIN_TOKEN: one.stdout.match(/yb2\S+/)[0] }));
+    const second = server('second', PORT + 30);
+    const join = [...second.flags, `--http-address=127.0.0.1:${PORT + 30}`, `--join=127.0.0.1:${PORT + 1}`];
+    await refused(join, 3, /was replaced/, revoked);
+    assert.match((await run(BINARY, join, { env: valid })).stderr, /is node 2[^]*yunbase serve --config/);
+    assert.doesNotMatch(second.read('yunbase.toml'), /join|zone/);
+    assert.equal(second.read('admin.env'), shop.read('admin.env').replaceAll(shop.etc, second.etc).replace(shop.url, second.url));
+    await cli('cluster', 'remove', '2');
+  });
 
   await t.test('refusals name their cause, and a logout names the operator who remains', async () => {
     const env = { YUNBASE_TARGET: shop.url, YUNBASE_ENV: 'prod' };

@@ -7,6 +7,7 @@
 use std::io;
 use std::time::Duration;
 
+use futures::StreamExt as _;
 use http::Uri;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -39,36 +40,51 @@ pub struct Lanes {
 
 /// Splits a port into its lanes.
 pub fn split(listener: TcpListener) -> Lanes {
+    split_extensible(listener).0
+}
+
+/// The same. A listener that is sent to the channel feeds these lanes too.
+#[doc(hidden)]
+pub fn split_extensible(listener: TcpListener) -> (Lanes, mpsc::Sender<TcpListener>) {
     let (to_prompt, prompt) = mpsc::channel(WAITING_MAX);
     let (to_bulk, bulk) = mpsc::channel(WAITING_MAX);
-    let accept = async move {
-        loop {
-            let (stream, _) = match listener.accept().await {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    tracing::warn!(%error, "failed to accept a peer connection");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
-                    continue;
-                }
-            };
-            let (to_prompt, to_bulk) = (to_prompt.clone(), to_bulk.clone());
-            tokio::spawn(async move {
-                match tokio::time::timeout(FIRST_BYTE_TIMEOUT, lane_of(stream)).await {
-                    // When the lane is closed the node is stopping.
-                    Ok(Ok((stream, true))) => drop(to_bulk.send(Ok(stream)).await),
-                    Ok(Ok((stream, false))) => drop(to_prompt.send(Ok(stream)).await),
-                    Ok(Err(error)) => {
-                        tracing::debug!(%error, "peer connection failed before sending data");
-                    }
-                    Err(_) => tracing::debug!("peer connection sent no data"),
-                }
-            });
-        }
-    };
-    Lanes {
+    let (add, added) = mpsc::channel(1);
+    let listeners = futures::stream::iter([listener]).chain(ReceiverStream::new(added));
+    let serve = move |listener| accept(listener, to_prompt.clone(), to_bulk.clone());
+    let lanes = Lanes {
         prompt: ReceiverStream::new(prompt),
         bulk: ReceiverStream::new(bulk),
-        accept: Box::pin(accept),
+        accept: Box::pin(listeners.for_each_concurrent(None, serve)),
+    };
+    (lanes, add)
+}
+
+async fn accept(
+    listener: TcpListener,
+    to_prompt: mpsc::Sender<io::Result<TcpStream>>,
+    to_bulk: mpsc::Sender<io::Result<TcpStream>>,
+) {
+    loop {
+        let (stream, _) = match listener.accept().await {
+            Ok(accepted) => accepted,
+            Err(error) => {
+                tracing::warn!(%error, "failed to accept a peer connection");
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+                continue;
+            }
+        };
+        let (to_prompt, to_bulk) = (to_prompt.clone(), to_bulk.clone());
+        tokio::spawn(async move {
+            match tokio::time::timeout(FIRST_BYTE_TIMEOUT, lane_of(stream)).await {
+                // When the lane is closed the node is stopping.
+                Ok(Ok((stream, true))) => drop(to_bulk.send(Ok(stream)).await),
+                Ok(Ok((stream, false))) => drop(to_prompt.send(Ok(stream)).await),
+                Ok(Err(error)) => {
+                    tracing::debug!(%error, "peer connection failed before sending data");
+                }
+                Err(_) => tracing::debug!("peer connection sent no data"),
+            }
+        });
     }
 }
 
@@ -100,8 +116,6 @@ pub fn bulk_channel(endpoint: &Endpoint) -> Channel {
 
 #[cfg(test)]
 mod tests {
-    use futures::StreamExt as _;
-
     use super::*;
 
     #[tokio::test]

@@ -80,6 +80,7 @@ test('a new node gets its command, and is welcomed', async ({ page }) => {
   await expect(page.getByRole('link', { name: /^Up Node 1/ })).toBeVisible();
   await expectFits(page);
   await page.getByRole('button', { name: 'Add node' }).click();
+  await expect(page.getByText('yunbase setup --grow')).toBeVisible();
   await page.getByLabel('New node address').fill('10.0.0.4');
   await page.getByRole('button', { name: 'Generate command' }).click();
   await expect(page.getByText('YUNBASE_JOIN_TOKEN=yb1.c.s.00 \\ yunbase serve')).toBeVisible();

@@ -1,6 +1,11 @@
 //! Joining a cluster: the server side on every member, and the client side on a new node.
 
+mod invitations;
+pub mod links;
+mod service;
+
 use std::sync::Arc;
+use std::time::Instant;
 use yunbase_base::cluster::lifecycle::{FIRST_LEVEL, supported_level};
 
 use tonic::metadata::MetadataMap;
@@ -24,6 +29,9 @@ use yunbase_net::peer_proto::{
 use yunbase_net::peers::PeerAuth;
 use yunbase_net::tls::Authority;
 
+pub use self::invitations::INVITATIONS_MAX;
+use self::invitations::Invitations;
+pub use self::service::JoiningService;
 use super::digest::{DigestError, ReplicaState};
 use super::inspect::Inspect as _;
 use super::join_tokens;
@@ -41,6 +49,7 @@ pub struct MembershipService {
     map: SharedMap,
     pub(crate) peers: Arc<PeerCalls>,
     peer_auth: PeerAuth,
+    invitations: Invitations,
     audit: Arc<Audit>,
     now_ms: fn() -> i64,
 }
@@ -60,8 +69,22 @@ impl MembershipService {
             map,
             peers,
             peer_auth,
+            invitations: Invitations::default(),
             audit,
             now_ms,
+        }
+    }
+
+    async fn check_token(&self, secret: &str) -> Result<(), Status> {
+        if self.map.get().settings.is_none() {
+            return Err(not_founded());
+        }
+        let is_valid = join_tokens::is_valid(&self.store, &self.map, secret, (self.now_ms)());
+        match is_valid.await.map_err(unavailable)? {
+            true => Ok(()),
+            false => Err(Status::permission_denied(
+                "the join token is not valid for this cluster, has expired or was revoked; get a new one with `yunbase cluster token` or `yunbase setup --grow`",
+            )),
         }
     }
 
@@ -128,21 +151,14 @@ impl Membership for MembershipService {
         let from = request.remote_addr().map(|from| from.ip().to_string());
         let (metadata, _, request) = request.into_parts();
         let map = self.map.get();
-        let settings = map
-            .settings
-            .as_ref()
-            .ok_or_else(|| Status::unavailable("the cluster has not been bootstrapped yet"))?;
-        let unavailable = |failure: Failure| Status::unavailable(failure.to_string());
-        let is_valid =
-            join_tokens::is_valid(&self.store, &self.map, &request.secret, (self.now_ms)());
-        if !is_valid.await.map_err(unavailable)? {
-            return Err(Status::permission_denied(
-                "the join token is not valid for this cluster, has expired or was revoked; get a new one with `yunbase cluster token`",
-            ));
+        let settings = map.settings.as_ref().ok_or_else(not_founded)?;
+        if !self
+            .invitations
+            .admits(&request.secret, &request.disk_id, Instant::now())
+        {
+            self.check_token(&request.secret).await?;
         }
-        let well_formed_id = request.disk_id.len() == 32
-            && request.disk_id.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if !well_formed_id || request.peer_address.is_empty() {
+        if !is_disk_id(&request.disk_id) || request.peer_address.is_empty() {
             return Err(Status::invalid_argument(
                 "a joining node must specify its disk and its peer address",
             ));
@@ -156,6 +172,8 @@ impl Membership for MembershipService {
             let node = u64::try_from(removed.record.id).unwrap_or(0);
             return Err(Status::permission_denied(WasRemoved(node).to_string()));
         }
+        self.invitations
+            .discard_keys(&request.secret, Instant::now());
         let record = self
             .admit(&request, from.unwrap_or_default())
             .await
@@ -208,6 +226,22 @@ impl Membership for MembershipService {
             Err(error) => Err(Status::internal(error.to_string())),
         }
     }
+}
+
+fn not_founded() -> Status {
+    Status::unavailable("the cluster has not been bootstrapped yet")
+}
+
+#[allow(
+    clippy::needless_pass_by_value,
+    reason = "its shape is that of `map_err`"
+)]
+fn unavailable(failure: Failure) -> Status {
+    Status::unavailable(failure.to_string())
+}
+
+fn is_disk_id(text: &str) -> bool {
+    text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// The metadata key under which both sides of a join state their peer protocol. Release 0.1.0 does not send it.

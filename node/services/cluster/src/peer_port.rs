@@ -4,6 +4,7 @@ use crate::balancer::LoadService;
 use crate::divergence::CheckService;
 use std::time::Duration;
 use yunbase_net::peer_proto::loads_server::LoadsServer;
+use yunbase_net::peer_proto::pulse_server::PulseServer;
 use yunbase_net::peer_proto::replica_checks_server::ReplicaChecksServer;
 
 use futures::TryStreamExt as _;
@@ -18,6 +19,7 @@ use yunbase_faas::PeerFunctions;
 use yunbase_files::blobs::server::ChunkService;
 use yunbase_insight::PeerInsight;
 use yunbase_net::connections::traffic::PeerSocket;
+use yunbase_net::joining_proto::joining_server::JoiningServer;
 use yunbase_net::lanes::Incoming;
 use yunbase_net::peer_proto::{
     chunks_server, first_attempts_server, forward_server, functions_server, membership_server,
@@ -26,7 +28,7 @@ use yunbase_net::peers::PeerAuth;
 use yunbase_net::tls::NodeCertificates;
 use yunbase_router::forward::ForwardServer;
 
-use crate::join::MembershipService;
+use crate::join::JoiningService;
 
 /// Largest message between peers.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
@@ -64,18 +66,21 @@ impl PeerPort {
         lane: Incoming,
         raft: PeerService,
         forward: ForwardServer,
-        membership: MembershipService,
+        joining: JoiningService,
     ) -> BoxFuture<'static, ()> {
         let forward = forward_server::ForwardServer::new(forward)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
+        let membership = joining.membership.clone();
         let checks = CheckService(membership.peers.router().clone());
         let loads = LoadService(membership.peers.router().clone());
         let routes = Routes::new(self.for_members(raft))
             .add_service(self.for_members(LoadsServer::new(loads)))
+            .add_service(self.for_members(PulseServer::from_arc(membership.peers.pulses.clone())))
             .add_service(self.for_members(forward))
             .add_service(self.for_members(ReplicaChecksServer::new(checks)))
-            .add_service(membership_server::MembershipServer::new(membership));
+            .add_service(membership_server::MembershipServer::from_arc(membership))
+            .add_service(JoiningServer::new(joining));
         self.serve("raft", lane, routes)
     }
 

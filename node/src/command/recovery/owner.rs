@@ -16,7 +16,7 @@ pub(in crate::command) struct Owner {
 }
 
 /// Creates a private file beside `path`, in place of one that an interrupted run has left.
-pub(super) fn partial_of(path: &Path) -> io::Result<(PathBuf, File)> {
+pub(in crate::command) fn partial_of(path: &Path) -> io::Result<(PathBuf, File)> {
     let mut partial = path.as_os_str().to_owned();
     partial.push(".yunbase-partial");
     // If it stays, the next call fails with the reason.

@@ -19,7 +19,9 @@ use crate::command::recovery::absolute;
 
 const ENV: &str = "prod";
 const OPERATOR: &str = "admin";
+pub(super) const RECOVERY_FILE: &str = "yunbase.recovery";
 
+#[derive(Default)]
 pub(super) struct Answers {
     /// Whether the questions were asked.
     pub(super) is_interview: bool,
@@ -158,7 +160,7 @@ impl Answers {
         let url = args.url.as_ref().or(host.flags.get("public_url"));
         let recovery_file = match &args.recovery_file {
             Some(file) => absolute(file)?,
-            None => host.beside_config("yunbase.recovery"),
+            None => host.beside_config(RECOVERY_FILE),
         };
         let webhook = match read(args.alert_url_file.as_deref())? {
             Some(url) => {

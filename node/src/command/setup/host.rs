@@ -48,7 +48,11 @@ fn flags(matches: &ArgMatches) -> Result<Settings, CliError> {
             continue;
         };
         let (name, flag) = (key.name, key.flag());
-        if is_for_first_start(name) {
+        let is_for_join = name.starts_with("join") && matches.contains_id("join");
+        if is_for_join && !key.secret {
+            continue;
+        }
+        if is_for_first_start(name) && !is_for_join {
             return Err(CliError::usage(say!(
                 "--{flag} does not apply to `setup`, which creates the cluster itself",
                 "--{flag} 不适用于 `setup`，它会自行创建集群",

@@ -16,10 +16,10 @@ use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_warning;
 use yunbase_cli::read_secret;
 
-use super::answers::Answers;
+use super::answers::{Answers, RECOVERY_FILE};
 use super::host::{Host, Settings, is_used, needs_root};
 use super::terminal::tell;
-use super::{service, settings};
+use super::{inherited, service, settings};
 use crate::command::recovery::lineage::Lineage;
 use crate::command::recovery::machine::set_sample_aside;
 use crate::command::recovery::owner::Owner;
@@ -46,20 +46,28 @@ pub(super) struct Plan {
     keys: BTreeMap<PathBuf, bool>,
 }
 
-fn parse(settings: &Settings) -> Result<NodeConfig, CliError> {
+pub(super) fn parse(settings: &Settings) -> Result<NodeConfig, CliError> {
     let config = Layers::of(settings).and_then(|layers| NodeConfig::from_layers(&layers));
     config.map_err(misconfigured)
 }
 
-/// The keys that a new node gets unless they are set.
-fn defaults(host: &Host, given: &Settings) -> Result<Vec<(&'static str, String)>, CliError> {
-    let master_key = host.beside_config("master.key").display().to_string();
-    let mut defaults = vec![
-        ("data_dir", host.data_dir.display().to_string()),
-        ("master_key_file", master_key),
-        ("metrics_address", "127.0.0.1:7603".to_owned()),
-        ("restrict_wechat_urls", "true".to_owned()),
-    ];
+/// The keys that a new node gets unless they are set. Some are chosen only by the first node of a cluster.
+fn defaults(
+    host: &Host,
+    given: &Settings,
+    is_first: bool,
+) -> Result<Vec<(&'static str, String)>, CliError> {
+    let mut defaults = vec![("data_dir", host.data_dir.display().to_string())];
+    if is_first {
+        defaults.extend([
+            (
+                "master_key_file",
+                host.beside_config("master.key").display().to_string(),
+            ),
+            ("metrics_address", "127.0.0.1:7603".to_owned()),
+            ("restrict_wechat_urls", "true".to_owned()),
+        ]);
+    }
     if let Some(runtime) =
         std::env::var_os("YUNBASE_FUNCTIONS_RUNTIME").filter(|path| !path.is_empty())
     {
@@ -114,7 +122,106 @@ pub(super) fn append(path: &Path, lines: &str) -> Result<(), CliError> {
     write().map_err(cannot("write", path))
 }
 
+fn refuse_first_start_keys(settings: &Settings) -> Result<(), CliError> {
+    if let Some(name) = settings.keys().find(|name| is_for_first_start(name)) {
+        let message = say!(
+            "the configuration has the key {name}, but `setup` creates or joins the cluster itself; remove the `bootstrap` and `join` keys",
+            "配置文件中有 {name}，但 `setup` 会自行创建或加入集群；请删除 `bootstrap` 和 `join` 开头的配置项",
+        );
+        return Err(CliError::new(Exit::Conflict, message));
+    }
+    Ok(())
+}
+
+/// Returns the address at which this machine reaches the node.
+fn check_config(host: &Host, config: &NodeConfig) -> Result<SocketAddr, CliError> {
+    if let Some((name, reason)) = config.mistakes().first().filter(|_| host.is_new) {
+        return Err(CliError::usage(format!("{name}: {reason}")));
+    }
+    let listens = &config.http_address;
+    let address = listens
+        .to_socket_addrs()
+        .ok()
+        .and_then(|mut all| all.next());
+    address.map(settings::reachable).ok_or_else(|| {
+        CliError::usage(say!(
+            "http_address `{listens}` is not of the form IP:PORT",
+            "http_address `{listens}` 不是 IP:端口 的形式",
+        ))
+    })
+}
+
 impl Plan {
+    /// The plan of a member, which adds nothing.
+    pub(super) fn of_member(host: Host) -> Result<Self, CliError> {
+        let settings = host.written.clone().unwrap_or_default();
+        let config = parse(&settings)?;
+        Self::without_answers(host, Settings::new(), settings, config)
+    }
+
+    /// The plan of a server that joins with the settings of a `cluster`, by default at the address `peer`.
+    pub(super) fn to_join(
+        host: Host,
+        cluster: Settings,
+        peer: SocketAddr,
+    ) -> Result<Self, CliError> {
+        let mut settings = host.written.clone().unwrap_or_default();
+        refuse_first_start_keys(&settings)?;
+        let mut added = settings::requested(&settings, &host.flags, None, false)?;
+        // The default of `http_advertise` is for a single server.
+        added.retain(|name, _| host.flags.contains_key(name));
+        settings.extend(added.clone());
+        for (name, value) in defaults(&host, &settings, false)? {
+            added.insert(name.to_owned(), value);
+        }
+        added.extend(inherited::adapt(
+            cluster,
+            &settings,
+            &host.config_path,
+            peer,
+        )?);
+        settings.extend(added.clone());
+        // Parsing reads the files of these keys, which arrive after the checks.
+        let awaited = ["master_key_file", "metrics_token_file", "acme_eab_"];
+        let mut present = settings.clone();
+        present.retain(|name, _| !awaited.iter().any(|prefix| name.starts_with(prefix)));
+        let plan = Self::without_answers(host, added, settings, parse(&present)?)?;
+        plan.check_paths()?;
+        plan.check_space()?;
+        plan.check_ports()?;
+        Ok(plan)
+    }
+
+    fn without_answers(
+        host: Host,
+        added: Settings,
+        settings: Settings,
+        config: NodeConfig,
+    ) -> Result<Self, CliError> {
+        let is_https = config
+            .public_url
+            .as_ref()
+            .is_some_and(|url| url.starts_with("https://"));
+        Ok(Self {
+            answers: Answers {
+                has_proxy: is_https && config.security.certificate.is_none(),
+                recovery_file: host.beside_config(RECOVERY_FILE),
+                ..Answers::default()
+            },
+            address: check_config(&host, &config)?,
+            keys: BTreeMap::new(),
+            host,
+            added,
+            settings,
+            config,
+        })
+    }
+
+    /// Whether the run is that of `--join` or `--grow`, which ask for no environment.
+    fn is_growth(&self) -> bool {
+        self.answers.env.is_empty()
+    }
+
     pub(super) async fn check(host: Host, answers: Answers) -> Result<Self, CliError> {
         let mut settings = host.written.clone().unwrap_or_default();
         let (url, has_proxy) = (answers.url.as_ref(), answers.has_proxy);
@@ -122,14 +229,8 @@ impl Plan {
         settings.extend(added.clone());
         let mut keys = BTreeMap::<PathBuf, bool>::new();
         if host.cluster.is_none() {
-            if let Some(name) = settings.keys().find(|name| is_for_first_start(name)) {
-                let message = say!(
-                    "the configuration has the key {name}, but `setup` creates the cluster itself; remove the `bootstrap` and `join` keys",
-                    "配置文件中有 {name}，但 `setup` 会自行创建集群；请删除 `bootstrap` 和 `join` 开头的配置项",
-                );
-                return Err(CliError::new(Exit::Conflict, message));
-            }
-            for (name, value) in defaults(&host, &settings)? {
+            refuse_first_start_keys(&settings)?;
+            for (name, value) in defaults(&host, &settings, true)? {
                 added.insert(name.to_owned(), value);
             }
             settings.extend(added.clone());
@@ -151,20 +252,7 @@ impl Plan {
         let mut present = settings.clone();
         present.retain(|_, value| !keys.contains_key(Path::new(value.as_str())));
         let config = parse(&present)?;
-        if let Some((name, reason)) = config.mistakes().first().filter(|_| host.is_new) {
-            return Err(CliError::usage(format!("{name}: {reason}")));
-        }
-        let listens = &config.http_address;
-        let address = listens
-            .to_socket_addrs()
-            .ok()
-            .and_then(|mut all| all.next());
-        let address = address.map(settings::reachable).ok_or_else(|| {
-            CliError::usage(say!(
-                "http_address `{listens}` is not of the form IP:PORT",
-                "http_address `{listens}` 不是 IP:端口 的形式",
-            ))
-        })?;
+        let address = check_config(&host, &config)?;
         let plan = Self {
             host,
             answers,
@@ -422,7 +510,7 @@ impl Plan {
                         "--{other} 与 --{flag}（{address}）会使用同一个端口；请为其中之一改用其他端口",
                     );
                 }
-                if flag == "http-address" && !self.answers.has_proxy {
+                if flag == "http-address" && !self.answers.has_proxy && !self.is_growth() {
                     message.push_str(&say!(
                         ", or add --proxy if a web server has this port",
                         "；如果该端口由 Web 服务器占用，请加上 --proxy",
@@ -459,7 +547,7 @@ impl Plan {
                 tell(&format!("  {line}"));
             }
         }
-        if self.added.contains_key("acme_domains") {
+        if self.added.contains_key("acme_domains") && !self.is_growth() {
             tell(&say!(
                 "order a certificate, which accepts the terms of its authority",
                 "申请证书（即表示接受证书颁发机构的条款）",
@@ -478,6 +566,7 @@ impl Plan {
         for key in KEYS
             .iter()
             .filter(|key| !self.settings.contains_key(key.name))
+            .filter(|key| key.name != "join_token" || !self.is_growth())
         {
             let (variable, name) = (key.variable(), key.name);
             if std::env::var_os(&variable).is_some_and(|value| !value.is_empty()) {

@@ -172,10 +172,10 @@ pub(super) fn free_mib() -> Option<u64> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn settings(text: &str) -> Settings {
+    pub(in crate::command::setup) fn settings(text: &str) -> Settings {
         let pairs = text.split(' ').filter_map(|pair| pair.split_once('='));
         pairs
             .map(|(name, value)| (name.to_owned(), value.to_owned()))

@@ -17,7 +17,7 @@ use yunbase_cli::output::{Format, OutputArgs, print_note, print_warning};
 use super::answers::Webhook;
 use super::client::{Client, MemoryFile, clear_variables};
 use super::plan::{BACKUP_PASSWORD, Plan, SECRET_ID, SECRET_KEY, append, new_key};
-use super::terminal::tell;
+use super::terminal::{tell, tell_steps};
 use super::{SHELL_VARIABLES, service};
 use crate::command::recovery::cannot;
 use crate::command::recovery::machine::{install_runtime, lock_folder};
@@ -26,10 +26,10 @@ use crate::config::CertificateSource;
 
 const FIRST_PASSWORD: &str = "first.password";
 const RECEIVER: &str = "ops";
-const SHOW_SCHEDULE: [&str; 3] = ["backup", "schedule", "show"];
+pub(super) const SHOW_SCHEDULE: [&str; 3] = ["backup", "schedule", "show"];
 const START_TIMEOUT: Duration = Duration::from_secs(600);
 /// For the first backup and the certificate. `doctor` reports what takes longer.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// The node looks for a new recovery file every few seconds.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -43,7 +43,7 @@ pub(super) struct Outcome {
 }
 
 /// Calls `is_done` until it returns true or `timeout` has passed, and returns its last answer.
-async fn wait(
+pub(super) async fn wait(
     timeout: Duration,
     mut is_done: impl AsyncFnMut() -> Result<bool, CliError>,
 ) -> Result<bool, CliError> {
@@ -57,7 +57,8 @@ async fn wait(
     Ok(true)
 }
 
-pub(super) async fn run(plan: &mut Plan, ca_file: Option<&Path>) -> Result<Outcome, CliError> {
+/// Creates the folders, installs the runtime, and stops a service whose settings change. Returns the lock of the data directory.
+pub(super) async fn prepare(plan: &mut Plan) -> Result<File, CliError> {
     let lock = plan.host.lock.take();
     let (plan, host) = (&*plan, &plan.host);
     let mut must_stop = host.is_new || !plan.added.is_empty();
@@ -84,6 +85,12 @@ pub(super) async fn run(plan: &mut Plan, ca_file: Option<&Path>) -> Result<Outco
     if host.has_service && must_stop {
         service::stop()?;
     }
+    Ok(lock)
+}
+
+pub(super) async fn run(plan: &mut Plan, ca_file: Option<&Path>) -> Result<Outcome, CliError> {
+    let lock = prepare(plan).await?;
+    let (plan, host) = (&*plan, &plan.host);
     // Before the configuration, which without the marker means that the data was lost.
     if host.is_new {
         let marker = host.unfinished_marker();
@@ -172,7 +179,7 @@ async fn add_owner(plan: &Plan, client: &Client) -> Result<(), CliError> {
 }
 
 /// Starts the node with its configuration. Without systemd it returns the node, which runs only until the end of the setup.
-async fn start(plan: &Plan, lock: &File) -> Result<Option<TemporaryNode>, CliError> {
+pub(super) async fn start(plan: &Plan, lock: &File) -> Result<Option<TemporaryNode>, CliError> {
     let host = &plan.host;
     if !host.is_running {
         tell(&say!("starting the node", "正在启动节点"));
@@ -212,7 +219,7 @@ async fn start(plan: &Plan, lock: &File) -> Result<Option<TemporaryNode>, CliErr
 }
 
 /// A port with a certificate answers plain HTTP only to its trusted proxies, which by default are this machine.
-fn target(plan: &Plan) -> String {
+pub(super) fn target(plan: &Plan) -> String {
     let trusted = plan.settings.get("trusted_proxies");
     let is_trusted =
         plan.address.ip().is_loopback() && trusted.is_none_or(|list| list.contains("127.0.0."));
@@ -222,7 +229,7 @@ fn target(plan: &Plan) -> String {
     }
 }
 
-fn client_of(plan: &Plan, ca_file: Option<&Path>) -> Client {
+pub(super) fn client_of(plan: &Plan, ca_file: Option<&Path>) -> Client {
     let mut variables = plan.key_variables();
     variables.extend(ca_file.map(|file| ("YUNBASE_CA_FILE", OsString::from(file))));
     Client {
@@ -380,16 +387,48 @@ fn write_shell_variables(
     variables.retain(|(name, _)| {
         !present.contains(&format!("{name}=")) || has_moved && *name == "YUNBASE_TARGET"
     });
-    let lines = variables.iter().map(|(name, value)| {
-        let value = value.to_string_lossy().replace('\'', r"'\''");
-        format!("export {name}='{value}'\n")
-    });
+    let lines = variables
+        .iter()
+        .map(|(name, value)| export(name, &value.to_string_lossy()));
     let lines: String = lines.collect();
     match path.exists() {
         true if lines.is_empty() => Ok(()),
         true => append(&path, &lines),
         false => create_private(plan, &path, &lines),
     }
+}
+
+/// The line of a shell script that sets a variable.
+pub(super) fn export(name: &str, value: &str) -> String {
+    format!("export {name}='{}'\n", value.replace('\'', r"'\''"))
+}
+
+pub(super) fn variables_step(file: &str) -> String {
+    say!(
+        "for commands on this server, first run: . {file}",
+        "要在这台服务器上执行命令，请先运行：. {file}",
+    )
+}
+
+/// What the owner must do before apps reach the node.
+pub(super) fn serving_steps(plan: &Plan) -> Vec<String> {
+    let (host, url) = (&plan.host, plan.config.public_url.clone());
+    let (config, user) = (host.config_path.display(), host.owner.name());
+    let mut to_do = Vec::new();
+    if !host.has_service && !host.is_running {
+        to_do.push(say!(
+                "start the node as user {user}, now and at each boot, because no systemd service does: yunbase serve --config {config}",
+                "没有 systemd 服务，请自行以用户 {user} 启动节点，并设为开机启动：yunbase serve --config {config}",
+            ));
+    }
+    if plan.answers.has_proxy {
+        let (url, address) = (url.unwrap_or_else(|| target(plan)), plan.address);
+        to_do.push(say!(
+                "have the proxy forward {url} to http://{address}, with WebSockets and the original Host header",
+                "让反向代理把 {url} 转发到 http://{address}，并支持 WebSocket、保留原始的 Host 请求头",
+            ));
+    }
+    to_do
 }
 
 impl Outcome {
@@ -402,26 +441,13 @@ impl Outcome {
         let password_file = existing(&host.beside_config(FIRST_PASSWORD));
         let recovery_file = existing(&answers.recovery_file);
         let variables = host.beside_config(SHELL_VARIABLES).display().to_string();
-        let (config, user) = (host.config_path.display().to_string(), host.owner.name());
+        let config = host.config_path.display().to_string();
         let is_running = host.has_service || host.is_running;
         let operator = self.operators.iter().find(|one| **one == answers.operator);
         let operator = operator.or(self.operators.first());
         let operator = operator.unwrap_or(&answers.operator);
 
-        let mut to_do = Vec::new();
-        if !is_running {
-            to_do.push(say!(
-                "start the node as user {user}, now and at each boot, because no systemd service does: yunbase serve --config {config}",
-                "没有 systemd 服务，请自行以用户 {user} 启动节点，并设为开机启动：yunbase serve --config {config}",
-            ));
-        }
-        if answers.has_proxy {
-            let address = plan.address;
-            to_do.push(say!(
-                "have the proxy forward {url} to http://{address}, with WebSockets and the original Host header",
-                "让反向代理把 {url} 转发到 http://{address}，并支持 WebSocket、保留原始的 Host 请求头",
-            ));
-        }
+        let mut to_do = serving_steps(plan);
         if let Some(file) = recovery_file
             .as_ref()
             .filter(|_| answers.passphrase.is_some())
@@ -445,23 +471,20 @@ impl Outcome {
             "to deploy from your computer, first run: yunbase login --target {url} --username {operator}",
             "要从你的电脑部署，请先运行：yunbase login --target {url} --username {operator}",
         ));
-        to_do.push(say!(
-            "for commands on this server, first run: . {variables}",
-            "要在这台服务器上执行命令，请先运行：. {variables}",
-        ));
+        to_do.push(variables_step(&variables));
         if !self.findings.is_empty() {
             to_do.push(say!(
                 "correct what doctor has found above, and check again: yunbase doctor",
                 "处理上面 doctor 发现的问题，然后再次检查：yunbase doctor",
             ));
         }
-        tell(&say!(
-            "\nThe server is set up. Left to do:",
-            "\n服务器已配置完成。接下来：",
-        ));
-        for (number, step) in (1..).zip(&to_do) {
-            tell(&format!("  {number}. {step}"));
-        }
+        tell_steps(
+            &say!(
+                "The server is set up. Left to do:",
+                "服务器已配置完成。接下来："
+            ),
+            &to_do,
+        );
         if output.format() == Format::Table {
             return Ok(());
         }

@@ -18,6 +18,13 @@ pub(super) fn tell(text: &str) {
     eprintln!("{text}");
 }
 
+pub(super) fn tell_steps(heading: &str, steps: &[String]) {
+    tell(&format!("\n{heading}"));
+    for (number, step) in (1..).zip(steps) {
+        tell(&format!("  {number}. {step}"));
+    }
+}
+
 fn read_line(question: &str, default: &str) -> Result<String, CliError> {
     match default {
         "" => eprint!("{question}: "),

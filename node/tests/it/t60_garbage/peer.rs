@@ -38,9 +38,17 @@ pub(super) async fn flood(cluster: &Cluster, address: &str, rng: &mut StdRng) {
     for path in [
         "/yunbase.peer.v1.Peer/Exchange",
         "/yunbase.peer.v1.Forward/Open",
+        "/yunbase.peer.joining.v1.Joining/Invite",
     ] {
         let refused = send_raw(&channel, path, Request::new(Vec::new())).await;
         assert_eq!(refused.unwrap_err().code(), Code::Unauthenticated, "{path}");
+    }
+    for method in [
+        "/yunbase.peer.joining.v1.Joining/Fetch",
+        "/yunbase.peer.joining.v1.Joining/DialBack",
+    ] {
+        let refused = send_raw(&channel, method, Request::new(Vec::new())).await;
+        assert_eq!(refused.unwrap_err().code(), Code::PermissionDenied);
     }
     let mut membership = MembershipClient::new(channel.clone());
     let refused = membership.inspect(InspectRequest {}).await.unwrap_err();

@@ -17,6 +17,8 @@ import { judgeAddition } from './verdicts';
 
 /** The command holds a secret, so it does not stay on a screen that somebody has left. */
 const SHOWN_MS = 5 * 60_000;
+/** Its tokens carry the master key, so only a user of the server can create them. */
+const GROW_COMMAND = 'yunbase setup --grow';
 const LIFETIMES_S = { hour: 3600, day: 24 * 3600, week: 7 * 24 * 3600 };
 type Lifetime = keyof typeof LIFETIMES_S;
 
@@ -71,6 +73,13 @@ export function AddNode({ status, onClose }: { status: StatusResponse; onClose: 
     >
       <div className={styles.form}>
         <VerdictLine verdict={judgeAddition(status)} />
+        {!token && !joined && (
+          <>
+            <p>{t('add.grow')}</p>
+            <CodeBlock label={t('add.copy')}>{GROW_COMMAND}</CodeBlock>
+            <p>{t('add.manual')}</p>
+          </>
+        )}
         <div className={styles.fields}>
           <TextField label={t('add.host')} hint={t('add.hostHint')} code autoFocus value={host} onChange={setHost} />
           <TextField label={t('add.zone')} hint={t('add.zoneHint')} code value={zone} onChange={setZone} />
