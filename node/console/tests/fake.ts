@@ -60,7 +60,7 @@ const defaults: Answers = {
   'Backups/ListRestores': () => ({ restores: [] }),
   'Restores/ListOpenRestores': () => ({ restores: [] }),
   'Restores/ListDrills': () => ({ everyS: 0, drills: [], requested: [] }),
-  'Restores/GetTransferSettings': () => ({ settings: { rateLimit: 'auto', fullAt: '' }, pending: [] }),
+  'Restores/GetTransferSettings': () => ({ settings: { rateLimit: 'auto', fullAt: '' }, pending: [], folderNodes: [] }),
   'Alerts/ListAlerts': () => ({ alerts: [], sender: 1 }),
   'Alerts/ListAlertReceivers': () => ({ receivers: [] }),
   'Jobs/ListJobs': () => ({ nodes: [1, 2, 3].map((id) => ({ node: id, jobs: [backgroundJob('timers')] })) }),

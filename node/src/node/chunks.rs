@@ -9,6 +9,7 @@ use tokio::sync::{mpsc, watch};
 use yunbase_base::identity::DataDir;
 use yunbase_chunkstore::background::{self, Pace};
 use yunbase_chunkstore::{Store, StoreOptions, initialize_disk};
+use yunbase_cluster::votes;
 use yunbase_files::blobs::layout::SharedLayout;
 use yunbase_files::blobs::peers::ChunkPeers;
 use yunbase_files::blobs::{BlobLimits, Blobs, releases, repairs};
@@ -102,6 +103,8 @@ pub(super) fn files(node: &Replication, store: Store) -> Files {
     );
     let layout = SharedLayout::new(map.clone());
     let blobs = Blobs::new(identity.node_id, store, layout, peers, limits);
+    let (router, members) = (Arc::downgrade(&node.router), map.clone());
+    blobs.find_sole_voter_with(move || votes::sole_voter(&*router.upgrade()?, &members));
     let limits = StorageLimits {
         request_timeout: config.request_timeout,
         retention: config.file_retention,

@@ -17,6 +17,7 @@ use yunbase_auth::audit::{self};
 use yunbase_auth::operators::{self};
 use yunbase_auth::sweep;
 use yunbase_base::clock::now_ms;
+use yunbase_cluster::fitness::FitnessJob;
 use yunbase_cluster::node_report::Issue;
 use yunbase_cluster::peer_port::PeerPort;
 use yunbase_cluster::standing::{self};
@@ -51,7 +52,7 @@ pub(super) fn serve_peers(
         node.map.clone(),
         opened.stop_peers.subscribe(),
     )?;
-    let lanes = lanes::split(listener);
+    let (lanes, listeners) = lanes::split_extensible(listener);
     let membership = join::MembershipService::new(
         services.store.clone(),
         node.map.clone(),
@@ -59,8 +60,9 @@ pub(super) fn serve_peers(
         services.audit.clone(),
         now_ms,
     );
+    let joining = join::JoiningService::new(node.identity.node_id, membership, listeners);
     let forward = ForwardServer::new(Arc::new(node.handle()));
-    let prompt = port.serve_prompt(lanes.prompt, node.host.peer_service(), forward, membership);
+    let prompt = port.serve_prompt(lanes.prompt, node.host.peer_service(), forward, joining);
     let files = &services.files;
     let monitoring = yunbase_insight::space::serve_peers(
         (services.tunnels.clone())
@@ -68,13 +70,15 @@ pub(super) fn serve_peers(
         node.router.recorder().clone(),
         node.map.clone(),
     );
+    let (backups, audit) = (services.backups.clone(), services.audit.clone());
+    let others = yunbase_backup_service::serve_peers(monitoring, backups, audit);
     let bulk = port.serve_bulk(
         lanes.bulk,
         ChunkService::new(files.blobs().clone(), files.collector().clone()),
         services.functions.peer_service(),
         PeerInsight(node.router.recorder().clone()),
         yunbase_insight::traces::serve_peers(
-            monitoring,
+            services.relay.clone().serve_peers(others),
             node.router.recorder().clone(),
             node.map.clone(),
         ),
@@ -83,6 +87,18 @@ pub(super) fn serve_peers(
     jobs.adopt_critical("peer-port", raft.spawn(lanes.accept));
     jobs.adopt_critical("peer-bulk", tokio::spawn(bulk));
     jobs.adopt_critical("peer-raft", raft.spawn(prompt));
+    let fitness = FitnessJob {
+        peers: services.peers.clone(),
+        map: node.map.clone(),
+        endpoints: node.endpoints.clone(),
+        host: node.host.clone(),
+        log: node.log.clone(),
+        folder: node.config.data_dir.clone(),
+    };
+    jobs.adopt_critical(
+        "fitness",
+        raft.spawn(fitness.run(opened.stop_peers.subscribe())),
+    );
     Ok(())
 }
 

@@ -60,10 +60,19 @@ class Cluster {
     });
   }
 
+  /** Adds one node, and waits until it is ready. */
+  async join() {
+    return this.#add(await this.#joinSettings());
+  }
+
+  async #joinSettings() {
+    const token = write(`${this.port}/join.token`, await this.cli('cluster', 'token', '--expires', '1h'));
+    return { join: [`127.0.0.1:${this.nodes[0].peer}`], join_token_file: token };
+  }
+
   /** Adds nodes, and waits until each data group has three voters. */
   async grow(count = 2) {
-    const token = write(`${this.port}/join.token`, await this.cli('cluster', 'token', '--expires', '1h'));
-    const settings = { join: [`127.0.0.1:${this.nodes[0].peer}`], join_token_file: token };
+    const settings = await this.#joinSettings();
     for (let added = 0; added < count; added++) await this.#add(settings);
     await retry(async () => {
       const { groups } = JSON.parse(await this.cli('status', '--check', '-o', 'json'));

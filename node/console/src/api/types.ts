@@ -113,7 +113,7 @@ export interface AiUsage {
 
 export interface Alert {
   /**
-   * `quorum_lost`, `node_lost`, `disk_low`, `disk_failed`, `certificate_missing`, `certificate_expiring`,
+   * `quorum_lost`, `node_lost`, `node_unfit`, `disk_low`, `disk_failed`, `certificate_missing`, `certificate_expiring`,
    * `certificate_incomplete`, `job_failing`, `backup_old`, `drill_failed`, `notices_undelivered`, `notices_refused`,
    * `lookups_failing` or `function_failing`.
    */
@@ -1727,6 +1727,8 @@ export interface GetTransferSettingsResponse {
   settings?: TransferSettings | undefined;
   /** Only the environments that have some. */
   pending: PendingFiles[];
+  /** The nodes that have the folder of the schedule, if other nodes lack it. Backups stop without these nodes. */
+  folderNodes: number[];
 }
 
 export type GetUpgradeStatusRequest = Record<string, never>;

@@ -31,6 +31,13 @@ async function openForm(page: Page): Promise<Locator> {
   return page.getByRole('dialog');
 }
 
+test('a folder that only one node has is pointed out', async ({ page }) => {
+  await fake(page, { ...backupAnswers, 'Restores/GetTransferSettings': () => ({ pending: [], folderNodes: [1] }) });
+  await asOperator(page);
+  await page.goto('demo/backups');
+  await expect(page.getByText('The backup folder is only on node 1')).toBeVisible();
+});
+
 test('a schedule is set, changed without its secrets, and removed', async ({ page, allowed }) => {
   allowed.push(/400/);
   let stored: GetBackupScheduleResponse = { states: [] };

@@ -16,6 +16,8 @@ pub enum Kind {
     QuorumLost,
     /// A member does not respond.
     NodeLost,
+    /// The subject is the name of the fault, and the detail is what was observed.
+    NodeUnfit,
     /// The value is the free space in MiB.
     DiskLow,
     /// The value is the number of chunk disks that accept no writes.
@@ -28,6 +30,8 @@ pub enum Kind {
     CertificateIncomplete,
     /// The value is the number of failures.
     JobFailing,
+    /// No reachable node has the folder of the backup schedule, which is the subject.
+    BackupFolderLost,
     /// The value is the last restorable moment.
     BackupOld,
     /// The value is the time in the future that a backup has.

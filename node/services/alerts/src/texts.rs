@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use jiff::tz::offset;
 use serde::{Deserialize, Serialize};
+use yunbase_base::fitness::Fault;
 
 use crate::condition::{Condition, Kind};
 
@@ -67,6 +68,10 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
             format!("Node {node} is unreachable"),
             format!("Start it, repair the network, or run `yunbase cluster remove {node}`."),
         ),
+        Kind::NodeUnfit => (
+            format!("Node {node} is unfit ({subject})"),
+            format!("The node reports that {detail}."),
+        ),
         Kind::DiskLow => (
             format!("Node {node} is low on disk space in {subject}"),
             format!("{value} MiB are free. Free some space or enlarge the disk."),
@@ -92,6 +97,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         Kind::JobFailing => (
             format!("Background job {subject} keeps failing on node {node}"),
             format!("It has failed {value} times. The node's log has the reason."),
+        ),
+        Kind::BackupFolderLost => (
+            "Backups have stopped".to_owned(),
+            format!(
+                "No reachable node has the backup folder {subject}. Start the server that has it, or choose another repository with `yunbase backup schedule set`."
+            ),
         ),
         Kind::BackupOld => (
             format!("The backup of environment {env} is overdue"),
@@ -145,6 +156,23 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
     }
 }
 
+fn chinese_fault(name: &str) -> (&'static str, &'static str) {
+    match Fault::parse(name) {
+        Some(Fault::Disk) => ("的数据盘写入卡住", "请检查磁盘。"),
+        Some(Fault::Peers) => (
+            "无法与多数节点或主节点通信",
+            "请检查网络和节点间端口的防火墙。",
+        ),
+        Some(Fault::Clock) => ("的时钟与其他节点不一致", "请同步时钟，例如使用 NTP。"),
+        Some(Fault::Runtime) => ("无法运行云函数", "请运行 `yunbase doctor` 查看原因。"),
+        Some(Fault::Network) => (
+            "与其他节点的连接中断或丢包",
+            "请检查网络和节点间端口的防火墙。",
+        ),
+        None => ("出现故障", "请运行 `yunbase status` 查看。"),
+    }
+}
+
 fn chinese(condition: &Condition, time: &str) -> (String, String) {
     let Condition {
         kind,
@@ -165,6 +193,10 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!("节点 {node} 失联"),
             format!("请启动该节点、修复网络，或运行 `yunbase cluster remove {node}`。"),
         ),
+        Kind::NodeUnfit => {
+            let (problem, remedy) = chinese_fault(subject);
+            (format!("节点 {node} {problem}"), remedy.into())
+        }
         Kind::DiskLow => (
             format!("节点 {node} 的 {subject} 磁盘空间不足"),
             format!("剩余 {value} MiB。请清理空间或扩容磁盘。"),
@@ -190,6 +222,12 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         Kind::JobFailing => (
             format!("节点 {node} 的后台任务 {subject} 持续失败"),
             format!("已失败 {value} 次。原因见该节点的日志。"),
+        ),
+        Kind::BackupFolderLost => (
+            "备份已停止".to_owned(),
+            format!(
+                "在线的节点上都没有备份目录 {subject}。请启动该目录所在的服务器，或用 `yunbase backup schedule set` 改用其他备份仓库。"
+            ),
         ),
         Kind::BackupOld => (
             format!("环境 {env} 未按时备份"),

@@ -1,4 +1,4 @@
-//! The results of drills, and the job that runs the scheduled ones on the leader of group 0, one at a time.
+//! The results of drills, and the job that runs the scheduled ones on one node, one at a time.
 
 use std::sync::Arc;
 use std::time::Duration;

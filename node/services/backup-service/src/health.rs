@@ -9,6 +9,7 @@ use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 
 use super::LocalCluster;
+use super::folder::Route;
 use super::schedule::{Schedule, State};
 use yunbase_cluster::node_report::Issue;
 
@@ -54,7 +55,7 @@ impl Age {
 }
 
 /// Findings, each with its environment or an empty name.
-type Findings = Vec<(String, Issue)>;
+pub(super) type Findings = Vec<(String, Issue)>;
 
 impl LocalCluster {
     pub(super) async fn ages(&self, schedule: Option<&Schedule>) -> Result<Vec<Age>, Failure> {
@@ -134,6 +135,20 @@ impl LocalCluster {
             let problem = "the backup schedule was restored from another cluster, and is paused";
             let fix = "once that cluster has stopped, run `yunbase backup schedule resume`";
             findings.push((String::new(), Issue::new("backup_paused", problem, fix)));
+        }
+        let folder = self.folder(&schedule).await?;
+        if !folder.only_on().is_empty() {
+            let nodes: Vec<String> = folder.only_on().iter().map(u64::to_string).collect();
+            let nodes = nodes.join(", ");
+            let problem = format!(
+                "the backup folder `{}` is only on node {nodes}, so backups stop without that server",
+                schedule.repository
+            );
+            let fix = "schedule backups to a bucket, or mount the folder on all nodes";
+            findings.push((
+                String::new(),
+                Issue::new("backup_folder_local", problem, fix).about(nodes),
+            ));
         }
         let read = tokio::time::timeout(
             REPOSITORY_TIMEOUT,
@@ -236,7 +251,17 @@ impl LocalCluster {
     }
 
     async fn diagnose_repository(self: &Arc<Self>, schedule: &Schedule) -> Result<Findings, Error> {
-        let repository = &schedule.open(&self.map).await?;
+        match self.route(schedule).await? {
+            Route::Local(repository) => self.diagnose_contents(&repository, schedule).await,
+            Route::Through(node) => Ok(self.peers.diagnose(node).await?),
+        }
+    }
+
+    pub(super) async fn diagnose_contents(
+        self: &Arc<Self>,
+        repository: &Repository,
+        schedule: &Schedule,
+    ) -> Result<Findings, Error> {
         schedule
             .secrets(&self.map)?
             .location(&schedule.repository)

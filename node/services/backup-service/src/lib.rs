@@ -9,6 +9,7 @@
 //! | `settings`, `carried` | the parts of an environment that are stored in group 0 |
 //! | `data_service` | offers all of these to the command line |
 //! | `schedule`, `scheduler`, `archiver`, `drills` | the backups and drills that the cluster runs by itself |
+//! | `folder` | which nodes have the schedule's folder, and requests through them |
 //! | `transfer` | the schedule's rate limit and time of day |
 //! | `room`, `scratch` | stops a restore above the disk reserve; removes what dead drills have left |
 //! | `service`, `restore_service`, `restore_job` | their API, and restores that run on a node |
@@ -22,6 +23,7 @@ mod data_service;
 mod drills;
 mod erasures;
 mod finish;
+mod folder;
 mod health;
 mod history;
 mod recovery_file;
@@ -52,6 +54,7 @@ use yunbase_files::{Files, StorageError};
 use yunbase_net::status::status_of;
 use yunbase_realtime::source::Sources;
 
+pub use self::folder::{FolderPeers, serve_peers};
 pub use self::health::Age;
 pub use self::recovery_file::OwnNode;
 pub use self::room::Disks;
@@ -76,6 +79,8 @@ pub struct LocalCluster {
     pub keys: Arc<dyn KeyDirectory>,
     /// Reports the free space of the nodes.
     pub disks: Disks,
+    /// Reaches a backup folder that only other nodes have.
+    pub peers: FolderPeers,
     /// The limit for each operation.
     pub timeout: Duration,
 }

@@ -1,12 +1,13 @@
 //! A restore from the schedule's repository that runs on this node, and records its progress in the cluster.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bson::doc;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tonic::Status;
-use yunbase_backup::{Restore, shown};
+use yunbase_backup::{Repository, Restore, shown};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::Failure;
 use yunbase_base::clock::now_ms;
@@ -16,7 +17,8 @@ use yunbase_base::system_store::Changes;
 use yunbase_proto::{RunRestoreRequest, RunRestoreResponse};
 use yunbase_protocol::proto::{self, StartRestoreRequest};
 
-use super::{BackupService, PROBLEMS_MAX, failed};
+use super::folder::Route;
+use super::{BackupService, LocalCluster, PROBLEMS_MAX, failed};
 
 /// A [`Job`] for each environment that was restored to.
 pub(super) const JOBS: &str = "backup_restores";
@@ -106,7 +108,7 @@ impl From<Job> for proto::RestoreJob {
 }
 
 impl BackupService {
-    /// Checks a restore, and starts it unless it is a dry run.
+    /// Checks a restore, and starts it on a node that has the repository, unless it is a dry run.
     pub(super) async fn restore(
         &self,
         origin: &Origin,
@@ -117,8 +119,28 @@ impl BackupService {
         if !request.target.is_empty() {
             check_env_name(&request.target).map_err(failed)?;
         }
-        let (repository, store) = (self.repository().await?, self.cluster.store());
-        let restore = Restore::prepare(&repository, self.cluster.clone(), options).await?;
+        match self.route().await? {
+            Route::Local(repository) => {
+                let audit = |act| self.audit(origin, act);
+                self.cluster
+                    .start_restore(&repository, options, audit)
+                    .await
+            }
+            Route::Through(node) => self.cluster.peers.restore(node, origin, options).await,
+        }
+    }
+}
+
+impl LocalCluster {
+    /// Plans a restore. Unless it is a dry run, calls `audit` and then starts it on this node.
+    pub(super) async fn start_restore<F: Future<Output = ()>>(
+        self: &Arc<Self>,
+        repository: &Repository,
+        options: &RunRestoreRequest,
+        audit: impl FnOnce(Act) -> F,
+    ) -> Result<RunRestoreResponse, Status> {
+        let (request, store) = (options.restore.clone().unwrap_or_default(), self.store());
+        let restore = Restore::prepare(repository, self.clone(), options).await?;
         let (plan, described) = (restore.plan().clone(), restore.describe());
         let jobs = store.kept::<Job>(JOBS, doc! {}).await.map_err(failed)?;
         let jobs = || jobs.iter().map(|kept| &kept.record);
@@ -143,8 +165,7 @@ impl BackupService {
                 store.remove(JOBS, &old.target).await.map_err(failed)?;
             }
             job.store(&store).await.map_err(failed)?;
-            self.audit(origin, Act::new("backup.restore", &job.target).with(detail))
-                .await;
+            audit(Act::new("backup.restore", &job.target).with(detail)).await;
             tokio::spawn(job.run(restore, store));
         }
         Ok(described)

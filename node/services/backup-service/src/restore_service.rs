@@ -132,8 +132,10 @@ impl Restores for BackupService {
     ) -> Result<Response<proto::GetTransferSettingsResponse>, Status> {
         self.authorize(&request, "Restores/GetTransferSettings")
             .await?;
-        let mut pending = Vec::new();
+        let (mut pending, mut folder_nodes) = (Vec::new(), Vec::new());
         if let Some(schedule) = self.cluster.schedule().await.map_err(failed)? {
+            let folder = self.cluster.folder(&schedule).await.map_err(failed)?;
+            folder_nodes = folder.only_on().to_vec();
             for env in schedule.covered(&self.cluster.map) {
                 let state = self.cluster.state(&schedule, &env).await.map_err(failed)?;
                 let bytes = state.pending_bytes;
@@ -144,6 +146,7 @@ impl Restores for BackupService {
         Ok(Response::new(proto::GetTransferSettingsResponse {
             settings,
             pending,
+            folder_nodes,
         }))
     }
 

@@ -85,6 +85,10 @@ impl Secrets {
 }
 
 impl Schedule {
+    pub(super) fn is_folder(&self) -> bool {
+        !self.repository.contains("://")
+    }
+
     pub(super) fn secrets(&self, map: &SharedMap) -> Result<Secrets, Status> {
         let secrets = SecretBox::of_cluster(map.clone());
         let text = secrets.decrypt(CLUSTER_ENV, SECRETS_PLACE, &self.encrypted_secrets);
@@ -94,15 +98,15 @@ impl Schedule {
 
     pub(super) async fn open(&self, map: &SharedMap) -> Result<Repository, Error> {
         let secrets = self.secrets(map)?;
-        let unshared = || {
+        let missing = || {
             Error::NotFound(format!(
-                "this node does not find the scheduled repository at `{}`; a folder must be shared by all nodes",
+                "this node does not find the scheduled repository at `{}`; check the mount or the bucket, or set the schedule again",
                 self.repository
             ))
         };
         match Repository::open(&secrets.location(&self.repository), &secrets.password).await {
             Ok(repository) if repository.fingerprint() == self.fingerprint => Ok(repository),
-            Ok(_) | Err(Error::NotFound(_)) => Err(unshared()),
+            Ok(_) | Err(Error::NotFound(_)) => Err(missing()),
             Err(error) => Err(error),
         }
     }
@@ -123,6 +127,11 @@ impl LocalCluster {
     pub(super) async fn schedule(&self) -> Result<Option<Schedule>, Failure> {
         let kept = self.store().kept_one(SCHEDULE, SCHEDULE).await?;
         Ok(kept.map(|kept| kept.record))
+    }
+
+    pub(super) async fn required_schedule(&self) -> Result<Schedule, Status> {
+        let schedule = self.schedule().await.map_err(failed)?;
+        schedule.ok_or_else(|| Status::not_found("there is no backup schedule; set one first"))
     }
 
     /// The time up to which the continuous backup has stored the changes of all its environments; `i64::MAX` if there is

@@ -1,4 +1,5 @@
-//! Starts and stops the jobs of the backup schedule. The leader of an environment's group backs it up.
+//! Starts and stops the jobs of the backup schedule. The leader of an environment's group backs it up, and the leader of group 0
+//! runs the drills. If some nodes lack the schedule's folder, one node that has it does everything.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use yunbase_base::leadership::Lead;
 use yunbase_jobs::every;
 
 use super::archiver::Archiver;
+use super::folder::Duty;
 use super::health::Age;
 use super::recovery_file::OwnNode;
 use super::schedule::{SCHEDULE, Schedule};
@@ -90,6 +92,7 @@ impl Scheduler {
             tokio::select! {
                 () = work => {}
                 () = schedule(RECOVERY_FILE_INTERVAL).run(check) => {}
+                () = self.cluster.report_folder(stop.clone()) => {}
                 () = scratch::sweep(&self.cluster, &*self.lead, stop.clone()) => {}
             }
             jobs.stop().await;
@@ -137,11 +140,18 @@ impl Scheduler {
         if let Some(repository) = plan.repository.get() {
             repository.set_rate_limit(cluster.transfer().await?.rate_limit());
         }
-        let mut led = plan.schedule.covered(&cluster.map);
-        led.retain(|env| self.lead.leads(env));
-        jobs.archivers.retain(|env, _| led.contains(env));
-        led.retain(|env| !jobs.archivers.contains_key(env));
-        for env in led {
+        let folder = cluster.folder(&plan.schedule).await?;
+        let duty = folder.duty(self.node.id, plan.repository.initialized());
+        let runs_here = |env: &str| match duty {
+            Duty::Led => self.lead.leads(env),
+            Duty::All => true,
+            Duty::Nothing => false,
+        };
+        let mut own = plan.schedule.covered(&cluster.map);
+        own.retain(|env| runs_here(env));
+        jobs.archivers.retain(|env, _| own.contains(env));
+        own.retain(|env| !jobs.archivers.contains_key(env));
+        for env in own {
             let (state, (sender, stop)) = (
                 cluster.state(&plan.schedule, &env).await?,
                 oneshot::channel(),
@@ -150,7 +160,7 @@ impl Scheduler {
                 .spawn(Archiver::new(plan.clone(), state).run(stop));
             jobs.archivers.insert(env, sender);
         }
-        if !self.lead.leads(CLUSTER) {
+        if !runs_here(CLUSTER) {
             jobs.drills = None;
         } else if jobs.drills.is_none() {
             let (sender, stop) = oneshot::channel();

@@ -1,4 +1,4 @@
-//! The gRPC service `Backups`: the schedule, and restores from its repository that run on this node.
+//! The gRPC service `Backups`: the schedule, and restores from its repository.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use bson::doc;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
-use yunbase_backup::{CLUSTER, PAUSED, Repository, list};
+use yunbase_backup::{CLUSTER, Error, PAUSED, Repository, list};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::KeyDirectory as _;
 use yunbase_base::clock::now_ms;
@@ -21,6 +21,7 @@ use yunbase_protocol::proto::backup_data_server::BackupDataServer;
 use yunbase_protocol::proto::backups_server::{Backups, BackupsServer};
 use yunbase_protocol::proto::{self, BackupSchedule, StartRestoreRequest};
 
+use super::folder::{self, Route};
 use super::restore_job::{JOBS, Job};
 use super::schedule::{SCHEDULE, Schedule, Secrets};
 use super::{LocalCluster, failed};
@@ -73,17 +74,34 @@ impl BackupService {
     }
 
     pub(super) async fn schedule(&self) -> Result<Schedule, Status> {
-        let schedule = self.cluster.schedule().await.map_err(failed)?;
-        schedule.ok_or_else(|| Status::not_found("there is no backup schedule; set one first"))
+        self.cluster.required_schedule().await
     }
 
-    pub(super) async fn repository(&self) -> Result<Repository, Status> {
-        Ok(self.schedule().await?.open(&self.cluster.map).await?)
+    pub(super) async fn route(&self) -> Result<Route, Status> {
+        Ok(self.cluster.route(&self.schedule().await?).await?)
     }
 
     pub(super) async fn stored_backups(&self) -> Result<StoredBackups, Status> {
-        let repository = self.repository().await?;
-        Ok(list(&repository, &repository.environments().await?).await?)
+        match self.route().await? {
+            Route::Local(repository) => {
+                Ok(list(&repository, &repository.environments().await?).await?)
+            }
+            Route::Through(node) => self.cluster.peers.list(node).await,
+        }
+    }
+
+    /// Whether `address` names the folder of `stored`, and only other nodes have that.
+    async fn is_elsewhere(&self, stored: &Schedule, address: &str) -> Result<bool, Status> {
+        if !stored.is_folder()
+            || Path::new(&stored.repository) != Path::new(address)
+            || self.cluster.map.get().nodes.len() == 1
+        {
+            return Ok(false);
+        }
+        match self.cluster.route(stored).await {
+            Err(Error::Cluster(status)) => Err(*status),
+            route => Ok(matches!(route, Ok(Route::Through(_)))),
+        }
     }
 
     /// The reason to refuse a schedule, if there is one.
@@ -125,11 +143,14 @@ impl Backups for BackupService {
         let Some(schedule) = self.cluster.schedule().await.map_err(failed)? else {
             return Ok(Response::new(proto::GetBackupScheduleResponse::default()));
         };
+        let folder = self.cluster.folder(&schedule).await.map_err(failed)?;
         let mut states = Vec::new();
         for env in schedule.covered(&self.cluster.map) {
             let state = self.cluster.state(&schedule, &env).await.map_err(failed)?;
             let error = if schedule.paused {
                 PAUSED.to_owned()
+            } else if folder.is_lost {
+                folder::lost(&schedule)
             } else {
                 state.error
             };
@@ -166,7 +187,8 @@ impl Backups for BackupService {
         if let Some(reason) = self.refusal(&wanted) {
             return Err(Status::invalid_argument(reason));
         }
-        let mut secrets = match self.cluster.schedule().await.map_err(failed)? {
+        let stored = self.cluster.schedule().await.map_err(failed)?;
+        let mut secrets = match &stored {
             Some(stored) => stored.secrets(map)?,
             None => Secrets::default(),
         };
@@ -179,11 +201,23 @@ impl Backups for BackupService {
         }
         let location = secrets.location(&wanted.repository);
         location.check_outside(self.cluster.clone()).await?;
-        let repository = Repository::open_or_create(&location, &secrets.password).await?;
+        let (repository, fingerprint, is_here) = match stored {
+            // Creating the folder here would silently abandon the backups on the other node.
+            Some(stored) if self.is_elsewhere(&stored, &wanted.repository).await? => {
+                if secrets.password != stored.secrets(map)?.password {
+                    return Err(Error::WrongPassword.into());
+                }
+                (stored.repository, stored.fingerprint, false)
+            }
+            _ => {
+                let opened = Repository::open_or_create(&location, &secrets.password).await?;
+                (wanted.repository, opened.fingerprint(), true)
+            }
+        };
         let schedule = Schedule {
             id: SCHEDULE.to_owned(),
-            repository: wanted.repository,
-            fingerprint: repository.fingerprint(),
+            repository,
+            fingerprint,
             environments: wanted.environments,
             every_s: wanted.every_s,
             keep_s: wanted.keep_s,
@@ -194,6 +228,11 @@ impl Backups for BackupService {
         };
         let mut changes = Changes::default();
         changes.put(SCHEDULE, SCHEDULE, &schedule).map_err(failed)?;
+        if schedule.is_folder() {
+            self.cluster
+                .add_folder_report(&schedule, is_here, &mut changes)
+                .map_err(failed)?;
+        }
         self.cluster.store().commit(changes).await.map_err(failed)?;
         self.audit(&origin, Act::new("backup.schedule", &schedule.repository))
             .await;

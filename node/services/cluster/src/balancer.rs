@@ -13,7 +13,7 @@ use tonic::{Request, Response, Status};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::balance::{Cluster, Environment, Step, Subject};
 use yunbase_base::cluster::layout::{GROUPS, GroupRecord, MoveState};
-use yunbase_base::cluster::map::{ClusterMap, SharedMap};
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::placement::voters_to_be;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::leadership::Lead as _;
@@ -28,6 +28,7 @@ use yunbase_router::Router;
 use super::inspect::{Statements, own_views_of_leaders};
 use super::moves::{self, failed};
 use crate::peer::PeerCalls;
+use crate::votes;
 
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 /// The pause while the cluster is balanced and its map does not change.
@@ -170,7 +171,7 @@ impl Balancer {
         let reports = join_all(members.nodes.keys().map(|node| self.report_of(*node)));
         let (reports, statements) = tokio::join!(reports, self.peers.inspect_all());
         let waiting_for = match reports.iter().all(Option::is_some) {
-            true => obstacle(&self.map.get(), &statements),
+            true => obstacle(&self.map, &statements),
             false => Some("unreachable_node"),
         };
         let map = self.map.clone();
@@ -209,7 +210,8 @@ impl Balancer {
     }
 }
 
-fn obstacle(map: &ClusterMap, statements: &Statements) -> Option<&'static str> {
+fn obstacle(shared: &SharedMap, statements: &Statements) -> Option<&'static str> {
+    let map = shared.get();
     if map
         .nodes
         .values()
@@ -218,11 +220,14 @@ fn obstacle(map: &ClusterMap, statements: &Statements) -> Option<&'static str> {
         return Some("leaving_node");
     }
     let views = own_views_of_leaders(statements);
-    let is_settled = (0..).zip(&map.placements).all(|(group, placement)| {
+    let is_settled = (0..map.placements.len() as u32).all(|group| {
         let voters = views
             .get(&group)
             .map(|view| view.voters.iter().copied().collect());
-        voters.is_some_and(|voters| voters_to_be(placement, &voters) == voters)
+        voters.is_some_and(|voters: BTreeSet<NodeId>| {
+            votes::target(shared, GroupId(group), &voters)
+                .is_some_and(|target| voters_to_be(&target, &voters) == voters)
+        })
     });
     (!is_settled).then_some("replicas_changing")
 }

@@ -1,5 +1,7 @@
 //! The gRPC service `Placement`: the number of groups, moves of environments, and balancing.
 
+use std::collections::BTreeSet;
+
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::{Act, Origin};
@@ -17,6 +19,7 @@ use yunbase_protocol::proto::{self, Balance, BalanceStep, EnvironmentMove, Group
 
 use super::balancer::Balancer;
 use super::moves::{self, failed};
+use super::votes;
 
 /// Each replica has a RocksDB and a thread of its own.
 const REPLICAS_PER_NODE_MAX: usize = 64;
@@ -101,6 +104,7 @@ impl PlacementService {
             .map_err(failed)?;
         let mut settings = settings
             .ok_or_else(|| Status::unavailable("the cluster is still being created; retry"))?;
+        let sole_voter = BTreeSet::from_iter(votes::sole_voter(peers.router(), map));
         let (map, existing) = (map.get(), settings.record.groups as u32);
         let nodes = map.candidates();
         let capacity = REPLICAS_PER_NODE_MAX * nodes.len() / map.replicas().min(nodes.len()).max(1);
@@ -125,7 +129,8 @@ impl PlacementService {
             )));
         }
         for id in existing + 1..=count {
-            let voters = place(GroupId(id), &nodes, map.replicas())
+            let placement = place(GroupId(id), &nodes, map.replicas());
+            let voters = votes::keep_sole_voter(placement, nodes.len(), &sole_voter)
                 .voters
                 .into_iter();
             let founders = voters

@@ -1,7 +1,7 @@
 //! Reconciles the members of each group with its placement. Every leader checks its own group and makes one change at a
 //! time, so there is no central planner that could fail.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,6 +9,7 @@ use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::cluster::placement::{Members, Step, next_step};
+use yunbase_base::fitness::Verdicts;
 use yunbase_consensus::{GroupId, GroupStatus, MembershipChange, NodeId, Peer, Role};
 use yunbase_router::Router;
 use yunbase_router::group_runtime::GroupRuntime;
@@ -37,6 +38,8 @@ pub fn run(
         let mut changes = map.watch();
         let mut elected: std::collections::HashMap<(GroupId, u64), Instant> =
             std::collections::HashMap::new();
+        // The membership of each group, and the end of the log when it was first seen.
+        let mut memberships = BTreeMap::new();
         loop {
             let mut busy = false;
             let current = map.get();
@@ -52,7 +55,14 @@ pub fn run(
                 let since = *elected
                     .entry((group.id(), status.leadership.term))
                     .or_insert_with(Instant::now);
-                if let Some(step) = wanted(&current, &status, since.elapsed() > LEADER_REST) {
+                let present = (status.members.version, status.last_log);
+                let seen = memberships.entry(group.id()).or_insert(present);
+                if seen.0 != present.0 || seen.1 > present.1 {
+                    *seen = present;
+                }
+                if let Some(step) = wanted(&map, &status, seen.1, since.elapsed() > LEADER_REST)
+                    && is_advisable(&step, &map.fitness().verdicts())
+                {
                     busy = true;
                     take(group, &current, &status, step).await;
                 }
@@ -67,31 +77,58 @@ pub fn run(
     })
 }
 
-fn wanted(map: &ClusterMap, status: &GroupStatus, rested: bool) -> Option<Step> {
-    if status.role != Role::Leader || status.members.changing || map.nodes.is_empty() {
-        return None;
-    }
-    let target = map.placement(status.group)?;
-    let caught_up: BTreeSet<NodeId> = status
-        .followers
-        .iter()
-        .filter(|(_, follower)| {
-            follower.lag <= CAUGHT_UP_LAG_MAX
-                && follower.matched.is_some()
-                && follower
-                    .silent_for
-                    .is_some_and(|silence| silence < CAUGHT_UP_SILENCE_MAX)
-        })
+/// Leadership does not return to a node that would give it up again.
+fn is_advisable(step: &Step, verdicts: &Verdicts) -> bool {
+    let Step::TransferLeader(to) = step else {
+        return true;
+    };
+    let both = verdicts
+        .nodes
+        .get(to)
+        .zip(verdicts.nodes.get(&verdicts.own));
+    both.is_none_or(|(to, own)| to.is_fit() && to.bad_links <= own.bad_links)
+}
+
+/// The leader, and the followers that have nearly all of its log.
+pub(crate) fn caught_up(status: &GroupStatus) -> BTreeSet<NodeId> {
+    let followers = status.followers.iter().filter(|(_, follower)| {
+        follower.lag <= CAUGHT_UP_LAG_MAX
+            && follower.matched.is_some()
+            && follower
+                .silent_for
+                .is_some_and(|silence| silence < CAUGHT_UP_SILENCE_MAX)
+    });
+    followers
         .map(|(node, _)| *node)
         .chain([status.node])
-        .collect();
+        .collect()
+}
+
+/// The log up to `members_index` contains the present membership.
+fn wanted(
+    map: &SharedMap,
+    status: &GroupStatus,
+    members_index: Option<u64>,
+    rested: bool,
+) -> Option<Step> {
+    if status.role != Role::Leader || status.members.changing || map.get().nodes.is_empty() {
+        return None;
+    }
+    let target = crate::votes::target(map, status.group, &status.members.voters)?;
+    let mut caught_up = caught_up(status);
+    // A learner that died just before another was added still looks caught up, and must not get a vote.
+    for (node, follower) in &status.followers {
+        if status.members.learners.contains(node) && follower.matched < members_index {
+            caught_up.remove(node);
+        }
+    }
     let members = Members {
         voters: status.members.voters.clone(),
         learners: status.members.learners.clone(),
         caught_up,
         leader: status.node,
     };
-    next_step(target, &members).filter(|step| rested || !matches!(step, Step::TransferLeader(_)))
+    next_step(&target, &members).filter(|step| rested || !matches!(step, Step::TransferLeader(_)))
 }
 
 async fn take(group: &GroupRuntime, map: &ClusterMap, status: &GroupStatus, step: Step) {

@@ -27,6 +27,7 @@ use yunbase_router::Router;
 use super::files_left::{FilesLeft, files_left, files_left_in, room_lacking};
 use super::inspect::{Statements, best_views, own_views_of_leaders};
 use crate::peer::PeerCalls;
+use crate::votes::keep_sole_voter;
 
 /// How often the leader of group 0 checks whether a removal can finish.
 const PAUSE: Duration = Duration::from_millis(300);
@@ -159,10 +160,8 @@ pub fn check(
             .filter(|_| group.0 > 0)
             .map(Placement::nodes)
             .unwrap_or_default();
-        let then = voters_to_be(
-            &place_preferring(group, &staying, map.replicas(), &present),
-            &now,
-        );
+        let target = place_preferring(group, &staying, map.replicas(), &present);
+        let then = voters_to_be(&keep_sole_voter(target, staying.len(), &now), &now);
         // Both majorities must agree to the change.
         for voters in [&now, &then] {
             let alive: BTreeSet<NodeId> = voters.iter().copied().filter(answers).collect();

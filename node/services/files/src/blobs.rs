@@ -13,6 +13,7 @@
 //! | `releases` | announces finished uploads |
 //! | `repairs` | restores copies that are known to be missing |
 //! | `replica_check` | finds missing copies of the chunks that manifests reference |
+//! | `rechecks` | repeats that check after a node has joined or returned |
 //! | `departures` | decides whether leaving nodes are still needed for files |
 //! | `collect`, `references`, `found` | deletes unreferenced chunks; the referenced ones; the candidates from the previous pass |
 //! | `surplus` | removes copies that belong on other nodes |
@@ -30,6 +31,7 @@ mod local;
 pub mod peers;
 mod pin;
 mod read;
+mod rechecks;
 mod references;
 pub mod releases;
 pub mod repairs;
@@ -40,7 +42,7 @@ mod surplus;
 mod uploads;
 mod write;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use moka::sync::Cache;
@@ -93,6 +95,7 @@ struct Inner {
     /// Byte budget for writes to slow replicas that continue after acknowledgement.
     stragglers: Arc<Semaphore>,
     repair_pace: Throttle,
+    sole_voter: OnceLock<Box<dyn Fn() -> Option<u64> + Send + Sync>>,
 }
 
 impl Blobs {
@@ -125,9 +128,27 @@ impl Blobs {
                 stragglers: Arc::new(Semaphore::new(limits.straggling_bytes_max)),
                 cache,
                 repair_pace: Throttle::new(limits.repair_bytes_per_second),
+                sole_voter: OnceLock::new(),
                 limits,
             }),
         }
+    }
+
+    /// Sets how to find the node that is the only voter of all groups, if there is one.
+    #[doc(hidden)]
+    pub fn find_sole_voter_with(&self, find: impl Fn() -> Option<u64> + Send + Sync + 'static) {
+        self.inner.sole_voter.get_or_init(|| Box::new(find));
+    }
+
+    fn sole_voter(&self) -> Option<u64> {
+        self.inner.sole_voter.get().and_then(|find| find())
+    }
+
+    /// Whether a peer is asked last and not waited for: it is unfit, or has just failed a transfer, which shows sooner.
+    fn is_suspect(&self, node: u64) -> bool {
+        let inner = &self.inner;
+        node != inner.node
+            && (!inner.layout.map.fitness().is_fit(node) || inner.peers.is_suspect(node))
     }
 
     /// The store of this node.

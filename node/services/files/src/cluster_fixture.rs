@@ -84,6 +84,17 @@ impl Edges for TurnedClock {
     }
 }
 
+/// How a node treats the calls of its peers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fault {
+    /// No call returns.
+    Silent,
+    /// No call that syncs returns.
+    HungDisk,
+    /// Calls that sync are refused.
+    Full,
+}
+
 /// A node.
 pub struct FixtureNode {
     pub(super) id: u64,
@@ -91,6 +102,7 @@ pub struct FixtureNode {
     pub(super) dir: PathBuf,
     /// Whether it takes chunks and does not say what it has, as when it dies after a put.
     pub is_mute: Arc<AtomicBool>,
+    fault: Arc<Mutex<Option<Fault>>>,
     server: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
 }
 
@@ -103,12 +115,23 @@ pub struct Fixture {
     folder: tempfile::TempDir,
     /// Disks made so far.
     disks: AtomicU64,
+    call_timeout: Duration,
 }
 
 impl Fixture {
     /// A cluster of `count` nodes, with ids from 1.
     pub async fn new(count: u64) -> Self {
+        Self::with_timeout(count, Duration::from_secs(2)).await
+    }
+
+    /// The same with nodes whose calls do not time out within a test.
+    pub async fn patient(count: u64) -> Self {
+        Self::with_timeout(count, Duration::from_secs(3600)).await
+    }
+
+    async fn with_timeout(count: u64, call_timeout: Duration) -> Self {
         let mut bed = Self {
+            call_timeout,
             clock: TurnedClock::new(),
             nodes: Vec::new(),
             documents: Documents::new(),
@@ -186,7 +209,7 @@ impl Fixture {
             .expect("the store opens");
         let addresses = self.addresses.clone();
         let limits = BlobLimits {
-            call_timeout: Duration::from_secs(2),
+            call_timeout: self.call_timeout,
             suspicion: Duration::from_millis(200),
             repair_bytes_per_second: 1 << 30,
             ..BlobLimits::default()
@@ -222,16 +245,26 @@ impl Fixture {
         let activity = service.activity_server();
         let service = ChunksServer::new(service).max_decoding_message_size(64 << 20);
         let is_mute = Arc::new(AtomicBool::new(false));
-        let mute = is_mute.clone();
+        let fault: Arc<Mutex<Option<Fault>>> = Arc::default();
+        let (mute, faulty) = (is_mute.clone(), fault.clone());
         let routes = Routes::new(service)
             .add_service(activity)
             .into_axum_router();
         let routes = routes.layer(from_fn(move |request: Request, next: Next| {
             let is_refused = mute.load(Ordering::SeqCst) && request.uri().path().ends_with("/Pin");
+            let path = request.uri().path();
+            let syncs = ["/Put", "/Pin", "/Fetch"]
+                .iter()
+                .any(|name| path.ends_with(name));
+            let fault = faulty
+                .lock()
+                .filter(|fault| syncs || *fault == Fault::Silent);
             async move {
-                match is_refused {
-                    true => Status::unavailable("it says nothing").into_http(),
-                    false => next.run(request).await,
+                match fault {
+                    Some(Fault::Silent | Fault::HungDisk) => std::future::pending().await,
+                    Some(Fault::Full) => Status::resource_exhausted("the disk is full").into_http(),
+                    None if is_refused => Status::unavailable("it says nothing").into_http(),
+                    None => next.run(request).await,
                 }
             }
         }));
@@ -246,8 +279,13 @@ impl Fixture {
             files,
             dir,
             is_mute,
+            fault,
             server: Some((stop, server)),
         }
+    }
+
+    pub fn set_fault(&self, at: usize, fault: Option<Fault>) {
+        *self.nodes[at].fault.lock() = fault;
     }
 
     /// Makes a node look paused to peers that have not connected yet: it accepts connections and never responds.

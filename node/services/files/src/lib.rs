@@ -7,7 +7,7 @@
 //! This crate must never return bytes that it has not verified, and never collects a chunk that a manifest references.
 //!
 //! # Guarantees
-//! * An acknowledged upload is durable on two nodes (one in a single-node cluster), and its manifest on a quorum.
+//! * An acknowledged upload is durable on two nodes, and its manifest on a quorum. A node that has all votes needs no second one.
 //! * Every chunk that is read is compared with its hash. Corruption is reported as an error.
 //! * A live node leaves the cluster only after all its chunks have replicas elsewhere.
 //! * Unreferenced chunks are collected after a grace period.
@@ -61,6 +61,8 @@ pub use usage::{Held, Usage};
 pub mod cluster_fixture;
 #[cfg(test)]
 mod departures_test;
+#[cfg(test)]
+mod faults_test;
 #[cfg(test)]
 mod files_test;
 #[cfg(any(test, feature = "testing"))]

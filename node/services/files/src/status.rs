@@ -34,7 +34,10 @@ impl StatusBoard {
                 loop {
                     self.last.store(Arc::new(look(&files).await));
                     // Node removal waits for the results of replica checks, so refresh as soon as they change.
-                    let _ = tokio::time::timeout(INTERVAL, audits.changed()).await;
+                    tokio::select! {
+                        _ = tokio::time::timeout(INTERVAL, audits.changed()) => {}
+                        () = files.auditor().joined.notified() => {}
+                    }
                 }
             };
             tokio::select! {
@@ -56,14 +59,15 @@ async fn look(files: &Files) -> ChunksReport {
         DiskState::Absent { reason } => Some(format!("the disk could not be opened: {reason}")),
     };
     let sum = |of: fn(&yunbase_chunkstore::DiskStatus) -> u64| store.disks.iter().map(of).sum();
+    let chunks = sum(|disk| disk.chunks);
     ChunksReport {
-        chunks: sum(|disk| disk.chunks),
+        chunks,
         plain_bytes: sum(|disk| disk.plain_bytes),
         stored_bytes: files.blobs().store().disk_bytes(),
         free_bytes: sum(|disk| disk.space.free_bytes),
         total_bytes: sum(|disk| disk.space.total_bytes),
         damaged_chunks: sum(|disk| disk.corrupt_chunks),
-        missing_copies: repairs.waiting,
+        missing_copies: repairs.waiting.max(files.auditor().missing_copies(chunks)),
         repaired_copies: repairs.repaired,
         audits: audits.finished,
         audited_files: audits.files,

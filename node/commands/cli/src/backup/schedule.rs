@@ -29,7 +29,7 @@ const DAY_S: u32 = 86_400;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Verb {
-    /// Set the schedule, replacing any other; a folder must be an absolute path that all nodes share
+    /// Set the schedule, replacing any other; a folder must be an absolute path on the nodes
     Set {
         #[command(flatten)]
         repository: RepositoryArgs,
@@ -267,6 +267,13 @@ async fn show(management: &Management) -> Result<Printed, CliError> {
             .await,
     )?;
     let settings = transfer.settings.clone().unwrap_or_default();
+    if !transfer.folder_nodes.is_empty() {
+        let nodes: Vec<String> = transfer.folder_nodes.iter().map(u64::to_string).collect();
+        eprintln!(
+            "warning: the backup folder is only on node {}, so backups stop without that server; schedule backups to a bucket, or mount the folder on all nodes",
+            nodes.join(", ")
+        );
+    }
     let states = response.states.iter().map(|state| {
         let pending = transfer.pending.iter().find(|one| one.env == state.env);
         let drill = drills.drills.iter().find(|drill| drill.env == state.env);
@@ -281,6 +288,7 @@ async fn show(management: &Management) -> Result<Printed, CliError> {
     });
     Ok(Printed::Value(json!({
         "repository": schedule.repository,
+        "folder_nodes": (!transfer.folder_nodes.is_empty()).then_some(&transfer.folder_nodes),
         "all": schedule.environments.is_empty(),
         "paused": response.states.iter().any(|state| state.error == PAUSED),
         "continuous": schedule.continuous,

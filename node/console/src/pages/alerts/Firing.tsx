@@ -20,6 +20,7 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
   switch (kind) {
     case 'backup_old':
     case 'backup_ahead':
+    case 'backup_folder_lost':
     case 'drill_failed':
       return { to: ['backups'] };
     case 'notices_undelivered':

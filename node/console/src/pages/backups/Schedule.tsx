@@ -2,7 +2,7 @@ import { Pencil, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
-import { useChange } from '@/api/hooks';
+import { useCall, useChange } from '@/api/hooks';
 import type { BackupSchedule, BackupState } from '@/api/types';
 import { notify } from '@/app/notify';
 import { Section } from '@/app/Page';
@@ -22,6 +22,7 @@ export function Schedule({ schedule, onEdit }: { schedule: BackupSchedule; onEdi
   const [isRemoving, setRemoving] = useState(false);
   const { repository, environments, everyS, keepS, continuous } = schedule;
   const length = useIntervalText();
+  const folderNodes = useCall('Restores/GetTransferSettings', {}).data?.folderNodes ?? [];
   return (
     <Section
       title={t('schedule.title')}
@@ -48,6 +49,7 @@ export function Schedule({ schedule, onEdit }: { schedule: BackupSchedule; onEdi
           { label: t('schedule.continuous'), value: t(continuous ? 'schedule.continuousOn' : 'schedule.continuousOff') },
         ]}
       />
+      {folderNodes.length > 0 && <Note tone="warn">{t('schedule.localFolder', { nodes: folderNodes.join(', ') })}</Note>}
       {isRemoving && <RemoveSchedule onClose={() => setRemoving(false)} />}
     </Section>
   );

@@ -1,6 +1,6 @@
 // What there is to know about a cluster as it is now, worked out from `Cluster/Status`, the worst first.
 import type { NodeStatus, StatusResponse } from '@/api/types';
-import { DISK_FULL } from '@/app/health';
+import { DISK_FULL, faultsOf } from '@/app/health';
 import { CAUGHT_UP_LAG_MAX, hasQuorum, numbers } from './quorum';
 
 /** A disk with less free space than this share is told of. */
@@ -21,12 +21,16 @@ const finding = <const K extends string>(tone: Finding<K>['tone'], key: K, value
 });
 
 /** Everything that somebody who runs the cluster should know. Empty = all is well. */
-export function findings({ nodes, groups }: StatusResponse) {
+export function findings({ nodes, groups, sentence }: StatusResponse) {
   const broken = groups.filter((group) => !hasQuorum(group));
   const leaderless = groups.filter((group) => !group.leader && hasQuorum(group));
   const down = nodes.filter(({ reachable }) => !reachable);
   const behind = nodes.filter(({ id, reachable }) => reachable && lagOf({ groups }, id) > CAUGHT_UP_LAG_MAX);
   const staying = nodes.filter(({ leaving }) => !leaving);
+  const [voter, ...otherVoters] = new Set(
+    groups.flatMap(({ replicas }) => replicas.filter((one) => one.voter).map(({ node }) => node)),
+  );
+  const worksAlone = voter !== undefined && !otherVoters.length;
   const versions = new Set(nodes.flatMap(({ version }) => (version ? [version] : [])));
   // Each node tells of the copies of others too, so these are the same ones.
   const most = (of: 'lostChunks' | 'missingCopies') => Math.max(0, ...nodes.map(({ chunks }) => chunks?.[of] ?? 0));
@@ -36,6 +40,7 @@ export function findings({ nodes, groups }: StatusResponse) {
   const found = [
     broken.length > 0 && finding('danger', 'noQuorum', { ...named(broken), nodes: numbers(down) }),
     most('lostChunks') > 0 && finding('danger', 'lostChunks', { count: most('lostChunks') }),
+    ...faultsOf(sentence).map(({ node, fault }) => finding('warn', `unfit.${fault}`, { node })),
     leaderless.length > 0 && finding('warn', 'noLeader', named(leaderless)),
     down.length > 0 && !broken.length && finding('warn', 'down', named(down)),
     ...nodes.flatMap(({ id, chunks }) =>
@@ -49,7 +54,8 @@ export function findings({ nodes, groups }: StatusResponse) {
       functions?.problem ? [finding('warn', 'noFunctions', { node: id, problem: functions.problem })] : [],
     ),
     behind.length > 0 && finding('warn', 'behind', named(behind)),
-    staying.length === 2 && finding('warn', 'two'),
+    staying.length > 1 && worksAlone && finding('warn', 'soleVoter', { node: voter }),
+    staying.length === 2 && !worksAlone && finding('warn', 'two'),
     staying.length === 1 && finding('info', 'one'),
     versions.size > 1 && finding('info', 'versions', { versions: [...versions].sort().join(', ') }),
     ...nodes.filter(({ leaving }) => leaving).map(({ id }) => finding('info', 'leaving', { node: id })),

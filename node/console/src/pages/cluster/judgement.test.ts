@@ -53,6 +53,13 @@ function cluster(count: number, { down = [] as number[], lag = 0, stored = GIB, 
 const nodeOf = (status: StatusResponse, id: number) => status.nodes.find((node) => node.id === id) as NodeStatus;
 const groupOf = (status: StatusResponse) => status.groups[1] as GroupStatus;
 
+test('two nodes need each other only if both vote', () => {
+  const status = cluster(2);
+  expect(findings(status)).toMatchObject([{ key: 'two' }]);
+  for (const replica of status.groups.flatMap(({ replicas }) => replicas)) replica.voter = replica.node === 1;
+  expect(findings(status)).toMatchObject([{ key: 'soleVoter', values: { node: 1 } }]);
+});
+
 test.each([
   ['good', cluster(4), 2],
   ['leads', cluster(4), 1],

@@ -113,6 +113,15 @@ fn a_dead_node_may_go_and_a_living_one_that_its_group_needs_may_not() {
 }
 
 #[test]
+fn the_sole_voter_needs_no_learner_to_remove_one() {
+    assert!(picture(2, &[1]).without(&[2]).check(2).is_ok());
+    assert!(picture(2, &[1]).without(&[2]).check(1).is_err());
+    for node in [2, 3] {
+        assert!(picture(3, &[1]).without(&[2, 3]).check(node).is_ok());
+    }
+}
+
+#[test]
 fn a_dead_node_cannot_take_over() {
     // With node 3 gone, three of four stay, and all of them have to vote.
     let refused = picture(4, &[1, 2, 3]).without(&[4]).check(3);

@@ -12,7 +12,7 @@ const WEIGHT_UNKNOWN: u32 = 1;
 /// The current layout. Ranking thousands of groups takes milliseconds, so it is redone only when members change.
 #[derive(Clone)]
 pub struct SharedLayout {
-    map: SharedMap,
+    pub(super) map: SharedMap,
     current: Arc<ArcSwap<Known>>,
 }
 

@@ -25,11 +25,14 @@ impl Blobs {
         hashes: &[ChunkHash],
     ) -> StorageResult<Vec<Option<u32>>> {
         let layout = self.inner.layout.get();
-        let needed = WRITE_QUORUM.min(layout.copies());
+        let mut needed = WRITE_QUORUM.min(layout.copies());
         let mut copies: Vec<(usize, u32)> = vec![(0, 0); hashes.len()];
         let mut failures = Vec::new();
         let nodes = layout.hosts().len() - layout.idle().count();
-        let minority = nodes.saturating_sub(1) / 2;
+        let own = self.inner.node;
+        let works_alone =
+            needed > 1 && self.sole_voter() == Some(own) && layout.idle().all(|node| node != own);
+        let silent_max = nodes.saturating_sub(1) / if works_alone { 1 } else { 2 };
         // Ask the assigned replicas first, then the nodes that may hold chunks in their place.
         for is_first in [true, false] {
             let mut places: HashMap<u64, Vec<usize>> = HashMap::new();
@@ -45,10 +48,22 @@ impl Blobs {
                     places.entry(holder).or_default().push(index);
                 }
             }
-            for (found, failure) in self
-                .pin_at_responsive(upload, hashes, places, minority)
-                .await
+            let asks_itself = places
+                .get(&own)
+                .is_some_and(|all| all.len() == hashes.len());
+            let answers = self
+                .pin_at_responsive(upload, hashes, places, silent_max)
+                .await;
+            let failed = || answers.iter().filter_map(|(_, failure)| failure.as_ref());
+            // As for a write, the copy of the sole voter is enough while no other node answers.
+            if works_alone
+                && asks_itself
+                && answers.len() == failed().count() + 1
+                && failed().all(|(node, _)| *node != own)
             {
+                needed = 1;
+            }
+            for (found, failure) in answers {
                 for (index, size) in found {
                     copies[index].0 += 1;
                     copies[index].1 = size;
@@ -85,7 +100,7 @@ impl Blobs {
                 .count();
             let next = if pending.len() + failed > silent_max || pending.contains(&inner.node) {
                 requests.next().await
-            } else if pending.iter().all(|node| inner.peers.is_suspect(*node)) {
+            } else if pending.iter().all(|node| self.is_suspect(*node)) {
                 None
             } else if let Ok(next) = timeout(inner.limits.read_patience, requests.next()).await {
                 next

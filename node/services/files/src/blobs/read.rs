@@ -256,12 +256,12 @@ impl Blobs {
         }
     }
 
-    /// Other nodes that may have a chunk, in rank order, with recently failed nodes last.
+    /// Other nodes that may have a chunk, in rank order, with suspects last.
     pub(super) fn sources(&self, hash: &ChunkHash) -> VecDeque<u64> {
         let layout = self.inner.layout.get();
         let others = layout.ranked(hash).filter(|node| *node != self.inner.node);
         let (suspects, good): (Vec<u64>, Vec<u64>) =
-            others.partition(|node| self.inner.peers.is_suspect(*node));
+            others.partition(|node| self.is_suspect(*node));
         good.into_iter().chain(suspects).collect()
     }
 
@@ -362,7 +362,10 @@ fn split_runs(slices: Vec<Slice>, run_bytes: usize, run_chunks: usize) -> Vec<Ve
 
 #[cfg(test)]
 mod tests {
+    use yunbase_base::fitness::{Verdict, Verdicts};
+
     use super::*;
+    use crate::cluster_fixture::Fixture;
 
     fn pieces(sizes: &[u32]) -> Vec<Piece> {
         sizes
@@ -373,6 +376,24 @@ mod tests {
                 bytes: *bytes,
             })
             .collect()
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_unfit_node_is_asked_last() {
+        let cluster = Fixture::new(3).await;
+        for (unfit, order) in [(2, [3, 2]), (3, [2, 3])] {
+            let verdict = Verdict {
+                is_withdrawn: true,
+                ..Verdict::default()
+            };
+            let mut verdicts = Verdicts::default();
+            verdicts.nodes.insert(unfit, verdict);
+            cluster.documents.map().fitness().publish(verdicts);
+            assert_eq!(
+                cluster.nodes[0].files.blobs().sources(&ChunkHash::of(b"x")),
+                order
+            );
+        }
     }
 
     #[test]

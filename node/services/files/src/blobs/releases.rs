@@ -55,7 +55,10 @@ impl Blobs {
     async fn announce(&self, ended: &[UploadId]) {
         let layout = self.inner.layout.get();
         let requests = layout.hosts().iter().map(|host| async move {
-            if host.id != self.inner.node && !self.inner.peers.is_suspect(host.id) {
+            // An unfit node that responds still stores chunks, so it must hear of their release.
+            let is_silent = self.inner.layout.map.fitness().is_silent(host.id)
+                || self.inner.peers.is_suspect(host.id);
+            if host.id != self.inner.node && !is_silent {
                 let _ = self.inner.peers.release(host.id, ended).await;
             }
         });

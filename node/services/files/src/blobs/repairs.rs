@@ -244,9 +244,8 @@ impl Blobs {
         for part in lacking.chunks(FETCHES_AT_ONCE) {
             let mut wanted = part.to_vec();
             // A dead source would add a timeout to each part.
-            let (silent, answering): (Vec<u64>, Vec<u64>) = sources
-                .iter()
-                .partition(|id| self.inner.peers.is_suspect(**id));
+            let (silent, answering): (Vec<u64>, Vec<u64>) =
+                sources.iter().partition(|id| self.is_suspect(**id));
             for source in answering.iter().chain(&silent) {
                 if wanted.is_empty() {
                     break;

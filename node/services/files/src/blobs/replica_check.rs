@@ -1,7 +1,7 @@
 //! Checks that every chunk referenced by a manifest is on its replicas, and has missing copies restored.
 //!
-//! The leader of an environment's group checks its files soon after members or their disks change, at the next interval after
-//! an incident on any node (`activity`) or a check that found a problem, and otherwise rarely.
+//! The leader of an environment's group checks its files soon after members change or return (`rechecks`), at the next interval
+//! after an incident on any node (`activity`) or a check that found a problem, and otherwise rarely.
 //! Within a step, the chunks with the fewest copies are repaired first. While a node is leaving, checks (audits) repeat
 //! until files no longer need it (`departures`).
 
@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use yunbase_base::cluster::drills::is_scratch_area;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::leadership::Lead;
@@ -23,6 +23,7 @@ use yunbase_net::peer_proto::{ChunkState, GroupFiles};
 use super::Blobs;
 use super::collect::Collector;
 use super::departures::{Answers, Departures, Due, older_uploads};
+use super::rechecks::{Rechecks, View};
 use crate::error::StorageResult;
 use crate::manifests::Manifests;
 use crate::record::Content;
@@ -35,12 +36,10 @@ const STEP: usize = 4096;
 const FETCH_STEP: usize = 512;
 /// Intervals between audits while nothing happens: a day by default.
 const QUIET_INTERVALS: u32 = 144;
-/// How long the membership must be stable before a change triggers an audit.
-const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// Interval between probes of leaving nodes, so that a live one is not taken for dead during a long audit.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval between checks whether a leaving node requires an audit.
-const DEPARTURES_PAUSE: Duration = Duration::from_millis(300);
+/// Interval between checks whether an audit is due.
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// What an audit has found so far.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -108,6 +107,9 @@ pub struct Auditor {
     files: AtomicU64,
     last: Mutex<VerifyReport>,
     departures: Mutex<Departures>,
+    rechecks: Mutex<Rechecks>,
+    /// Signals that a node or a disk has joined, and lacks its copies.
+    pub(crate) joined: Notify,
 }
 
 impl Auditor {
@@ -121,6 +123,8 @@ impl Auditor {
             files: AtomicU64::new(0),
             last: Mutex::default(),
             departures: Mutex::default(),
+            rechecks: Mutex::default(),
+            joined: Notify::new(),
         }
     }
 
@@ -132,6 +136,11 @@ impl Auditor {
             last: self.last.lock().clone(),
             groups: self.departures.lock().files(),
         }
+    }
+
+    /// An estimate of the copies that new or returning nodes still lack, if this node stores `chunks`.
+    pub(crate) fn missing_copies(&self, chunks: u64) -> u64 {
+        self.rechecks.lock().missing_copies(chunks)
     }
 
     /// Notifies whenever an audit completes.
@@ -147,7 +156,8 @@ impl Auditor {
     ) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let work = async {
-                let mut members = self.members();
+                self.rechecks.lock().schedule(Instant::now());
+                self.recheck_due().await;
                 loop {
                     // A leaving node may be dead, and waiting for its report would delay its removal.
                     let mut before = None;
@@ -157,10 +167,9 @@ impl Auditor {
                     let is_clean = self.audit_led(&*lead).await;
                     tokio::select! {
                         () = self.next_due(&*lead, before.filter(|_| is_clean)) => {}
-                        () = self.changed(&members) => {}
+                        () = self.recheck_due() => {}
                         () = self.departures_due(&*lead) => {}
                     }
-                    members = self.members();
                 }
             };
             let listening = async {
@@ -172,6 +181,7 @@ impl Auditor {
             tokio::select! {
                 () = work => {}
                 () = listening => {}
+                () = self.observe(&*lead) => {}
                 _ = stopping.wait_for(|stopping| *stopping) => {}
             }
         })
@@ -206,33 +216,56 @@ impl Auditor {
         }
     }
 
-    /// Who holds chunks, and on which disks.
-    fn members(&self) -> Vec<(u64, bool, Vec<String>)> {
-        let map = self.map.get();
-        let nodes = map.nodes.iter();
-        nodes
-            .map(|(id, node)| {
-                let leaves = node.leaving_since_ms.is_some();
-                (*id, leaves, node.chunk_disks.clone())
-            })
-            .collect()
+    fn view(&self, lead: &dyn Lead) -> View {
+        let (map, fitness) = (self.map.get(), self.map.fitness());
+        let is_unfit = |node: &u64| *node != self.blobs.inner.node && !fitness.is_fit(*node);
+        View {
+            members: map
+                .nodes
+                .iter()
+                .map(|(id, node)| (*id, node.chunk_disks.clone()))
+                .collect(),
+            leaving: self.blobs.leaving(),
+            unfit: map.nodes.keys().copied().filter(is_unfit).collect(),
+            led: self.led(lead),
+        }
     }
 
-    /// Waits for the membership to change and then settle.
-    async fn changed(&self, known: &[(u64, bool, Vec<String>)]) {
+    /// Follows the members, also during an audit. It never returns.
+    async fn observe(&self, lead: &dyn Lead) {
         let mut maps = self.map.watch();
-        while self.members() == known {
-            if maps.changed().await.is_err() {
-                return;
+        loop {
+            let view = self.view(lead);
+            if self.rechecks.lock().observe(view, Instant::now()) {
+                self.joined.notify_one();
             }
+            let _ = tokio::time::timeout(POLL_INTERVAL, maps.changed()).await;
         }
-        while let Ok(Ok(())) = tokio::time::timeout(SETTLE_TIME, maps.changed()).await {}
+    }
+
+    async fn recheck_due(&self) {
+        while !self.rechecks.lock().is_due(Instant::now()) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Whether an upload from before the last join is in progress. It may commit behind an audit, with too few copies.
+    async fn has_upload_before_join(&self) -> bool {
+        let Some(joined_at) = self.rechecks.lock().joined_at else {
+            return false;
+        };
+        let age_ms = joined_at.elapsed().as_millis() as u64;
+        let reports = self.blobs.reports(&self.map, false).await;
+        reports
+            .values()
+            .flatten()
+            .any(|report| report.upload_age_ms > age_ms)
     }
 
     /// Waits until an audit could show that files no longer need a leaving node.
     async fn departures_due(&self, lead: &dyn Lead) {
         loop {
-            tokio::time::sleep(DEPARTURES_PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             let leaving = self.blobs.leaving();
             if leaving.is_empty() {
                 continue;
@@ -278,19 +311,19 @@ impl Auditor {
         groups.filter(|id| lead.leads_group(*id)).collect()
     }
 
-    /// One audit of the environments whose groups this node leads. Returns whether it was complete and found no problem.
+    /// One audit of the environments whose groups this node leads or must recheck. Returns whether it was complete and clean.
     async fn audit_led(&self, lead: &dyn Lead) -> bool {
         self.files.store(0, Ordering::Relaxed);
         let began = Instant::now();
         let leaving = self.blobs.leaving();
         let older_uploads = self.older_uploads(&leaving).await;
+        let is_early = self.has_upload_before_join().await;
+        let mut groups = self.led(lead);
+        groups.extend(&self.rechecks.lock().groups);
         let mut total = VerifyReport::default();
         // Copies that could not be made, per group; `None` if its check was incomplete.
-        let mut unmade: BTreeMap<GroupId, Option<u64>> = self
-            .led(lead)
-            .into_iter()
-            .map(|group| (group, Some(0)))
-            .collect();
+        let mut unmade: BTreeMap<GroupId, Option<u64>> =
+            groups.into_iter().map(|group| (group, Some(0))).collect();
         // An environment that is about to arrive is not checked here. No move begins while a node is leaving.
         for open in self.map.lifecycle().layout.open_moves() {
             unmade
@@ -301,9 +334,12 @@ impl Auditor {
             let Some(unmade) = unmade.get_mut(&group) else {
                 continue;
             };
-            let before = total.files;
             let progress = |report: &VerifyReport| {
-                self.files.store(before + report.files, Ordering::Relaxed);
+                self.files
+                    .store(total.files + report.files, Ordering::Relaxed);
+                let mut rechecks = self.rechecks.lock();
+                rechecks.checked_chunks = total.chunks + report.chunks;
+                rechecks.found_missing = total.missing_copies + report.missing_copies;
             };
             match self.verify(&env, false, progress).await {
                 Ok(report) => {
@@ -338,6 +374,9 @@ impl Auditor {
         let mut departures = self.departures.lock();
         departures.note(&leaving, older_uploads, &unmade, began, now);
         drop(departures);
+        unmade.retain(|_, copies| *copies == Some(0) && !is_early);
+        let complete = unmade.into_keys().collect();
+        self.rechecks.lock().finish(&complete, began, now);
         self.finished.send_modify(|finished| *finished += 1);
         is_clean
     }
@@ -441,8 +480,14 @@ impl Auditor {
             by_holder.entry(holder).or_default().push(hash);
         }
         for (holder, hashes) in by_holder {
+            // Each further call to a node with a hung disk would take its whole timeout.
+            let mut has_failed = false;
             for part in hashes.chunks(FETCH_STEP) {
-                let states = self.blobs.fetch_at(holder, part).await.unwrap_or_default();
+                let states = match has_failed {
+                    true => Vec::new(),
+                    false => self.blobs.fetch_at(holder, part).await.unwrap_or_default(),
+                };
+                has_failed = states.is_empty();
                 let mut made = 0;
                 for (place, hash) in part.iter().enumerate() {
                     match states.get(place) {

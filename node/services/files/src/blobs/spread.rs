@@ -4,6 +4,9 @@
 //! write continues in the background, within limits, and is left to repair if it fails. If replicas fail or do not respond,
 //! the next nodes in the ranking are used instead; readers also look there, and repair later moves the chunks to their
 //! replicas. A leaving node receives no chunks and is not counted, so acknowledged data is durable without it.
+//!
+//! While one node has all votes, it commits manifests alone, and a learner must not make it less available. Its copy is then
+//! enough if the other nodes fail, are suspect or are late.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -86,6 +89,8 @@ impl Blobs {
             upload,
             are_missing,
             copies: vec![0; chunks.len()],
+            sole_voter: (needed > 1).then(|| self.sole_voter()).flatten(),
+            on_sole_voter: 0,
             needed,
             chunks,
             pending: HashMap::new(),
@@ -99,6 +104,16 @@ impl Blobs {
         let mut is_patient = true;
         let mut failures: Vec<(u64, HolderError)> = Vec::new();
         while !batch.is_done() {
+            if batch.on_sole_voter == batch.chunks.len() {
+                let mut pending = batch.pending.values().map(|part| part.holder);
+                if !is_patient {
+                    // The next batches do not wait for them again.
+                    pending.for_each(|node| self.inner.peers.suspect(node));
+                    break;
+                } else if pending.all(|node| self.is_suspect(node)) {
+                    break;
+                }
+            }
             let failed = tokio::select! {
                 outcome = sent.next() => match outcome {
                     Some((id, Ok(()))) => {
@@ -240,6 +255,9 @@ struct Batch {
     /// On how many nodes each is durable.
     copies: Vec<usize>,
     needed: usize,
+    sole_voter: Option<u64>,
+    /// How many chunks are durable on that node.
+    on_sole_voter: usize,
     /// Outstanding writes, by id.
     pending: HashMap<usize, Part>,
     last_write_id: usize,
@@ -263,6 +281,9 @@ impl Batch {
 
     fn arrived(&mut self, id: usize) {
         if let Some(part) = self.pending.remove(&id) {
+            if Some(part.holder) == self.sole_voter {
+                self.on_sole_voter += part.indexes.len();
+            }
             for index in part.indexes {
                 self.copies[index] += 1;
             }

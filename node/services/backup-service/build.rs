@@ -1,0 +1,7 @@
+//! Compiles this crate's part of the node-to-node protocol.
+
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    println!("cargo:rerun-if-changed=proto");
+    let descriptors = protox::compile(["backup_folder.proto"], ["proto"])?;
+    Ok(tonic_prost_build::configure().compile_fds(descriptors)?)
+}
