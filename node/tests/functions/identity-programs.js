@@ -61,6 +61,8 @@ const STEPS = {
   requestPromiseBroken: (ms) => `requestPromise({ url: servers.https + '/broken/${ms}', ca, agent: https.globalAgent }).catch(next)`,
   bluebird: (ms) => `Bluebird.delay(${ms}).then(next)`,
   q: (ms) => `Q.delay(${ms}).then(next)`,
+  replyInParts: (ms) => `require('net').connect(new URL(servers.http).port, new URL(servers.http).hostname).resume().on('end', next)
+    .write('GET /slow/${400 + ms} HTTP/1.0\\r\\n\\r\\n')`,
   pool: (ms) => `pool.query('SLEEP ${ms}', (error) => (error ? console.error(error) : next()))`,
   poolPromise: (ms) => `Bluebird.fromCallback((done) => pool.query('SLEEP ${ms}', done)).then(next)`,
 };

@@ -29,19 +29,18 @@ const frames = load('./frames');
  * @property {number} [sentAt]
  * @property {boolean} [hasReplied] Something has arrived, at any time.
  * @property {boolean} [isWriteOnly] Nothing had arrived when a second call used it.
- * @property {boolean} [wasSilent] A message has had no reply for `REPLY_MS`.
+ * @property {boolean} [wasSilent] Since something last arrived, a message has had no reply for `REPLY_MS`.
  * @property {number} unanswered An upper bound, since several replies can arrive together.
  * @property {boolean} awaitsReply Nothing has arrived since the last message.
  * @property {number} quietAt Until then more may arrive.
+ * @property {number} [idleAt] After a reply that was not awaited: until then more is still possible.
  * @property {number} sharedUntil Until then a reply may be for an earlier call.
  */
 
-const { ENDED, IN_PROGRESS, NONE } = holds;
-/** How long a server's greeting, or the next part of a reply, is waited for. */
+const { ENDED, HOLDS_INTERVALS, IN_PROGRESS, NONE } = holds;
+/** How long a server's greeting is waited for, or the next part of a reply. */
 const QUIET_MS = 250;
-/** A peer that has sent nothing for this long may never reply, like a collector of logs. */
-const FIRST_REPLY_MS = 1000;
-/** A peer that has replied before counts as idle after this time. A message broker replies only to the first messages. */
+/** A peer that has sent nothing for this long counts as idle. A collector of logs or a message broker may never reply. */
 const REPLY_MS = 3000;
 
 /** @type {WeakMap<object, Exchange>} */
@@ -64,15 +63,16 @@ const hasEnded = (connection) => connection.destroyed || connection.threadId ===
 const workOf = (connection, exchange) => (call, now) => {
   if (hasEnded(connection) || exchanges.get(connection) !== exchange) return ENDED;
   if ((exchange.call ?? call) !== call || unreferenced.has(connection) || connection._httpMessage || isOfAgent(connection)) return NONE;
+  const since = exchange.sentAt ?? now;
   const awaitsEnd = exchange.call && connection instanceof ChildProcess && connection.listenerCount('close') > 0;
   if (!(exchange.awaitsReply || awaitsEnd || connection.connecting || connection.secureConnecting)) {
-    return exchange.quietAt > now ? Math.min(exchange.quietAt, call.until) : NONE;
+    const due = exchange.quietAt > now ? exchange.quietAt : (exchange.idleAt ?? 0);
+    return due > now ? Math.min(due, call.until - 1) : NONE;
   }
-  const since = exchange.sentAt ?? now;
   exchange.wasSilent ||= now >= Math.min(since + REPLY_MS, exchange.until);
   if (exchange.until <= now || (exchange.isWriteOnly && !exchange.hasReplied)) return NONE;
-  if ((exchange.hasReplied || awaitsEnd) && !exchange.wasSilent) return IN_PROGRESS;
-  return exchange.hasReplied || awaitsEnd || now - since < FIRST_REPLY_MS ? holds.expected(since, call, now) : call.until;
+  if (!exchange.wasSilent) return IN_PROGRESS;
+  return exchange.hasReplied || awaitsEnd ? holds.expected(since, call, now) : call.until;
 };
 
 /** The running code uses a connection. @param {any} connection */
@@ -92,7 +92,7 @@ function use(connection) {
   if (call === undefined || call === exchange.call) return exchange;
   if (exchange.call && (exchange.unanswered > 0 || exchange.quietAt > now)) exchange.sharedUntil = Math.max(exchange.sharedUntil, exchange.until);
   exchange.isWriteOnly = exchange.call !== undefined && exchange.awaitsReply && !exchange.hasReplied;
-  return Object.assign(exchange, { call, until: call.until, unanswered: 0, quietAt: 0 });
+  return Object.assign(exchange, { call, until: call.until, unanswered: 0, quietAt: 0, idleAt: 0 });
 }
 
 /** @param {any} connection */
@@ -108,9 +108,14 @@ function noteReceived(connection) {
   const exchange = exchanges.get(childOfPipe.get(connection) ?? connection);
   if (exchange === undefined) return;
   exchange.unanswered = Math.max(0, exchange.unanswered - 1);
-  [exchange.awaitsReply, exchange.hasReplied] = [false, true];
-  // A handler that waits for a reply returns only when it has all of it.
-  exchange.quietAt = exchange.unanswered > 0 || exchange.call?.due !== undefined ? calls.uptimeMs() + QUIET_MS : 0;
+  [exchange.awaitsReply, exchange.hasReplied, exchange.wasSilent] = [false, true, false];
+  // A handler that waits for a reply returns only when it has all of it. Otherwise more may follow.
+  const [{ call, unanswered }, now] = [exchange, calls.uptimeMs()];
+  const isUnawaited = call !== undefined && (call.due !== undefined || (call.flags & HOLDS_INTERVALS) !== 0);
+  exchange.quietAt = isUnawaited || unanswered > 0 ? now + QUIET_MS : 0;
+  exchange.idleAt = isUnawaited ? now + REPLY_MS : 0;
+  // If a request follows, the node learns that this function's replies are worth waiting for.
+  if (call?.due !== undefined) call.waitingSince ??= now;
 }
 
 /** A process or thread that a call starts is expected to send something. @param {object} connection */
