@@ -95,6 +95,7 @@ before(async () => {
     lookup: { source: 'exports.main = async ({ outTradeNo }) => outTradeNo' },
     relay: { source: RELAY, triggers: pathsOf('relay') },
     hook: { source: passingTo('paid'), triggers: pathsOf('hook') },
+    pay: { source: ORDERING.replace("'paid'", "'handing'") },
     handing: { source: passingTo('settle') },
     settle: { source: `exports.main = async (event) => event.now ? ${CLOSE_ORDER} : 'later'` },
     unmarked: { source: UNMARKED },
@@ -252,8 +253,11 @@ test('a forged notice or message is refused at every entry, whatever the rule', 
 
 test('the indirect paths to a callback are named by doctor, and closed by `strict_callbacks`', async () => {
   await cluster.cli('policy', 'set', 'invoke.hook=true');
-  await placeOrder('handing');
   const number = { outTradeNo: 'no-1' };
+  await cluster.cli('policy', 'set', 'strict_callbacks=true');
+  for (const name of ['handing', 'settle']) await retry(async () => assert.equal((await call(name, ann, number)).status, 403, 'before the first order'));
+  await cluster.cli('policy', 'unset', 'strict_callbacks');
+  await placeOrder('handing');
   const outcomes = async () => [
     (await call('hook', ann, number)).body.outcome,
     (await post('/http/prod/hook/open', undefined, NOTICE)).body.outcome,
@@ -270,7 +274,7 @@ test('the indirect paths to a callback are named by doctor, and closed by `stric
   await cluster.cli('policy', 'set', 'strict_callbacks=true');
   await retry(async () => assert.deepEqual(await outcomes(), ['PERMISSION_DENIED', 'PERMISSION_DENIED', 403, 403, 403]));
   assert.deepEqual(await warnings(), []);
-  assert.equal((await call('relay', ann, { to: 'paid', own: 'no-1' })).body.outcome.outTradeNo, 'no-1');
+  assert.equal((await call('relay', ann, { to: 'paid', own: 'no-1', result_code: 'SUCCESS' })).body.outcome.outTradeNo, 'no-1');
   assert.equal((await call('handing', KEY, NOTICE)).body.outcome, 'served');
 });
 

@@ -19,7 +19,7 @@ use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED};
 use yunbase_base::system_store::{Scope, record};
 use yunbase_docdb_core::op::FindOp;
 
-use self::callbacks::Named;
+use self::callbacks::{Named, takes_notices};
 use crate::calls::Parts;
 use crate::deploy::Live;
 use crate::identity::is_openid_optional;
@@ -128,7 +128,7 @@ pub(crate) struct Recent {
     protections: Cache<String, Option<(Handler, Protection)>>,
     /// By environment.
     named: Cache<String, Arc<Named>>,
-    /// By environment.
+    /// By environment and the number of callbacks without orders.
     callees: Cache<String, Arc<BTreeSet<String>>>,
 }
 
@@ -220,15 +220,22 @@ impl Parts {
     ) -> Result<Option<(Handler, Protection)>, Failure> {
         let code = || self.packages.mentions(&scope.env, version);
         let mut roles = Vec::new();
-        for handler in handlers_of(&self.registry, scope, &version.function).await? {
+        let mut handlers = handlers_of(&self.registry, scope, &version.function).await?;
+        let named = self.callbacks_without_orders(scope, version).await?;
+        handlers.extend(
+            named
+                .contains(&version.function)
+                .then_some(Handler::Payment),
+        );
+        for handler in handlers {
             let (code, is_payment) = (code().await?, handler == Handler::Payment);
             let is_recognized = handler.is_recognized_by(&code, version.config.is_server());
             // Many apps place an order and take its notice in one function. Closing it would stop their checkout.
             let is_checkout = is_payment && code.has(Sign::PlacesOrders);
-            if handler.is_source_tested_by(&code) || (is_checkout && is_recognized) {
+            if handler.is_source_tested_by(&code) {
                 continue;
             }
-            let protection = if is_recognized {
+            let protection = if is_recognized && !is_checkout {
                 Protection::Status
             } else if is_checkout
                 || (is_payment && !self.is_meant_as_callback(scope, version).await?)
@@ -242,10 +249,8 @@ impl Parts {
         if self.is_strict(scope) && self.is_callee_of_callback(scope, version).await? {
             let code = code().await?;
             let serves_users = code.has(Sign::Dispatches) || code.has(Sign::PlacesOrders);
-            let takes_notices =
-                code.has(Sign::ReadsOrderNumber) || code.has(Sign::TestsEventStatus);
             roles.extend(
-                (takes_notices && !serves_users)
+                (takes_notices(&code) && !serves_users)
                     .then_some((Handler::Payment, Protection::ClosedCallee)),
             );
         }

@@ -41,7 +41,8 @@ function markAuthored(sent, name, caller, { text, mentions }) {
   // A result of `queryOrder` has a new nonce, so it is recognized even if the page has sent an earlier result.
   const nonce = /"nonceStr":"(\w{32})"/.exec(sent)?.[1];
   const isResult = nonce !== undefined && !includes(text, nonce) && !/[\\%]/.test(text);
-  const isOwn = () => !ENCODED.test(text) && kinds.every(({ inEvent, inSource }) => (!inEvent.test(text) || (isResult && inEvent === OF_WECHAT[0].inEvent)) && mentions(inSource));
+  const isPassedOn = (/** @type {RegExp} */ members) => sent.match(new RegExp(members, `${members.flags}g`))?.some((member) => includes(text, member));
+  const isOwn = () => !ENCODED.test(text) && kinds.every(({ inEvent, inSource }) => (!isPassedOn(inEvent) || (isResult && inEvent === OF_WECHAT[0].inEvent)) && mentions(inSource));
   const marked = (/** @type {string} */ mark) => `${sent.slice(0, -1)}${mark}}`;
   if (kinds.length > 0 && (caller.isPrivileged || isOwn())) return marked(AUTHORED);
   if (caller.isPrivileged) return sent;

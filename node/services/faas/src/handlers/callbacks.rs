@@ -34,7 +34,34 @@ fn resembles_callback(code: &Mentions) -> bool {
             && (code.has(Sign::AcceptsNotices) || code.has(Sign::Writes)))
 }
 
+/// Whether `code` changes an order on the word of its event.
+pub(super) fn takes_notices(code: &Mentions) -> bool {
+    code.has(Sign::Writes)
+        && !code.has(Sign::UsesPay)
+        && (code.has(Sign::ReadsOrderNumber) || code.has(Sign::TestsEventStatus))
+}
+
 impl Parts {
+    /// The callbacks that deployed code names, for an app with orders from before the node has seen one. Finding them unpacks
+    /// every function, so they count only with `strict_callbacks`, and not for a `version` that is written for users.
+    pub(super) async fn callbacks_without_orders(
+        &self,
+        scope: &Scope,
+        version: &VersionRecord,
+    ) -> Result<BTreeSet<String>, Failure> {
+        if self.is_strict(scope) {
+            let code = self.packages.mentions(&scope.env, version).await?;
+            if takes_notices(&code)
+                && (!code.has(Sign::ReadsOpenid)
+                    || code.has(Sign::AcceptsNotices)
+                    || code.has(Sign::TestsEventStatus))
+            {
+                return Ok(self.named_callbacks(scope).await?.callbacks.clone());
+            }
+        }
+        Ok(BTreeSet::new())
+    }
+
     /// Whether deployed code shows that `version` is a payment callback. An order does not: a user may have chosen the name in it.
     pub(super) async fn is_meant_as_callback(
         &self,
@@ -54,16 +81,26 @@ impl Parts {
         scope: &Scope,
         version: &VersionRecord,
     ) -> Result<bool, Failure> {
-        if !self.callees(scope).await?.contains(&version.function) {
+        let named = self.callbacks_without_orders(scope, version).await?;
+        if !self
+            .callees(scope, named)
+            .await?
+            .contains(&version.function)
+        {
             return Ok(false);
         }
         let code = self.packages.mentions(&scope.env, version).await?;
         Ok(code.has(Sign::Writes) && !code.has(Sign::TestsPaySource))
     }
 
-    /// The functions that the callbacks of recent orders call, also through each other.
-    async fn callees(&self, scope: &Scope) -> Result<Arc<BTreeSet<String>>, Failure> {
-        if let Some(names) = self.triggered.callees.get(&scope.env) {
+    /// The functions that `callbacks` and those of recent orders call, also through each other.
+    async fn callees(
+        &self,
+        scope: &Scope,
+        mut callbacks: BTreeSet<String>,
+    ) -> Result<Arc<BTreeSet<String>>, Failure> {
+        let key = format!("{}/{}", scope.env, callbacks.len());
+        if let Some(names) = self.triggered.callees.get(&key) {
             return Ok(names);
         }
         let find = FindOp {
@@ -76,6 +113,9 @@ impl Parts {
                 .get_str("_id")
                 .unwrap_or_default()
                 .trim_start_matches("callback/");
+            callbacks.insert(name.to_owned());
+        }
+        for name in &callbacks {
             if let Some(runnable) = self.find_live(scope, name).await?
                 && self.is_meant_as_callback(scope, &runnable.version).await?
             {
@@ -96,7 +136,7 @@ impl Parts {
             }
         }
         let names = Arc::new(names);
-        (self.triggered.callees).insert(scope.env.clone(), names.clone());
+        (self.triggered.callees).insert(key, names.clone());
         Ok(names)
     }
 

@@ -9,6 +9,7 @@ use yunbase_base::functions::call::FunctionCall;
 use yunbase_base::policy::names::STRICT_CALLBACKS;
 use yunbase_base::system_store::Scope;
 
+use super::callbacks::takes_notices;
 use super::shape::Shape;
 use super::{Handler, Protection, handlers_of};
 use crate::calls::Parts;
@@ -133,6 +134,7 @@ impl Parts {
                         && self.is_meant_as_callback(scope, version).await?)
             } else {
                 (shape.is_full_notice || self.is_strict(scope))
+                    && takes_notices(&code)
                     && self.is_callee_of_callback(scope, version).await?
             };
         match is_forged {
